@@ -1,5 +1,11 @@
+using System.Runtime.CompilerServices;
 using Grid.Replication;
 using Grid.Storage;
+using Grid.Tests.Disk.Simulated;
+using Grid.Tests.Following.Simulated;
+using Grid.Tests.Regions.Simulated;
+using Grid.Tests.Registers.Simulated;
+using Grid.Tests.Replication;
 using Grid.Tests.Simulation;
 using Xunit;
 using Xunit.Sdk;
@@ -9,11 +15,11 @@ using Xunit.v3;
 
 namespace Grid.Mutants.Tests;
 
-/// <summary>Proves that the simulation can find bugs, by checking that it detects each mutant.</summary>
+/// <summary>Proves that the simulations can find bugs, by checking that they detect each mutant.</summary>
 public sealed class MutantTests(ITestOutputHelper output)
 {
-    /// <summary>The number of seeds within which a mutant must be detected. It leaves a wide margin for changes of the schedule.</summary>
-    private const int SeedsMax = 600;
+    /// <summary>The number of seeds within which the cluster simulation must detect a mutant, with a wide margin.</summary>
+    private const int MaxClusterSeeds = 600;
 
     /// <summary>
     /// For rarely detected mutants, a seed that is known to detect them, which saves minutes in CI. If it no longer does, the search
@@ -21,85 +27,156 @@ public sealed class MutantTests(ITestOutputHelper output)
     /// </summary>
     private static readonly Dictionary<string, long> FirstSeeds = new(StringComparer.Ordinal)
     {
-        [nameof(Mutant.AbortsLaterRound)] = 78,
-        [nameof(Mutant.AppliesAnyPrepare)] = 15,
-        [nameof(Mutant.ChecksOnlyRoutingKey)] = 5,
+        [nameof(Mutant.AbortsLaterRound)] = 83,
+        [nameof(Mutant.AnswersAloneUnheard)] = 8,
+        [nameof(Mutant.AnswersForStrangers)] = 294,
+        [nameof(Mutant.AppliesAnyPrepare)] = 29,
+        [nameof(Mutant.ChecksOnlyRoutingKey)] = 9,
+        [nameof(Mutant.ClearsLockedKeys)] = 5,
+        [nameof(Mutant.CountsAnyAcknowledgement)] = 37,
         [nameof(Mutant.CountsLatestGrant)] = 9,
         [nameof(Mutant.CountsOwnPause)] = 8,
-        [nameof(Mutant.CountsSilenceWhileCutOff)] = 22,
-        [nameof(Mutant.CutsAppliedData)] = 10,
+        [nameof(Mutant.CountsSilenceWhileCutOff)] = 27,
+        [nameof(Mutant.CutsAppliedData)] = 12,
+        [nameof(Mutant.DecidesPromotionInMemory)] = 217,
         [nameof(Mutant.EndsLoadedLinks)] = 10,
-        [nameof(Mutant.ExpiresLockedKeys)] = 113,
-        [nameof(Mutant.ForgetsActiveClient)] = 9,
-        [nameof(Mutant.ForgetsFirstWrite)] = 99,
-        [nameof(Mutant.ForgetsReadLocks)] = 278,
+        [nameof(Mutant.ExpiresLockedKeys)] = 128,
+        [nameof(Mutant.ForgetsActiveClient)] = 10,
+        [nameof(Mutant.ForgetsDecisionEarly)] = 7,
+        [nameof(Mutant.ForgetsEarlierAttempts)] = 10,
+        [nameof(Mutant.ForgetsFirstWrite)] = 145,
+        [nameof(Mutant.ForgetsReadLocks)] = 484,
         [nameof(Mutant.ForgetsWriteLocks)] = 38,
-        [nameof(Mutant.IgnoresHigherEpoch)] = 51,
-        [nameof(Mutant.IgnoresLineage)] = 31,
-        [nameof(Mutant.LeavesInboxOpen)] = 24,
-        [nameof(Mutant.LeavesNoMargin)] = 4,
-        [nameof(Mutant.NeverAsksForOutcome)] = 47,
+        [nameof(Mutant.IgnoresDraining)] = 9,
+        [nameof(Mutant.IgnoresHigherEpoch)] = 84,
+        [nameof(Mutant.IgnoresLineage)] = 48,
+        [nameof(Mutant.KeepsDivergedTail)] = 8,
+        [nameof(Mutant.LeavesInboxOpen)] = 25,
+        [nameof(Mutant.LeavesNoMargin)] = 6,
+        [nameof(Mutant.LetsEarlierRunReturn)] = 161,
+        [nameof(Mutant.NeverAsksForOutcome)] = 60,
         [nameof(Mutant.PassesLocks)] = 3,
-        [nameof(Mutant.RepeatsBehindLaterEffects)] = 12,
-        [nameof(Mutant.RepeatsOvertakenReads)] = 30,
-        [nameof(Mutant.SnapshotsWithoutMembers)] = 9,
-        [nameof(Mutant.SyncsNamedMember)] = 15,
-        [nameof(Mutant.TakesForeignPieces)] = 3,
-        [nameof(Mutant.TakesOldPermits)] = 7,
+        [nameof(Mutant.PinsWithoutBound)] = 8,
+        [nameof(Mutant.PrefersDisk)] = 12,
+        [nameof(Mutant.PushOvertakesWrites)] = 4,
+        [nameof(Mutant.RefusesBeforeLaggards)] = 6,
+        [nameof(Mutant.ReopensEvictedSession)] = 6,
+        [nameof(Mutant.RepeatsBehindLaterEffects)] = 18,
+        [nameof(Mutant.RepeatsOvertakenReads)] = 31,
+        [nameof(Mutant.RepeatsRunningCall)] = 11,
+        [nameof(Mutant.ShrinksBeforeGrown)] = 6,
+        [nameof(Mutant.SnapshotsWithoutMembers)] = 23,
+        [nameof(Mutant.SyncsNamedMember)] = 24,
+        [nameof(Mutant.TakesForeignPieces)] = 17,
+        [nameof(Mutant.TakesOldPermits)] = 10,
+        [nameof(Mutant.TimesOutLocks)] = 4,
+        [nameof(Mutant.TrustsOffsetAlone)] = 8,
         [nameof(Mutant.ValidatesLockedKeys)] = 22,
-        [nameof(Mutant.ValidatesUncommitted)] = 124,
+        [nameof(Mutant.ValidatesUncommitted)] = 129,
         [nameof(RuntimeBug.FailsWholeCohort)] = 10,
-        [nameof(RuntimeBug.ForgetsTheSilent)] = 16,
-        [nameof(RuntimeBug.HidesHigherEpoch)] = 14,
+        [nameof(RuntimeBug.ForgetsTheSilent)] = 41,
+        [nameof(RuntimeBug.HidesHigherEpoch)] = 45,
+        [nameof(RuntimeBug.VoidsGrantsOfTheLost)] = 11,
     };
 
-    private static readonly string[] ProfilesWithTests =
-    [
-        FaultProfile.Placements, FaultProfile.Losses, FaultProfile.Founding, FaultProfile.Power, FaultProfile.BadDisks, FaultProfile.Quiet,
-        FaultProfile.Pauses, FaultProfile.Callers, FaultProfile.Busy, FaultProfile.Deltas, FaultProfile.Transactions,
-        FaultProfile.TransactionFailovers, FaultProfile.PersistedTransactions, FaultProfile.TransactionLosses, FaultProfile.RedisPort,
-    ];
+    private static readonly Dictionary<string, string> FileOfMutant = ReadFiles();
 
-    public static TheoryData<string> OfTheCore => [.. NamesOf<Mutant>().Except(RegisterMutantTests.Names()).Except(RegisterMutantTests.Names(JournalMutantTests.File)).Except(RegisterMutantTests.Names(PairMutantTests.File)).Except(RegisterMutantTests.Names(RollbackMutantTests.File))
-        .Except(RegisterMutantTests.Names(FollowMutantTests.File)).Except(RegisterMutantTests.Names(RegionMutantTests.File))
-        .Except(RegisterMutantTests.Names(NodeMutantTests.File))];
+    private readonly PagePool _pages = new();
+
+    /// <summary>Runs a seed. It may stop at the given virtual time.</summary>
+    private delegate void Simulate(ulong seed, long endMs);
+
+    public static TheoryData<string> OfTheProduct => [.. NamesOf<Mutant>()];
 
     public static TheoryData<string> OfTheRuntime => [.. NamesOf<RuntimeBug>()];
 
+    public static TheoryData<string> OfTheVoterHost => [.. NamesOf<ShellMutant>()];
+
     [Theory]
-    [MemberData(nameof(OfTheCore))]
-    public void The_simulation_finds_a_core_that(string mutant) => Find(mutant, Enum.Parse<Mutant>(mutant), RuntimeBug.None);
+    [MemberData(nameof(OfTheProduct))]
+    public void The_simulation_finds_a_product_that(string mutant)
+    {
+        Search search = FileOfMutant[mutant] switch
+        {
+            "registers.txt" => Registers(ShellMutant.None, ShellMutant.None),
+            "journal.txt" => new Search(300, typeof(Exception), (seed, _) => JournalRun.Run(seed, _pages)),
+            "pairs.txt" => new Search(300, typeof(Exception), static (seed, _) => new PairNetwork((int)seed).Run()),
+            "following.txt" => new Search(2000, typeof(Exception), static (seed, _) => RunFollower(seed)),
+            "regions.txt" => new Search(40, typeof(FailException), static (seed, _) => RunRegions((int)seed)),
+            "rollbacks.txt" => new Search(100, typeof(FailException), static (seed, _) => new RollbackSimulation((int)seed).Run()),
+            _ => Cluster(mutant, RuntimeBug.None),
+        };
+        Find(mutant, search, search.Run, Enum.Parse<Mutant>(mutant));
+    }
 
     [Theory]
     [MemberData(nameof(OfTheRuntime))]
-    public void The_simulation_finds_a_runtime_that(string mutant) => Find(mutant, Mutant.None, Enum.Parse<RuntimeBug>(mutant));
+    public void The_simulation_finds_a_runtime_that(string mutant) =>
+        Find(mutant, Cluster(mutant, Enum.Parse<RuntimeBug>(mutant)), Cluster(mutant, RuntimeBug.None).Run);
+
+    [Theory]
+    [MemberData(nameof(OfTheVoterHost))]
+    public void The_simulation_finds_a_voter_host_that(string mutant)
+    {
+        ShellMutant bug = Enum.Parse<ShellMutant>(mutant);
+        Find(mutant, Registers(bug, bug), Registers(bug, ShellMutant.None).Run);
+    }
 
     [Fact]
     public void Each_fault_profile_belongs_to_a_mutant_or_has_its_own_test() =>
-        Assert.Empty(FaultProfile.Names.Except([.. NamesOf<Mutant>(), .. NamesOf<RuntimeBug>(), .. ProfilesWithTests]));
+        Assert.Empty(FaultProfile.Mutants.Except([.. NamesOf<Mutant>(), .. NamesOf<RuntimeBug>()]));
 
     private static IEnumerable<string> NamesOf<T>()
         where T : struct, Enum => Enum.GetNames<T>().Where(name => name != nameof(Mutant.None));
 
-    private void Find(string name, Mutant mutant, RuntimeBug runtime)
+    private static Dictionary<string, string> ReadFiles([CallerFilePath] string source = "") => Directory
+        .GetFiles(Path.Combine(Path.GetDirectoryName(source)!, "Mutants"))
+        .SelectMany(static path => File.ReadLines(path)
+            .Where(static line => line.Length > 0 && char.IsLetter(line[0]))
+            .Select(line => (line.Split(':')[0], Path.GetFileName(path))))
+        .ToDictionary();
+
+    private static Search Registers(ShellMutant profile, ShellMutant bug) =>
+        new(2000, typeof(SimulationException), (seed, _) => RegisterSimulation.Run(seed, plan => plan.For(profile) with { Mutant = bug }));
+
+    private static void RunFollower(ulong seed)
     {
-        ulong from = (ulong)(SeedRun.Setting("GRID_FROM") ?? FirstSeeds.GetValueOrDefault(name, 1));
-        PagePool pages = new();
-        for (ulong seed = from; seed < from + SeedsMax; seed++)
+        using FollowSimulation simulation = new(seed);
+        simulation.Run();
+    }
+
+    private static void RunRegions(int seed)
+    {
+        EpochSimulation.Run(seed);
+        using RegionSimulation simulation = new(seed);
+        simulation.Run();
+    }
+
+    private Search Cluster(string profile, RuntimeBug bug) => new(
+        MaxClusterSeeds,
+        typeof(SimulationException),
+        (seed, endMs) => Simulator.RunUntil(endMs, seed, plan => FaultProfile.For(profile, plan) with { Broken = bug }, _pages));
+
+    /// <summary>Finds a seed that fails with the bug, and that gets past the failure without it.</summary>
+    private void Find(string name, Search search, Simulate withoutBug, Mutant mutant = Mutant.None)
+    {
+        ulong first = (ulong)(Seeds.Setting("GRID_FROM") ?? FirstSeeds.GetValueOrDefault(name, 1));
+        for (ulong seed = first; seed < first + (ulong)search.MaxSeeds; seed++)
         {
             Replication.Mutants.Made = mutant;
-            Exception? found = Record.Exception(() => Simulator.Run(seed, plan => FaultProfile.For(name, plan) with { Broken = runtime }, explain: false, pages));
+            Exception? found = Record.Exception(() => search.Run(seed, long.MaxValue));
             Replication.Mutants.Made = Mutant.None;
             if (found is null)
                 continue;
-            SimulationException violation = Assert.IsType<SimulationException>(found);
-            output.WriteLine($"seed {seed}, from {from} on: {violation.Message}");
-
-            // Without the mutant, the seed must get past that time.
-            Simulator.RunUntil(violation.AtMs, seed, plan => FaultProfile.For(name, plan), pages);
+            output.WriteLine($"seed {seed}, from {first} on: {found.Message}");
+            Assert.IsType(search.Failure, found, exactMatch: false);
+            withoutBug(seed, (found as SimulationException)?.AtMs ?? long.MaxValue);
             return;
         }
 
-        Assert.Fail($"{SeedsMax} seeds from {from} on passed with the mutant.");
+        Assert.Fail($"{search.MaxSeeds} seeds from {first} on passed with the mutant.");
     }
+
+    /// <summary>A simulation, the number of seeds within which it must detect a bug, and the exception with which it reports one.</summary>
+    private sealed record Search(int MaxSeeds, Type Failure, Simulate Run);
 }

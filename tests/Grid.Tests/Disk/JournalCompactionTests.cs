@@ -30,7 +30,7 @@ public sealed class JournalCompactionTests
     public void Crashes_and_disk_failures_during_compactions_lose_no_persisted_data()
     {
         PagePool pages = new();
-        long seeds = SeedRun.Setting("GRID_SEEDS") ?? 300;
+        long seeds = Seeds.Count(300);
         for (ulong seed = 1; seed <= (ulong)seeds; seed++)
         {
             Exception? failure = Record.Exception(() => JournalRun.Run(seed, pages, compacts: true));

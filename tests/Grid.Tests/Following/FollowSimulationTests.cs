@@ -17,8 +17,8 @@ public sealed class FollowSimulationTests
     [Fact]
     public void A_link_applies_each_change_once_under_random_faults()
     {
-        FollowSimulation[] runs = [.. Enumerable.Range(1, (int)(SeedRun.Setting("GRID_SEEDS") ?? 40))
-            .Select(static seed => Run(new FollowSimulation((ulong)seed) { HasSlowDisks = seed % 2 == 0 }, $"Seed {seed}"))];
+        List<FollowSimulation> runs = [];
+        Seeds.Run(40, seed => runs.Add(Run(new FollowSimulation(seed) { HasSlowDisks = seed % 2 == 0 }, $"Seed {seed}")));
         Assert.Contains(runs, static run => run is { IsForced: true, Resumptions: > 0 });
         Assert.Contains(runs, static run => run is { IsForced: false, Resumptions: > 0 });
     }

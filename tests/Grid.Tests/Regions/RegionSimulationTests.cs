@@ -1,19 +1,20 @@
 using Grid.Tests.Regions.Simulated;
+using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Regions;
 
 public sealed class RegionSimulationTests
 {
-    private static int Seeds => int.TryParse(Environment.GetEnvironmentVariable("GRID_SEEDS"), out int seeds) ? seeds : 40;
+    private const int RandomSeeds = 40;
 
     [Fact]
-    public void A_follower_applies_every_write_once_and_no_half_transaction() => Assert.All(Enumerable.Range(1, Seeds), static seed =>
+    public void A_follower_applies_every_write_once_and_no_half_transaction() => Seeds.Run(RandomSeeds, static seed =>
     {
-        using RegionSimulation simulation = new(seed);
+        using RegionSimulation simulation = new((int)seed);
         simulation.Run();
     });
 
     [Fact]
-    public void Two_clusters_keep_their_epochs_apart() => Assert.All(Enumerable.Range(1, Seeds), EpochSimulation.Run);
+    public void Two_clusters_keep_their_epochs_apart() => Seeds.Run(RandomSeeds, static seed => EpochSimulation.Run((int)seed));
 }

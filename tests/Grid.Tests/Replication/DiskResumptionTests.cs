@@ -2,6 +2,7 @@ using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
+using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Replication;
@@ -13,11 +14,8 @@ public sealed class DiskResumptionTests
     private static readonly ShardRecord Record = ShardRecord.Fresh(0, Guid.NewGuid(), Guid.NewGuid()).WithPrimary(Copy, 5, [], Guid.NewGuid());
 
     [Fact]
-    public void No_position_of_an_abandoned_history_is_accepted_in_the_simulation()
-    {
-        for (int seed = 1; seed <= 100; seed++)
-            new RollbackSimulation(seed).Run();
-    }
+    public void No_position_of_an_abandoned_history_is_accepted_in_the_simulation() =>
+        Seeds.Run(100, static seed => new RollbackSimulation((int)seed).Run());
 
     [Theory]
     [InlineData(-3600, 0)]

@@ -1,7 +1,10 @@
+using Grid.Formats.Operations;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Storage;
+using Grid.Tests.Simulation.Pairs;
 using Grid.Tests.Simulation.Port;
+using Grid.Tests.Simulation.Stores;
 
 namespace Grid.Tests.Simulation;
 
@@ -55,6 +58,34 @@ internal static partial class FaultProfile
 
     /// <summary>Redis clients use the ports of all silos while primaries are replaced often.</summary>
     public const string RedisPort = "RedisPort";
+
+    /// <summary>Copies are taken over between two items of a frame, while connections break.</summary>
+    public const string FrameTakeovers = "FrameTakeovers";
+
+    /// <summary>One silo lacks duplex connections until it is upgraded, while connections break.</summary>
+    public const string MixedVersions = "MixedVersions";
+
+    /// <summary>The large writes of one shard take long to reach its replicas.</summary>
+    public const string SlowShard = "SlowShard";
+
+    /// <summary>A write-behind keyspace has a faulty database, while silos crash and primaries are deposed.</summary>
+    public const string WriteBehind = "WriteBehind";
+
+    /// <summary>As <see cref="WriteBehind"/>, with a write-through keyspace.</summary>
+    public const string WriteThrough = "WriteThrough";
+
+    /// <summary>A write-behind keyspace has a faulty database, while silos lose power.</summary>
+    public const string PersistedWriteBehind = "PersistedWriteBehind";
+
+    /// <summary>As <see cref="PersistedWriteBehind"/>, with a write-through keyspace.</summary>
+    public const string PersistedWriteThrough = "PersistedWriteThrough";
+
+    private static readonly string[] WithTests =
+    [
+        Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
+        PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedVersions, SlowShard, WriteBehind, WriteThrough,
+        PersistedWriteBehind, PersistedWriteThrough,
+    ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
     private static readonly Dictionary<string, KeyspaceBounds> SmallCaches = new()
@@ -271,6 +302,18 @@ internal static partial class FaultProfile
             RedisPort, "PortIgnoresSharedKeys", "PushOvertakesWrites", "ExecIgnoresWatch", "DropsUnwantedPop", "InvitesRetryOfUnknownWrite",
             "RepeatsUnknownScripts", "IgnoresPushForBlocked",
         ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)))),
+        ([FrameTakeovers, "TakesItemsAfterTakeover", "DropsRestOfFrame", "RefusesWrongLink"], FrameWorkload.WithTakeovers),
+        ([MixedVersions, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithOlderSilo),
+        ([SlowShard, "WaitsForSlowLink", "MergesShardsInResponse"], FrameWorkload.WithSlowShard),
+        ([WriteBehind, "ForgetsMarks", "SendsUncommitted"], plan => StoreWorkload.AddTo(plan, StoreMode.WriteBehind)),
+        ([WriteThrough, "DecidesBeforeStoring", "SkipsUndo", "UndoesWithoutOldValue"],
+            plan => StoreWorkload.AddTo(plan, StoreMode.WriteThrough)),
+        ([PersistedWriteBehind], plan => PowerLosses(StoreWorkload.AddTo(plan, StoreMode.WriteBehind))),
+        ([PersistedWriteThrough], plan => PowerLosses(StoreWorkload.AddTo(plan, StoreMode.WriteThrough))),
+        ([
+            "OvertakesDeferred", "InstallsStaleLoad", "LoadsUnsavedDelete", "ReadsMissAsAbsent", "TrustsGuess", "MarksNoCommands",
+            "UnmarksRewrittenKey", "EvictsUnsaved", "ExpiresUnsaved", "TrustsFailedBatch", "FlushesWithoutBatchInFlight",
+        ], plan => Reliable(StoreWorkload.AddTo(plan, StoreMode.WriteBehind))),
         (["LeavesInboxOpen"], plan => HandOvers(plan) with { Paths = [ClientPath.GrainCalls], NemesisMs = 200 }),
         (["ReadsWithoutLease"], plan => Depositions(plan) with { Paths = [ClientPath.Connections], Readers = 1 }),
         (["IgnoresDraining"], plan => plan with { PlacementChangeMs = 150, NemesisMs = 300 }),
@@ -301,11 +344,12 @@ internal static partial class FaultProfile
         }),
     ];
 
-    /// <summary>The first name of each profile.</summary>
-    public static IEnumerable<string> All => ByName.Select(profile => profile.Names[0]);
+    /// <summary>The first name of each profile that has no test of its own.</summary>
+    public static IEnumerable<string> WithoutTests =>
+        ByName.Where(static profile => !profile.Names.Intersect(WithTests).Any()).Select(static profile => profile.Names[0]);
 
-    /// <summary>All names: those of the mutants and the constants above.</summary>
-    public static IEnumerable<string> Names => ByName.SelectMany(profile => profile.Names);
+    /// <summary>The names of the mutants that have a profile.</summary>
+    public static IEnumerable<string> Mutants => ByName.SelectMany(static profile => profile.Names).Except(WithTests);
 
     /// <summary>Applies a mutant's profile to a plan. The plan's parameters are unchanged if the mutant has no profile.</summary>
     public static SimPlan For(string name, SimPlan plan)

@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Records;
+using Grid.Tests.Simulation.Stores;
 
 namespace Grid.Tests.Simulation;
 
@@ -52,17 +53,21 @@ internal sealed partial class Oracle
         Require(header.Epoch == primary.Core.Epoch, $"9: a reply of epoch {header.Epoch} in epoch {primary.Core.Epoch}");
         Term term = _terms[primary.Core.Epoch];
         List<WireResult> results = call.ReadResults(reply);
+        if (header.RefusedForReplicas && call.Operations.Any(UsesStore))
+            world.Count("Deferred");
         Require(results.Count == call.Operations.Count, $"10: {results.Count} results for {call}");
 
         // An operation behind an overdue lock is also rejected at once, and so is a persisted write that an in-sync copy would hold up.
         bool awaitsCopy = call.Header.Durability == WriteDurability.Persisted
             && results is [{ Value: { } reason }] && reason.Contains("in-sync copy", StringComparison.Ordinal);
         if (results is [{ Status: OperationStatus.Overloaded }] && arrival.Step == world.Steps && !awaitsCopy
-            && !term.Model.Transactions.Unfinished.Any())
+            && !UsesStore(call.Operations[0]) && !term.Model.Transactions.Unfinished.Any())
             CheckRefusal(primary, call);
         for (int i = 0; i < results.Count; i++)
         {
             world.Count($"Result{results[i].Status}");
+            if (UsesStore(call.Operations[i]))
+                continue;
             if (results[i].Status is OperationStatus.NotEnoughReplicas or OperationStatus.Overloaded or OperationStatus.Invalid or OperationStatus.Overtaken or OperationStatus.SessionExpired or OperationStatus.NotOnDisk)
                 continue;
             Require(
@@ -85,8 +90,12 @@ internal sealed partial class Oracle
             CheckEnoughMembers(primary, call);
     }
 
+    /// <summary>The result of such an operation also depends on the database, so <see cref="StoreWorkload"/> checks it.</summary>
+    private static bool UsesStore(WireOperation operation) => operation.Keyspace == StoreWorkload.Keyspace;
+
     private static bool HasChangedData(WireOperation operation, WireResult result) =>
-        result.Status == OperationStatus.Ok && operation.IsWrite && (operation.Kind != OperationKind.Clear || result.Number > 0);
+        result.Status == OperationStatus.Ok && operation.IsWrite && !UsesStore(operation)
+        && (operation.Kind != OperationKind.Clear || result.Number > 0);
 
     /// <summary>
     /// A clear of a keyspace that does not exist succeeds without a mutation, so its retry can take effect while the first reply still waits.

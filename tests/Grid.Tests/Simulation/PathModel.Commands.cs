@@ -46,8 +46,8 @@ internal sealed partial class PathModel
     private string? ApplySet((int Keyspace, string Key) entry, in KeyChange change, TrueMutation mutation)
     {
         string value = Encoding.Latin1.GetString(change.Body);
-        _entries[entry] = (value, mutation.Version, 0);
-        Times?.Note(_names[entry.Keyspace], mutation with { Kind = MutationKind.Set, Key = entry.Key, ExpiryUnixMs = 0 });
+        _entries[entry] = (value, mutation.Version, change.ExpiryUnixMs);
+        Times?.Note(_names[entry.Keyspace], mutation with { Kind = MutationKind.Set, Key = entry.Key, ExpiryUnixMs = change.ExpiryUnixMs });
         return NoteWrite(entry.Keyspace, entry.Key, value, mutation);
     }
 

@@ -28,7 +28,7 @@ internal sealed record TrueMutation(LogPosition At, byte[] Bytes, MutationKind K
             KeyChange change = KeyChange.Read(ref changes);
 
             // The key of a transaction's record starts with its kind.
-            if (!Enum.IsDefined((TransactionRecordKind)change.Key[0]))
+            if (!Enum.IsDefined((TransactionRecordKind)change.Key[0]) && !UnsavedMark.TryReadKey(change.Key, out _))
                 keys.Add((change.Keyspace, Encoding.UTF8.GetString(change.Key)));
         }
 

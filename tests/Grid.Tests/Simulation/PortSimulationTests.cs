@@ -17,15 +17,8 @@ public sealed class PortSimulationTests(ITestOutputHelper output)
     [Fact]
     public void Redis_commands_are_atomic_and_ordered_and_take_effect_once_through_failovers()
     {
-        ulong first = (ulong)(SeedRun.Setting("GRID_FROM") ?? 1);
-        SeedRun run = new SeedRun(first, SeedRun.Setting("GRID_SEEDS") ?? RandomSeeds, Plan).Go(brokenMax: 5);
-        output.WriteLine(run.ToString());
-        Assert.True(run.Broken.Count == 0, run.Violations);
-        Assert.All(Events, what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done / 2, $"{what}: {run}"));
+        SeedRun.Pass(output, RandomSeeds, Plan).Expect(timesPerSeed: 0.5, Events);
     }
-
-    [Fact]
-    public void A_seed_determines_a_run_with_Redis_clients() => Assert.Equal(Simulator.Run(1, Plan).Fingerprint, Simulator.Run(1, Plan).Fingerprint);
 
     private static SimPlan Plan(SimPlan plan) => FaultProfile.For(FaultProfile.RedisPort, plan);
 }

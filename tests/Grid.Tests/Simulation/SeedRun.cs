@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Grid.Node.Snapshots;
 using Grid.Storage;
+using Xunit;
 
 namespace Grid.Tests.Simulation;
 
@@ -12,12 +13,12 @@ namespace Grid.Tests.Simulation;
 /// </summary>
 internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? change = null)
 {
+    private const int MaxBroken = 5;
+
     private readonly Lock _lock = new();
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, SimulationException> _broken = [];
     private long _taken;
-    private int _brokenMax;
-    private bool _explain;
 
     /// <summary>The number of seeds that ran to completion.</summary>
     public long Done { get; private set; }
@@ -41,24 +42,16 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
     /// <summary>A one-line summary of the run's cost.</summary>
     public string Cost => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Done} seeds, {Steps} steps in {Took.TotalSeconds:F0} s on {Environment.ProcessorCount} CPUs, {ProcessCpuTime.TotalSeconds:F0} s of CPU time, other tests' included");
+        $"{Done} seeds, {Steps} steps in {Took.TotalSeconds:F0} s on {Environment.ProcessorCount} CPUs, "
+        + $"{ProcessCpuTime.TotalSeconds:F0} s of CPU time, other tests' included");
 
-    /// <summary>The violations found, by seed.</summary>
-    public IReadOnlyDictionary<ulong, SimulationException> Broken => _broken;
+    /// <summary>Runs the seeds that <see cref="Seeds"/> selects, and fails with the violations found.</summary>
+    public static SeedRun Pass(ITestOutputHelper output, long seeds, Func<SimPlan, SimPlan> change) =>
+        new SeedRun(Seeds.First, Seeds.Count(seeds), change).Pass(output);
 
-    /// <summary>The first violation with its transcript, and the start of the others.</summary>
-    public string Violations =>
-        string.Join("\n\n", _broken.Values.Select(static (broken, i) => i == 0 ? broken.Message : string.Join('\n', broken.Message.Split('\n').Take(3))));
-
-    /// <summary>Returns the numeric value of an environment variable, or null if it has none.</summary>
-    public static long? Setting(string variable) =>
-        long.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out long value) ? value : null;
-
-    /// <summary>Runs the seeds, stopping early when <paramref name="brokenMax"/> of them have failed.</summary>
-    public SeedRun Go(int brokenMax = 1, bool explain = true)
+    /// <summary>Runs the seeds, and fails with the first violation, its transcript, and the start of a few others.</summary>
+    public SeedRun Pass(ITestOutputHelper output)
     {
-        _brokenMax = brokenMax;
-        _explain = explain;
         long began = Stopwatch.GetTimestamp();
         TimeSpan cpuTimeBefore = Environment.CpuUsage.TotalTime;
         Thread[] workers = [.. Enumerable.Range(0, Environment.ProcessorCount).Select(_ => new Thread(Work))];
@@ -68,8 +61,16 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
             worker.Join();
         Took = Stopwatch.GetElapsedTime(began);
         ProcessCpuTime = Environment.CpuUsage.TotalTime - cpuTimeBefore;
+        output.WriteLine(ToString());
+        IEnumerable<string> violations =
+            _broken.Values.Select(static (broken, i) => i == 0 ? broken.Message : string.Join('\n', broken.Message.Split('\n').Take(3)));
+        Assert.True(_broken.Count == 0, string.Join("\n\n", violations));
         return this;
     }
+
+    /// <summary>Checks that each event has happened more often than a given average, so that the test has exercised it.</summary>
+    public void Expect(double timesPerSeed, params string[] events) =>
+        Assert.All(events, what => Assert.True(_counts.GetValueOrDefault(what) > timesPerSeed * Done, $"{what} is too rare: {this}"));
 
     public override string ToString()
     {
@@ -87,7 +88,7 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
         {
             try
             {
-                Note(Simulator.Run(seed, change, _explain, pages));
+                Note(Simulator.Run(seed, change, pages: pages));
             }
             catch (SimulationException broken)
             {
@@ -102,7 +103,7 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
         lock (_lock)
         {
             seed = from + (ulong)_taken;
-            return _taken < seeds && _broken.Count < _brokenMax && _taken++ >= 0;
+            return _taken < seeds && _broken.Count < MaxBroken && _taken++ >= 0;
         }
     }
 

@@ -3,7 +3,9 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node;
+using Grid.Node.Copies;
 using Grid.Node.Primaries;
+using Grid.Node.Stores;
 using Grid.Silo.Telemetry;
 
 namespace Grid.Tests.Simulation;
@@ -14,8 +16,7 @@ internal sealed class SimFront(SimSilo silo)
     /// <summary>Counts operations without publishing them.</summary>
     public static OperationMeter Meter => OperationMeter.Unpublished;
 
-    public GridNode Node { get; } = SimSettings.CreateNode(
-        silo.World, silo.Name, new SimSettings(silo.World.Plan.Shards, () => (silo.PrimaryOptions, silo.ReplicaOptions)), silo);
+    public GridNode Node { get; } = CreateNode(silo);
 
     /// <summary>Forwards the batches of shards on other silos.</summary>
     public SimGrainCalls Elsewhere { get; } = new(silo.World, silo);
@@ -48,6 +49,21 @@ internal sealed class SimFront(SimSilo silo)
         }
 
         return reply;
+    }
+
+    /// <summary>Creates a node on the world's memory and random numbers, and on the silo's clock.</summary>
+    private static GridNode CreateNode(SimSilo silo)
+    {
+        World world = silo.World;
+        NodeEnvironment environment = new()
+        {
+            Now = () => world.Now(silo),
+            Hash = ShardHash.Shard,
+            Route = RoutingExtensions.ShardOf,
+            Background = new SimTurns(silo),
+            Stores = world.Database?.Connect(silo) ?? new NodeStores(),
+        };
+        return new GridNode(new CopyHost(silo.Name, world.Pages) { Entropy = world.Random }, new SimSettings(silo), environment);
     }
 }
 

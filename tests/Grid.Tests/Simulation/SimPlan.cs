@@ -1,3 +1,4 @@
+using Grid.Formats.Operations;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
@@ -47,6 +48,15 @@ internal sealed record SimPlan
     /// The fraction of bursts that belong to <see cref="ListWorkload"/>. If it is not 0, the batches of the other workloads cross shards too.
     /// </summary>
     public double Transactions { get; init; }
+
+    /// <summary>
+    /// Whether commands travel through the real lines and frames to real replica hosts. The other runs use a <see cref="Pipe"/> and the
+    /// bare replica, because only those can lose or corrupt a single item, keep a replaced owner running, and use disks and delta syncs.
+    /// </summary>
+    public bool HasPairs { get; init; }
+
+    /// <summary>The mode of the keyspace that has a backing store, or null if there is none.</summary>
+    public StoreMode? Store { get; init; }
 
     /// <summary>Runs before the random faults begin.</summary>
     public Action<World>? Script { get; init; }

@@ -24,7 +24,11 @@ internal sealed partial class SimPrimary
     /// <summary>The end of the log before the steps since the last turn, whose effects may have been deferred.</summary>
     public long DeferredFromOffset { get; private set; } = long.MaxValue;
 
-    IFlushable IShardOwner.Links => this;
+    IFlushable IShardOwner.Links => (IFlushable?)Silo.Pairs?.Flush ?? this;
+
+    bool IShardOwner.ExpectTurn() => !_gone && _pairLinks?.ExpectTurn() == true;
+
+    void IShardOwner.EndTurn() => _pairLinks!.EndTurn();
 
     void IFlushable.Flush() => HasUnflushedItems = false;
 
@@ -34,10 +38,11 @@ internal sealed partial class SimPrimary
         Send(silo, attach, item);
     }
 
-    /// <summary>Some links use Orleans streams, which need a turn.</summary>
+    /// <summary>Opening a link needs a turn, and so do the links that use Orleans streams.</summary>
     bool IShardOwner.TrySendInline(string silo, long attach, PooledBuffer item)
     {
-        if ((attach + Token + Silo.Index) % 4 == 0)
+        bool needsTurn = _pairLinks is null ? (attach + Token + Silo.Index) % 4 == 0 : !_pairLinks.IsOpen(silo, attach);
+        if (needsTurn)
             return false;
         Send(silo, attach, item);
         return true;
@@ -162,6 +167,7 @@ internal sealed partial class SimPrimary
     void IPrimaryOutput.AbandonLink(string silo)
     {
         CheckTurn();
+        _pairLinks?.Close(silo);
         CommandPipe(silo).Clear();
         SnapshotPipe(silo).Clear();
         Job?.Forget(silo);
@@ -208,6 +214,12 @@ internal sealed partial class SimPrimary
 
     private void Send(string silo, long attach, PooledBuffer item)
     {
+        if (_pairLinks is not null)
+        {
+            _pairLinks.Send(silo, attach, item);
+            return;
+        }
+
         HasUnflushedItems = true;
         Damage(item, silo);
         CommandPipe(silo).Send(item, attach, () => ItemSent(silo, attach));

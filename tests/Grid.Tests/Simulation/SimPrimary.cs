@@ -4,6 +4,7 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
+using Grid.Tests.Simulation.Pairs;
 using Grid.Transport;
 
 namespace Grid.Tests.Simulation;
@@ -15,6 +16,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     private readonly World _world;
     private readonly Oracle _oracle;
     private readonly SimWorker _worker;
+    private readonly PairLinks? _pairLinks;
     private readonly Dictionary<string, Pipe> _commands = [];
     private readonly Dictionary<string, Pipe> _snapshots = [];
     private readonly Dictionary<(string, long), ReplicaCapabilities> _attached = [];
@@ -38,6 +40,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         Token = token;
         Options = slot.Silo.PrimaryOptions;
         _worker = new SimWorker(this);
+        _pairLinks = Silo.Pairs is { } pairs ? new PairLinks(this, pairs) : null;
         Host = Silo.Front.Node.CreatePrimary(copy, token, record, this, SimCommands.Host, turns: this, _worker);
     }
 
@@ -225,6 +228,8 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         Silo.Front.Shards.Remove(Host);
         foreach (Pipe pipe in _commands.Values.Concat(_snapshots.Values))
             pipe.Clear();
+        if (Silo.Up)
+            _pairLinks?.CloseAll();
         Job?.Dispose();
         Silo.Places.Release(this);
     }

@@ -22,15 +22,22 @@ internal sealed partial class SimReplica : IReplicaOutput
     private long _attachedAtMs;
     private Guid _coming;
 
-    public SimReplica(Slot slot, ShardCopy copy, long token)
+    public SimReplica(Slot slot, ShardCopy copy)
     {
         _slot = slot;
         _world = slot.Silo.World;
         Options = slot.Silo.ReplicaOptions;
-        Core = new ShardReplica(copy, token, slot.LastAttach, Options, _world.Random, this);
+        Core = slot.Hosted is { } hosted
+            ? StartHost(hosted)
+            : new ShardReplica(copy, copy.TakeOwnership(), slot.LastAttach, Options, _world.Random, this);
     }
 
-    public ShardReplica Core { get; }
+    /// <summary>The state machine. One that a host creates may attach before the constructor has returned.</summary>
+    public ShardReplica Core
+    {
+        get => field ?? _slot.Hosted!.Replica!;
+        private init;
+    }
 
     public ReplicaOptions Options { get; private set; }
 
@@ -70,20 +77,29 @@ internal sealed partial class SimReplica : IReplicaOutput
 
     public void OnPersisted() => Turn(() => Core.OnPersisted(Now));
 
-    public void Tick() => Turn(() =>
+    public void Tick()
     {
+        if (_gone)
+            return;
         bool isLinked = Core.Phase != ReplicaPhase.Detached;
-        Core.Tick(Now);
+        if (_host?.TryTick() != true)
+            Turn(() => Core.Tick(Now));
         if (isLinked && Core.Phase == ReplicaPhase.Detached)
             _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "it has heard nothing");
         if (_world.Plan.Broken.HasFlag(RuntimeBug.ExpiresAtReplicas))
             Core.Copy.Store.FindExpired(Now.UnixMs, 64, new Expirer());
-    });
+    }
 
     public void OnItem(ReadOnlySpan<byte> item, bool isSnapshot)
     {
         if (_gone)
             return;
+        if (_host is not null)
+        {
+            _ = _host.QueueSnapshotItem(SimFront.HandOver(item), start: 0);
+            return;
+        }
+
         _world.Touch(_slot.Shard);
         bool isStrange = IsStrange(item);
         State before = Shown;
@@ -117,14 +133,17 @@ internal sealed partial class SimReplica : IReplicaOutput
     {
         if (_gone)
             return;
-        Core.Dispose();
+        if (_host is null)
+            Core.Dispose();
+        else
+            _host.Release();
         _gone = true;
         _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "another replica works on the copy");
         if (_slot.Coming?.Name.CopyId == _coming)
             _slot.Coming = null;
     }
 
-    void IReplicaOutput.Attach(AttachRequest request)
+    public void Attach(AttachRequest request)
     {
         AttachedFaulted = Core.IsFaulted;
         if (!_reported)
@@ -187,7 +206,7 @@ internal sealed partial class SimReplica : IReplicaOutput
 
     void IReplicaOutput.BeginDelta(long attach) => BeginDelta(attach);
 
-    void IReplicaOutput.Dismiss()
+    public void Dismiss()
     {
         _world.Oracles[_slot.Shard].NoteCause(Silo.Name, "dismissed");
         _world.Count("ReplicaDismissed");
@@ -230,7 +249,10 @@ internal sealed partial class SimReplica : IReplicaOutput
         if (_gone)
             return;
         _world.Touch(_slot.Shard);
-        action();
+        if (_host is null)
+            action();
+        else
+            _host.Run((_, _) => action());
         _slot.LastAttach = Core.AttachNumber;
     }
 }

@@ -61,7 +61,7 @@ internal sealed class SimRoutes
         if (silo is not { Up: true } || silo == _home)
             return null;
         if (_path != ClientPath.Bundles && _connections.GetValueOrDefault(silo) is not { IsOpen: true })
-            _connections[silo] = new SimConnection(_world, _home, _scheduler, silo).Client;
+            _connections[silo] = SimConnection.Open(_home, _scheduler, silo);
         if (_routes.GetValueOrDefault(silo) is { IsBroken: false } route)
             return route;
         BundleChannel bundles = new(new SimBundleCalls(_world, _home, silo), new ShardRouter(_grains), _maxBundles, _scheduler, new MonotonicClock(_scheduler));

@@ -2,6 +2,7 @@ using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
+using Grid.Tests.Simulation.Pairs;
 
 namespace Grid.Tests.Simulation;
 
@@ -26,6 +27,7 @@ internal sealed class SimSilo
             AddSlot(shard);
         Scheduler = new SimScheduler(world, this);
         Front = new SimFront(this);
+        Pairs = world.Plan.HasPairs ? new SimPairs(this) : null;
         Known = new SimSilo?[world.Plan.Shards];
         SimRandom random = world.RandomOf($"silo {index} {generation}");
         SlowFactor = random.Chance(world.Plan.SlowSilo) ? random.Between(2, 15) : 1;
@@ -81,6 +83,9 @@ internal sealed class SimSilo
     public SimScheduler Scheduler { get; }
 
     public SimFront Front { get; }
+
+    /// <summary>Null unless the plan has pairs.</summary>
+    public SimPairs? Pairs { get; }
 
     public Places Places { get; }
 
@@ -182,6 +187,7 @@ internal sealed class SimSilo
     {
         Up = false;
         Disk?.Stop();
+        Pairs?.Sender.Dispose();
         foreach (Slot slot in _slots)
             slot.Drop();
     }
@@ -245,6 +251,7 @@ internal sealed class SimSilo
 
     private void Tick()
     {
+        Pairs?.Tick();
         foreach (Slot slot in _slots)
         {
             slot.Tick();

@@ -4,10 +4,7 @@ using Xunit;
 
 namespace Grid.Tests.Simulation;
 
-/// <summary>
-/// Runs the simulation over many seeds. <c>GRID_SEEDS=n</c> runs n seeds starting at <c>GRID_FROM</c>, and <c>GRID_SEED=s</c> runs only
-/// seed s. Add <c>GRID_WEATHER=mutant</c> to use the fault profile of that mutant.
-/// </summary>
+/// <summary>Runs the simulation over many <see cref="Seeds"/>. Add <c>GRID_WEATHER=name</c> to use a fault profile.</summary>
 public sealed class SimulationTests(ITestOutputHelper output)
 {
     /// <summary>The number of random plans. The nightly run uses more.</summary>
@@ -25,23 +22,21 @@ public sealed class SimulationTests(ITestOutputHelper output)
     private const int SeedsWithCommands = 12;
     private const int SeedsOfCallers = 40;
     private const int SeedsPerProfile = 2;
-    private const int BrokenMax = 5;
 
     /// <summary>The seeds, split into parts that are short enough not to look like a hang.</summary>
     public static TheoryData<long, long> Parts
     {
         get
         {
-            long? one = SeedRun.Setting("GRID_SEED");
-            long from = one ?? SeedRun.Setting("GRID_FROM") ?? 1, seeds = one is null ? SeedRun.Setting("GRID_SEEDS") ?? SeedsInCi : 1;
+            long seeds = Seeds.Count(SeedsInCi);
             TheoryData<long, long> parts = [];
             for (long done = 0; done < seeds; done += SeedsInOnePart)
-                parts.Add(from + done, Math.Min(SeedsInOnePart, seeds - done));
+                parts.Add((long)Seeds.First + done, Math.Min(SeedsInOnePart, seeds - done));
             return parts;
         }
     }
 
-    public static TheoryData<string> Profiles => [.. FaultProfile.All];
+    public static TheoryData<string> Profiles => [.. FaultProfile.WithoutTests];
 
     [Theory]
     [MemberData(nameof(Parts))]
@@ -51,7 +46,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
         // A mutant's seeds must replay as in its own test, so only random plans get delta syncs here.
         SeedRun run = new((ulong)from, seeds, plan => FaultProfile.For(profile, plan with { Delta = profile == "" && plan.ChaosMs % 2 == 0 }));
-        Pass(run);
+        run.Pass(output);
         TestContext.Current.SendDiagnosticMessage($"Simulation, from seed {from} on: {run.Cost}");
 
         // A checker that abandons most histories as too long proves nothing.
@@ -61,52 +56,45 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void With_any_desired_placement_no_acknowledged_write_is_lost_and_all_replicas_reach_it()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? PlacementSeeds, plan => FaultProfile.For(FaultProfile.Placements, plan));
-        Pass(run);
+        SeedRun run = SeedRun.Pass(output, PlacementSeeds, plan => FaultProfile.For(FaultProfile.Placements, plan));
         TestContext.Current.SendDiagnosticMessage($"Simulation, where replicas are wanted here and there: {run.Cost}");
     }
 
     [Fact]
     public void After_an_accepted_loss_the_shard_continues_in_a_new_lineage_without_old_data()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithLosses, plan => FaultProfile.For(FaultProfile.Losses, plan));
-        Pass(run);
-        Assert.True(run.Counts["LossAccepted"] > run.Done / 2, $"{run}");
+        SeedRun run = SeedRun.Pass(output, SeedsWithLosses, plan => FaultProfile.For(FaultProfile.Losses, plan));
+        run.Expect(timesPerSeed: 0.5, "LossAccepted");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with losses that are accepted: {run.Cost}");
     }
 
     [Fact]
     public void Where_some_want_Zstandard_and_some_cannot_read_it_each_cohort_and_link_gets_what_all_of_it_decodes()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithZstd, static plan => plan with { Zstd = true });
-        Pass(run);
-        Assert.All(["SnapshotZstd", "SnapshotLz4", "SnapshotPlain"], codec => Assert.True(run.Counts.GetValueOrDefault(codec) > run.Done / 4, $"{run}"));
+        SeedRun run = SeedRun.Pass(output, SeedsWithZstd, static plan => plan with { Zstd = true });
+        run.Expect(timesPerSeed: 0.25, "SnapshotZstd", "SnapshotLz4", "SnapshotPlain");
     }
 
     [Fact]
     public void A_copy_with_rolled_back_writes_is_patched_to_the_exact_state_or_not_used()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDeltas, plan => FaultProfile.For(FaultProfile.Deltas, plan));
-        Pass(run);
-        Assert.All(
-            ["ReplicaDeltaEnded", "DeltaOfRolledBackCopy", "ReplicaDeltaDropped"],
-            what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done / 2, $"{what}: {run}"));
+        SeedRun run = SeedRun.Pass(output, SeedsWithDeltas, plan => FaultProfile.For(FaultProfile.Deltas, plan));
+        run.Expect(timesPerSeed: 0.5, "ReplicaDeltaEnded", "DeltaOfRolledBackCopy", "ReplicaDeltaDropped");
     }
 
     [Fact]
     public void A_copy_from_disk_with_an_uncommitted_tail_is_patched_and_no_persisted_write_is_lost()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDeltas / 2, static plan => FaultProfile.For(FaultProfile.Power, plan) with { Delta = true });
-        Pass(run);
-        Assert.All(["ReplicaDeltaEnded", "DeltaOfCopyWithTail"], what => Assert.True(run.Counts.ContainsKey(what), $"{what}: {run}"));
+        SeedRun run =
+            SeedRun.Pass(output, SeedsWithDeltas / 2, static plan => FaultProfile.For(FaultProfile.Power, plan) with { Delta = true });
+        run.Expect(timesPerSeed: 0, "ReplicaDeltaEnded", "DeltaOfCopyWithTail");
     }
 
     [Fact]
     public void A_shard_that_loses_its_first_primary_before_any_write_restarts_empty_and_loses_nothing()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? BootstrapSeeds, plan => FaultProfile.For(FaultProfile.Founding, plan));
-        Pass(run);
-        Assert.True(run.Counts["EmptyRestarts"] > run.Done / 2, $"{run}");
+        SeedRun run = SeedRun.Pass(output, BootstrapSeeds, plan => FaultProfile.For(FaultProfile.Founding, plan));
+        run.Expect(timesPerSeed: 0.5, "EmptyRestarts");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with first primaries that are lost: {run.Cost}");
     }
 
@@ -115,75 +103,65 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [InlineData(FaultProfile.Power)]
     public void Money_is_conserved_and_each_element_is_popped_once_through_failovers_and_full_syncs(string profile)
     {
-        long seeds = SeedRun.Setting("GRID_SEEDS") ?? (profile == "" ? SeedsWithCommands : SeedsWithCommands / 3);
-        SeedRun run = new(1, seeds, plan => FaultProfile.For(profile, plan) with { Commands = true });
-        Pass(run);
-        Assert.True(run.Counts["IndexChecked"] > 10 * run.Done, $"{run}");
+        long seeds = profile == "" ? SeedsWithCommands : SeedsWithCommands / 3;
+        SeedRun run = SeedRun.Pass(output, seeds, plan => FaultProfile.For(profile, plan) with { Commands = true });
+        run.Expect(timesPerSeed: 10, "IndexChecked");
     }
 
     [Fact]
-    public void Writes_that_wait_for_a_full_log_keep_their_order_and_are_applied_once() => Pass(new SeedRun(
-        1,
-        SeedRun.Setting("GRID_SEEDS") ?? 8,
+    public void Writes_that_wait_for_a_full_log_keep_their_order_and_are_applied_once() => SeedRun.Pass(
+        output,
+        seeds: 8,
         static plan => plan with
         {
             Commands = true,
             Primary = plan.Primary with { UncommittedBytesMax = 2 << 10, MaxLogStallMs = 300 },
-        }));
+        });
 
     [Fact]
     public void Calls_that_are_not_awaited_take_effect_in_order_once_and_as_reported_on_every_path()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers, plan => FaultProfile.For(FaultProfile.Callers, plan));
-        Pass(run);
-        Assert.All(
-            [
-                "GrainCall", "BundleOfSeveral", "PartialReply", "ConnectionRead", "ConnectionFault", "DirectRead",
-                "CompletedSynchronously", "ExecutedInline", "ExecutedOnTurn", "OrderedRead", "ResultNotEnoughReplicas",
-                nameof(OperationCanceledException), nameof(GridTimeoutException), nameof(GridIndeterminateException),
-            ],
-            what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done / 4, $"{what}: {run}"));
+        SeedRun run = SeedRun.Pass(output, SeedsOfCallers, plan => FaultProfile.For(FaultProfile.Callers, plan));
+        run.Expect(
+            timesPerSeed: 0.25,
+            "GrainCall", "BundleOfSeveral", "PartialReply", "ConnectionRead", "ConnectionFault", "DirectRead",
+            "CompletedSynchronously", "ExecutedInline", "ExecutedOnTurn", "OrderedRead", "ResultNotEnoughReplicas",
+            nameof(OperationCanceledException), nameof(GridTimeoutException), nameof(GridIndeterminateException));
     }
 
     [Fact]
     public void A_long_procedure_is_atomic_whatever_happens_to_its_shard_meanwhile()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers / 2, plan => FaultProfile.For(FaultProfile.Busy, plan));
-        Pass(run);
-        Assert.True(run.Counts["LongProcedure"] > run.Done / 2, $"{run}");
+        SeedRun run = SeedRun.Pass(output, SeedsOfCallers / 2, plan => FaultProfile.For(FaultProfile.Busy, plan));
+        run.Expect(timesPerSeed: 0.5, "LongProcedure");
     }
 
     [Fact]
     public void With_enough_time_no_write_is_left_in_doubt()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsOfCallers / 4, static plan => FaultProfile.For(FaultProfile.Callers, plan) with
+        SeedRun run = SeedRun.Pass(output, SeedsOfCallers / 4, static plan => FaultProfile.For(FaultProfile.Callers, plan) with
         {
             NemesisMs = 0,
             OwnKeys = 0,
             CallTimeoutMs = 25_000,
             Primary = plan.Primary with { ClientsMax = 4096, SessionsMax = 4096, SessionEntriesMax = 16_384, SessionEntriesTotalMax = 262_144 },
         });
-        Pass(run);
         Assert.True(run.Counts["Surrendered"] > run.Done && !run.Counts.ContainsKey(nameof(GridIndeterminateException)), $"{run}");
     }
 
     [Fact]
     public void Idle_copies_react_in_time_to_every_fault()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsInQuiet, plan => FaultProfile.For(FaultProfile.Quiet, plan));
-        Pass(run);
-        Assert.True(run.Counts["Rested"] > 20 * run.Done, $"{run}");
+        SeedRun run = SeedRun.Pass(output, SeedsInQuiet, plan => FaultProfile.For(FaultProfile.Quiet, plan));
+        run.Expect(timesPerSeed: 20, "Rested");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with copies that rest: {run.Cost}");
     }
 
     [Fact]
     public void Paused_and_partitioned_silos_are_suspended_and_resume_and_no_write_is_lost()
     {
-        SeedRun run = new(1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithPauses, plan => FaultProfile.For(FaultProfile.Pauses, plan));
-        Pass(run);
-        Assert.All(
-            ["Suspended", "Resumed", "DeposedWhilePaused", "DeadAfterPause"],
-            what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done / 4, $"{what}: {run}"));
+        SeedRun run = SeedRun.Pass(output, SeedsWithPauses, plan => FaultProfile.For(FaultProfile.Pauses, plan));
+        run.Expect(timesPerSeed: 0.25, "Suspended", "Resumed", "DeposedWhilePaused", "DeadAfterPause");
     }
 
     [Theory]
@@ -191,18 +169,29 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [InlineData(FaultProfile.BadDisks)]
     public void When_all_silos_lose_power_shards_recover_from_disk_with_every_persisted_write(string profile)
     {
-        SeedRun run = new(SeedRun.Setting("GRID_FROM") is { } from ? (ulong)from : 1, SeedRun.Setting("GRID_SEEDS") ?? SeedsWithDisks, plan => FaultProfile.For(profile, plan));
-        Pass(run);
-        Assert.All(["Persisted", "Restored"], what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done, $"{run}"));
+        SeedRun run = SeedRun.Pass(output, SeedsWithDisks, plan => FaultProfile.For(profile, plan));
+        run.Expect(timesPerSeed: 1, "Persisted", "Restored");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with disks and losses of power, {profile}: {run.Cost}");
     }
 
     [Theory]
     [MemberData(nameof(Profiles))]
-    public void Without_a_mutant_seeds_pass_in_the_fault_profile_of(string mutant) => Pass(new SeedRun(1, SeedsPerProfile, plan => FaultProfile.For(mutant, plan)));
+    public void Without_a_mutant_seeds_pass_in_the_fault_profile_of(string mutant) =>
+        new SeedRun(1, SeedsPerProfile, plan => FaultProfile.For(mutant, plan)).Pass(output);
 
     [Fact]
     public void Many_weathers_differ() => Assert.True(Profiles.Count > 20, $"Only {Profiles.Count} weathers differ.");
+
+    [Theory]
+    [InlineData(FaultProfile.RedisPort)]
+    [InlineData(FaultProfile.FrameTakeovers)]
+    [InlineData(FaultProfile.WriteBehind)]
+    public void A_seed_determines_a_run_with_a_workload(string profile)
+    {
+        Assert.Equal(Run().Fingerprint, Run().Fingerprint);
+
+        Simulator.Outcome Run() => Simulator.Run(1, plan => FaultProfile.For(profile, plan));
+    }
 
     [Fact]
     public void A_seed_gives_the_same_run_whatever_ran_before_it()
@@ -215,13 +204,5 @@ public sealed class SimulationTests(ITestOutputHelper output)
             Simulator.Outcome first = Simulator.Run(seed, change), second = Simulator.Run(seed, change, pages: used);
             Assert.Equal((first.Steps, first.VirtualMs, first.Fingerprint), (second.Steps, second.VirtualMs, second.Fingerprint));
         }
-    }
-
-    /// <summary>Runs the seeds and fails with the violations found.</summary>
-    private void Pass(SeedRun run)
-    {
-        run.Go(BrokenMax);
-        output.WriteLine(run.ToString());
-        Assert.True(run.Broken.Count == 0, run.Violations);
     }
 }

@@ -23,29 +23,29 @@ internal static class Simulator
     /// <param name="Fingerprint">A hash of the run. Runs with equal fingerprints took the same course.</param>
     public sealed record Outcome(long Steps, long VirtualMs, int Lost, IReadOnlyDictionary<string, int> Counts, ulong Fingerprint);
 
-    /// <summary>Runs a seed up to the virtual time at which a mutant was detected in it.</summary>
+    /// <summary>Runs a seed without a transcript, at most up to a virtual time.</summary>
     /// <exception cref="SimulationException">An invariant did not hold until then.</exception>
     public static void RunUntil(long untilMs, ulong seed, Func<SimPlan, SimPlan> change, PagePool pages)
     {
         try
         {
-            Run(seed, plan => change(plan) with { EndMs = untilMs }, pages: pages);
+            RunOnce(seed, plan => change(plan) with { EndMs = untilMs }, pages, records: false);
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (untilMs < long.MaxValue)
         {
             // The run has reached its end.
         }
     }
 
     /// <exception cref="SimulationException">An invariant did not hold.</exception>
-    public static Outcome Run(ulong seed, Func<SimPlan, SimPlan>? change = null, bool explain = true, PagePool? pages = null)
+    public static Outcome Run(ulong seed, Func<SimPlan, SimPlan>? change = null, PagePool? pages = null)
     {
         pages ??= new PagePool();
         try
         {
             return RunOnce(seed, change, pages, records: false);
         }
-        catch (SimulationException) when (explain)
+        catch (SimulationException)
         {
             // Rerun with a transcript.
             return RunOnce(seed, change, pages, records: true);
@@ -81,8 +81,8 @@ internal static class Simulator
         Expect(world, "12: not every shard is writable again", () => Alive(world).All(shard => world.Clients.Any(client => client.LastSuccessMs(shard) > quietSince)));
         world.AreClientsStopped = true;
         Expect(world, "12: not all calls end", () => world.Clients.TrueForAll(static client => client.IsIdle));
-        if (world.Ports is { } ports && Alive(world).Count() == world.Plan.Shards)
-            Expect(world, "P5: not all Redis commands end", () => ports.IsIdle);
+        if (world.Workload is { } workload && Alive(world).Count() == world.Plan.Shards)
+            Expect(world, $"12: not all calls of {workload.GetType().Name} end", () => workload.IsIdle);
         Expect(world, "12: not all links come online and level", () => Alive(world).All(shard => Unsettled(world, shard) is null));
         bool hasAllShards = Alive(world).Count() == world.Plan.Shards;
         if (world.Plan.Transactions > 0 && hasAllShards)
@@ -109,8 +109,8 @@ internal static class Simulator
         }
 
         CheckRest(world);
-        if (hasAllShards && !hasTornTransactions)
-            world.Ports?.Check();
+        if (hasAllShards)
+            world.Workload?.Check();
         return new Outcome(
             world.Steps,
             world.NowMs,
@@ -122,6 +122,19 @@ internal static class Simulator
     /// <summary>Returns whether every shard is healthy and has no unfinished transaction.</summary>
     public static bool IsSettled(World world) => Enumerable.Range(0, world.Plan.Shards)
         .All(shard => Unsettled(world, shard) is null && !world.Oracles[shard].CommittedModel.Transactions.Unfinished.Any());
+
+    /// <summary>Gives every shard its copies without faults or calls, so that a workload starts on a healthy cluster.</summary>
+    public static void CreateShards(World world)
+    {
+        world.Chaos = false;
+        world.AreClientsStopped = true;
+        world.RunFor(200);
+        for (int shard = 0; shard < world.Plan.Shards; shard++)
+            world.Place(shard);
+        Expect(world, "12: not all shards get their copies", () => IsSettled(world));
+        world.AreClientsStopped = false;
+        world.Chaos = true;
+    }
 
     private static void CheckTransactions(World world)
     {

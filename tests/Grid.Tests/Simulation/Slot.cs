@@ -1,3 +1,4 @@
+using Grid.Node.Copies;
 using Grid.Replication.Copies;
 using Grid.Replication.Takeover;
 using Grid.Replication.Time;
@@ -14,12 +15,17 @@ internal sealed class Slot(SimSilo silo, int shard)
 
     public int Shard { get; } = shard;
 
+    /// <summary>The copy's place in the silo's real node, or null unless the plan has pairs.</summary>
+    public HostedCopy? Hosted { get; private set; }
+
     public ShardCopy? Copy
     {
-        get;
+        get => Hosted?.Copy ?? field;
         set
         {
             field = value;
+            if (Silo.Pairs is not null)
+                Host(value);
             Silo.Control?.OnSlotChanged(this);
         }
     }
@@ -145,7 +151,7 @@ internal sealed class Slot(SimSilo silo, int shard)
     public void StartReplica()
     {
         if (Copy is not null)
-            Replica = new SimReplica(this, Copy, Copy.TakeOwnership());
+            Replica = new SimReplica(this, Copy);
     }
 
     /// <summary>Discards all state when the process ends.</summary>
@@ -162,5 +168,13 @@ internal sealed class Slot(SimSilo silo, int shard)
         Copy?.Dispose();
         Copy = null;
         Coming = null;
+    }
+
+    private void Host(ShardCopy? copy)
+    {
+        CopyHost copies = Silo.Front.Node.Copies;
+        if (Hosted is not null)
+            copies.Drop(Hosted);
+        Hosted = copy is null ? null : copies.Restore(copy);
     }
 }

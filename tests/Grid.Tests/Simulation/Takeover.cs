@@ -101,6 +101,8 @@ internal sealed class Takeover(Slot slot, Action over)
             RestartEmpty(record, plan);
         else if (plan.Verdict == TakeoverVerdict.Create)
             Create(record);
+        else if (_world.Plan.HasPairs && slot.Replica is { } replica)
+            replica.TakeOverInFrame(() => Adopt(record, plan));
         else
             Adopt(record, plan);
     }
@@ -154,7 +156,7 @@ internal sealed class Takeover(Slot slot, Action over)
         }
 
         _world.Oracles[slot.Shard].OnTakeover(slot.Silo, record, _polled);
-        long token = copy.TakeOwnership();
+        long token = slot.Hosted is { } hosted ? hosted.TakeOver(plan)!.Value : copy.TakeOwnership();
         if (!_world.Plan.Broken.HasFlag(RuntimeBug.GrantsWhileTakingOver))
             copy.Observe(plan.Epoch, 0);
         slot.Retire();

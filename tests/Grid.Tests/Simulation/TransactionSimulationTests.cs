@@ -14,21 +14,19 @@ public sealed class TransactionSimulationTests(ITestOutputHelper output)
 
     public static TheoryData<CrashedParty> Parties => [.. Enum.GetValues<CrashedParty>()];
 
-    private static ulong FirstSeed => (ulong)(SeedRun.Setting("GRID_FROM") ?? 1);
-
     [Theory]
     [MemberData(nameof(Parties))]
     public void A_transaction_takes_effect_once_and_leaves_no_lock_after_a_failure_at_any_step_of(CrashedParty party)
     {
         PagePool pages = new();
-        for (ulong seed = FirstSeed; seed < FirstSeed + (ulong)(SeedRun.Setting("GRID_SEEDS") ?? 1); seed++)
+        Seeds.Run(1, seed =>
         {
             int step = 0;
             for (; Interrupt(seed, step) is { } call; step++)
                 Assert.True(party == CrashedParty.Client || call.Outcome == HistoryOutcome.Done, $"Seed {seed}, step {step}: {call}");
             output.WriteLine($"Seed {seed} has {step} steps.");
             Assert.True(step >= MinSteps, $"Seed {seed} has only {step} steps.");
-        }
+        });
 
         SimCall? Interrupt(ulong seed, int step)
         {
@@ -45,9 +43,7 @@ public sealed class TransactionSimulationTests(ITestOutputHelper output)
     [InlineData(FaultProfile.TransactionLosses, "LossAccepted")]
     public void Transactions_are_atomic_and_strictly_serializable_and_leave_no_lock(string profile, params string[] events)
     {
-        SeedRun run = new SeedRun(FirstSeed, SeedRun.Setting("GRID_SEEDS") ?? RandomSeeds, plan => FaultProfile.For(profile, plan)).Go(brokenMax: 5);
-        output.WriteLine(run.ToString());
-        Assert.True(run.Broken.Count == 0, run.Violations);
-        Assert.All([.. events, "PartApplied"], what => Assert.True(run.Counts.GetValueOrDefault(what) > run.Done / 2, $"{what}: {run}"));
+        SeedRun run = SeedRun.Pass(output, RandomSeeds, plan => FaultProfile.For(profile, plan));
+        run.Expect(timesPerSeed: 0.5, [.. events, "PartApplied"]);
     }
 }

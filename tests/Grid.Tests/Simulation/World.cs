@@ -8,7 +8,7 @@ using Grid.Client.Routing;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Storage;
-using Grid.Tests.Simulation.Port;
+using Grid.Tests.Simulation.Stores;
 
 namespace Grid.Tests.Simulation;
 
@@ -52,6 +52,7 @@ internal sealed partial class World
         Oracles = [.. Enumerable.Range(0, plan.Shards).Select(shard => new Oracle(this, shard))];
         Histories = [.. Enumerable.Range(0, plan.Shards).Select(shard => new ClientHistory(this, shard))];
         Lists = new ListHistory(this);
+        Database = plan.Store is { } mode ? new SimDatabase(this, mode) : null;
         Directory = new SimSilo?[plan.Shards];
         _disks = [.. Enumerable.Range(0, plan.Silos).Select(static _ => new SimDisk())];
         _tags = [.. Enumerable.Range(0, plan.Shards).Select(TagOf)];
@@ -104,8 +105,11 @@ internal sealed partial class World
 
     public ListHistory Lists { get; }
 
-    /// <summary>The Redis ports and their clients, or null if the run has none.</summary>
-    public PortWorkload? Ports { get; set; }
+    /// <summary>The workload that the plan's script has added, if any.</summary>
+    public IWorkload? Workload { get; set; }
+
+    /// <summary>The backing store, or null if the run has none.</summary>
+    public SimDatabase? Database { get; }
 
     /// <summary>Returns a silo's disk, which outlives its process.</summary>
     public SimDisk DiskOf(int silo) => _disks[silo];

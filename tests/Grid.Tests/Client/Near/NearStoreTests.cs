@@ -10,7 +10,7 @@ namespace Grid.Tests.Client.Near;
 /// <summary>Tests the core of the near cache. <c>GRID_SEED</c> runs one seed of its simulation, and <c>GRID_SEEDS</c> sets their number.</summary>
 public sealed class NearStoreTests
 {
-    private const int Seeds = 25;
+    private const int RandomSeeds = 25;
 
     private readonly NearStore _store = new(capacityBytes: 100_000, seed: 1);
     private readonly NearShard _shard;
@@ -24,17 +24,17 @@ public sealed class NearStoreTests
     [Fact]
     public void No_hit_is_staler_than_its_read_allows()
     {
-        long? only = SeedRun.Setting("GRID_SEED");
-        long seeds = only is null ? SeedRun.Setting("GRID_SEEDS") ?? Seeds : 1, hits = 0, evicted = 0;
-        for (long seed = only ?? 1; seed < (only ?? 1) + seeds; seed++)
+        long hits = 0;
+        long evicted = 0;
+        Seeds.Run(RandomSeeds, seed =>
         {
             NearSimulation simulation = new((int)seed);
-            if (Record.Exception(() => simulation.Run(steps: 150)) is { } failure)
-                Assert.Fail($"Seed {seed}: {failure}");
-            (hits, evicted) = (hits + simulation.Hits, evicted + simulation.Store.Usage.Evicted);
-        }
-
-        Assert.True(only is not null || (hits > 200 * seeds && evicted > 0), $"Only {hits} hits and {evicted} evictions.");
+            simulation.Run(steps: 150);
+            hits += simulation.Hits;
+            evicted += simulation.Store.Usage.Evicted;
+        });
+        long seeds = Seeds.Count(RandomSeeds);
+        Assert.True(seeds == 1 || (hits > 200 * seeds && evicted > 0), $"Only {hits} hits and {evicted} evictions.");
     }
 
     [Fact]

@@ -1,7 +1,7 @@
 namespace Grid.Tests.Simulation.Port;
 
 /// <summary>Redis clients of all silos. Each sends a pipeline and awaits its replies, and sometimes hangs up and connects again.</summary>
-internal sealed class PortWorkload
+internal sealed class PortWorkload : IWorkload
 {
     private const int MaxThinkUs = 30_000;
 
@@ -31,7 +31,7 @@ internal sealed class PortWorkload
         ResetDeadConnections();
     }
 
-    /// <summary>Whether every command has ended, except those that wait for a job without a timeout.</summary>
+    /// <summary>Whether every command has ended (P5), except those that wait for a job without a timeout.</summary>
     public bool IsIdle => _connections.TrueForAll(connection =>
         connection.Unanswered == 0 || (connection.IsOpen && _jobs.IsBlockedWithoutTimeout(connection)));
 
@@ -45,12 +45,14 @@ internal sealed class PortWorkload
         NemesisMs = 600,
         HandOverMs = 700,
         Primary = plan.Primary with { Replicas = 2 },
-        Script = static world => world.Ports = new PortWorkload(world),
+        Script = static world => world.Workload = new PortWorkload(world),
     };
 
-    /// <summary>Checks the replies and the final state. The cluster must have settled without a loss.</summary>
+    /// <summary>Checks the replies and the final state. A loss spreads to other shards, and voids them.</summary>
     public void Check()
     {
+        if (_world.Oracles.Any(static oracle => oracle.HasHoles))
+            return;
         _lists.Check();
         _jobs.Check(_ports);
         _world.Count("PortChecked");

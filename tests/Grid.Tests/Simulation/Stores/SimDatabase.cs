@@ -1,25 +1,31 @@
+using System.Collections.Frozen;
 using System.Text;
+using Grid.Formats.Operations;
 using Grid.Node.Stores;
 using Grid.Replication.Stores;
-using Grid.Tests.Simulation;
 
-namespace Grid.Tests.Nodes.Simulated;
+namespace Grid.Tests.Simulation.Stores;
 
 /// <summary>
 /// A database with fences that is slow, goes down, fails before and after a commit, and commits batches long after their timeout, or twice.
 /// It ignores cancellation.
 /// </summary>
-internal sealed class SimDatabase(World world) : IRowStore
+internal sealed class SimDatabase(World world, StoreMode mode)
 {
-    public const int TimeoutMs = 150;
-
     /// <summary>Ends the values that violate a constraint while faults are enabled.</summary>
     public const string InvalidSuffix = "!";
 
+    private const int TimeoutMs = 150;
     private const int MaxLateUs = 1_800_000;
 
     private readonly Dictionary<int, (long Epoch, long Number)> _fences = [];
+
+    /// <summary>A rejection is final, also for a repetition that arrives after the faults have ended.</summary>
+    private readonly HashSet<(int Shard, long Epoch, long Number)> _rejected = [];
     private long _downUntilMs;
+
+    /// <summary>The routing that attaches the database to its keyspace.</summary>
+    public KeyspaceRouting Routing { get; } = DrawRouting(world.RandomOf("store"), mode);
 
     public Dictionary<string, string> Rows { get; } = [];
 
@@ -29,22 +35,41 @@ internal sealed class SimDatabase(World world) : IRowStore
     /// <summary>Gives a shard the fence of an earlier cluster whose clock was ahead.</summary>
     public void InheritFence(int shard) => _fences[shard] = (2 * World.UnixEpochMs, 1);
 
-    public Task<LoadedRow[]> LoadAsync(byte[][] keys, CancellationToken cancellation)
+    /// <summary>Registers the database on a new silo.</summary>
+    public NodeStores Connect(SimSilo silo)
     {
-        world.Count("StoreLoad");
-        return Call(() => Array.ConvertAll(
-            keys, key =>
-                new LoadedRow(Rows.TryGetValue(Encoding.UTF8.GetString(key), out string? value) ? Encoding.UTF8.GetBytes(value) : null)));
+        const string Keyspace = StoreWorkload.Keyspace;
+        StoreLimits limits = new(Routing.FindBacked(Keyspace)!.MaxBatchSize, MaxConcurrency: 2, TimeSpan.FromMilliseconds(TimeoutMs));
+        NodeStores stores = new();
+        stores.TryAdd(Keyspace, new(Keyspace, new Client(this, silo), limits, silo.Scheduler, silo.Scheduler, static _ => { }));
+        return stores;
     }
 
-    public Task<SaveResult> SaveAsync(StoreBatch batch, CancellationToken cancellation)
+    private static KeyspaceRouting DrawRouting(SimRandom random, StoreMode mode)
     {
-        if (world.Happens(0.1))
+        BackedKeyspace settings = new(mode)
+        {
+            WriteDelayMs = random.Pick<int>([0, 30, 200]),
+            MaxBatchSize = random.Pick<int>([2, 100]),
+            MaxUnsavedEntries = random.Pick<int>([5, 100]),
+            AbsenceMs = random.Pick<int>([250, 2000]),
+            RefreshAheadMs = random.Pick<int>([0, 150]),
+        };
+        return KeyspaceRouting.Initial.With(FrozenDictionary.Create(KeyValuePair.Create(StoreWorkload.Keyspace, settings)));
+    }
+
+    private LoadedRow Load(byte[] key) =>
+        new(Rows.TryGetValue(Encoding.UTF8.GetString(key), out string? value) ? Encoding.UTF8.GetBytes(value) : null);
+
+    private Task<SaveResult> SaveAsync(SimSilo caller, StoreBatch batch)
+    {
+        if (world.Happens(0.3))
             world.After(world.Random.Below(MaxLateUs), null, () => Commit(batch));
-        return Call(() => Commit(batch));
+        return CallAsync(caller, () => Commit(batch));
     }
 
-    private Task<T> Call<T>(Func<T> execute)
+    /// <summary>A call takes effect even if its silo has crashed meanwhile.</summary>
+    private Task<T> CallAsync<T>(SimSilo caller, Func<T> execute)
     {
         if (world.Happens(0.002))
         {
@@ -58,7 +83,7 @@ internal sealed class SimDatabase(World world) : IRowStore
             bool failsBefore = world.Happens(0.03) || (world.Chaos && world.NowMs < _downUntilMs);
             T? result = failsBefore ? default : execute();
             bool fails = failsBefore || world.Happens(0.03);
-            world.After(NextDelayUs(), null, () =>
+            world.After(NextDelayUs(), caller, () =>
             {
                 if (fails)
                     response.SetException(new IOException("The connection was reset."));
@@ -86,6 +111,8 @@ internal sealed class SimDatabase(World world) : IRowStore
         if (rows.DistinctBy(static row => row.Key).Count() < rows.Length)
             world.Fail("A batch has a key twice.");
         if (world.Chaos && Array.Exists(rows, static row => row.Value?.EndsWith(InvalidSuffix, StringComparison.Ordinal) is true))
+            _rejected.Add((batch.Shard, batch.Epoch, batch.Number));
+        if (_rejected.Contains((batch.Shard, batch.Epoch, batch.Number)))
         {
             world.Count("StoreRejected");
             return new SaveResult(SaveOutcome.Rejected, "A value violates a constraint.");
@@ -103,5 +130,13 @@ internal sealed class SimDatabase(World world) : IRowStore
 
         OnCommitted?.Invoke(batch.Shard, [.. rows.Select(static row => row.Key)]);
         return new SaveResult(SaveOutcome.Stored);
+    }
+
+    private sealed class Client(SimDatabase database, SimSilo silo) : IRowStore
+    {
+        public Task<LoadedRow[]> LoadAsync(byte[][] keys, CancellationToken cancellation) =>
+            database.CallAsync(silo, () => Array.ConvertAll(keys, database.Load));
+
+        public Task<SaveResult> SaveAsync(StoreBatch batch, CancellationToken cancellation) => database.SaveAsync(silo, batch);
     }
 }

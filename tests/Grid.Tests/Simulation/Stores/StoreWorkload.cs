@@ -5,83 +5,127 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Histories;
-using Grid.Tests.Simulation;
+using Grid.Replication.Primary;
+using Grid.Storage;
 
-namespace Grid.Tests.Nodes.Simulated;
+namespace Grid.Tests.Simulation.Stores;
 
 /// <summary>
 /// Real clients that read, write, count, evict and flush in a keyspace with a backing store. Each key has one writer, which does not wait for
 /// its earlier calls, and each counter has many.
 /// </summary>
 /// <remarks>The numbers are those of the invariants in src/docs/internals/backing-stores.md.</remarks>
-internal sealed class StoreWorkload : INodeWorkload
+internal sealed class StoreWorkload : IWorkload
 {
     public const string Keyspace = "rows";
-    public const int KeysPerShard = 9;
 
-    private const int Clients = 3;
+    private const int KeysPerShard = 9;
     private const int MaxOpenCalls = 40;
     private const long FirstCount = 1000;
 
-    /// <summary>Two shards that are taken over, and one that starts on another node.</summary>
-    private static readonly int[] Shards = [0, 1, 6];
+    /// <summary>The entries expire often, and do not all fit.</summary>
+    private static readonly Dictionary<string, KeyspaceBounds> Bounds = new()
+    {
+        [Keyspace] = new() { EntriesMax = KeysPerShard - 3, Eviction = EvictionPolicy.LeastRecentlyUsed, TimeToLiveMs = 300 },
+    };
 
-    private readonly NodeCluster _cluster;
     private readonly World _world;
+    private readonly SimRandom _random;
     private readonly SimDatabase _database;
     private readonly StoreOracle _oracle;
     private readonly IKeyspace<string, string>[] _clients;
     private readonly KeyHistory[] _keys;
     private readonly Counter[] _counters;
+    private readonly CallOptions _writeOptions;
     private int _open;
 
-    public StoreWorkload(NodeCluster cluster, SimDatabase database)
+    private StoreWorkload(World world)
     {
-        _cluster = cluster;
-        _world = cluster.World;
-        _database = database;
-        _clients = [.. Enumerable.Range(0, Clients).Select(_ => new NodeClient(cluster).Connect().GetKeyspace<string, string>(Keyspace))];
-        _keys = [.. Shards.SelectMany(shard => Enumerable.Range(0, KeysPerShard)
-            .Select(i => new KeyHistory(_world.KeyOf(shard, $"k{i}"), shard, owner: i % Clients, exists: _world.Random.Chance(0.7))))];
-        _counters = [.. Shards.Select(shard => new Counter(_world.KeyOf(shard, "counter"), shard))];
-        _oracle = new StoreOracle(cluster, database, _keys.ToDictionary(static history => history.Key));
-        database.OnCommitted = _oracle.OnCommitted;
-        database.InheritFence(_world.Random.Pick(Shards));
+        _world = world;
+        _random = world.RandomOf("store clients");
+        _database = world.Database!;
+        _clients = [.. world.Clients.Select(static client => client.Grid.GetKeyspace<string, string>(Keyspace))];
+        bool hasDisks = world.Plan.FlushMs > 0;
+        _writeOptions = hasDisks ? new CallOptions { Durability = Durability.Persisted } : default;
+        int[] shards = [.. Enumerable.Range(0, world.Plan.Shards)];
+        _keys = [.. shards.SelectMany(shard => Enumerable.Range(0, KeysPerShard).Select(i =>
+            new KeyHistory(world.KeyOf(shard, $"k{i}"), shard, i % _clients.Length, _random.Chance(0.7)) { AreReadsFinal = !hasDisks }))];
+        _counters = [.. shards.Select(shard => new Counter(world.KeyOf(shard, "counter"), shard))];
+        _oracle = new StoreOracle(world, _database, _keys.ToDictionary(static history => history.Key));
+        _database.OnCommitted = _oracle.OnCommitted;
+        _database.InheritFence(_random.Pick(shards));
         foreach (KeyHistory history in _keys.Where(static history => history.ValueAt(0) is not null))
-            database.Rows[history.Key] = history.ValueAt(0)!;
+            _database.Rows[history.Key] = history.ValueAt(0)!;
         foreach (Counter counter in _counters)
-            database.Rows[counter.Key] = $"{FirstCount}";
-
-        // A flush that has to open its client would continue on the thread pool.
-        for (int client = 0; client < Clients; client++)
-            _ = ReadAsync(_keys[0], client);
-        _world.RunUntil(_world.NowMs + 1000, () => IsIdle);
+            _database.Rows[counter.Key] = $"{FirstCount}";
+        Simulator.CreateShards(world);
+        world.After(0, null, Think);
     }
 
     public bool IsIdle => _open == 0;
 
-    private bool IsWriteThrough => _cluster.Store!.Mode == StoreMode.WriteThrough;
+    private bool IsWriteThrough => _world.Plan.Store == StoreMode.WriteThrough;
 
-    public void Start()
+    /// <summary>Adds the keyspace to a plan whose silos fail in every way, and slows its other calls.</summary>
+    public static SimPlan AddTo(SimPlan plan, StoreMode mode) => plan with
     {
-        if (!_world.Chaos)
+        Store = mode,
+        Script = static world => world.Workload = new StoreWorkload(world),
+        Silos = Math.Clamp(plan.Silos, 3, 4),
+        Shards = 3,
+        Clients = 3,
+        Paths = [ClientPath.GrainCalls, ClientPath.Bundles, ClientPath.Connections],
+        ChaosMs = 3000,
+        NemesisMs = 500,
+        Faults = [.. plan.Faults, Fault.Crash, Fault.FalseDeath, Fault.FalseDeath, Fault.ForceTakeover, Fault.Orphan],
+        CallLost = plan.CallLost / 4,
+        CallStuck = 0.002,
+        CallDelayUsMax = Math.Min(plan.CallDelayUsMax, 2000),
+        ThinkMs = 60,
+        ValueBytesMax = 100,
+        OwnKeys = 0,
+        TightClient = 0,
+        SlowSilo = 0,
+        Transactions = 0.05,
+        Primary = new PrimaryOptions
+        {
+            Replicas = 2,
+            MinInSync = plan.Primary.MinInSync,
+            ReplicaTimeoutMs = plan.Primary.ReplicaTimeoutMs,
+            HeartbeatMs = plan.Primary.HeartbeatMs,
+            SyncWindowMs = 20,
+            LeaseMs = 400,
+
+            // Only a keyspace without bounds uses the short path for plain sets.
+            Keyspaces = plan.Keys % 4 == 0 ? [] : Bounds,
+        },
+    };
+
+    public void Check()
+    {
+        if (_oracle.HasLoss)
             return;
-        KeyHistory history = _world.Random.Pick(_keys);
-        for (int calls = _world.Random.Between(1, 3); calls > 0 && _open < MaxOpenCalls; calls--)
-            StartCall(history, _world.Random.Below(Clients));
-        _oracle.CheckEntries(history.Shard);
-        _world.After(_world.Random.Below(12_000), null, Start);
-    }
-
-    public void CheckCopies()
-    {
-        // Failed loads and the intents of abandoned transactions are kept for a while.
-        _world.RunFor(2500);
         Task check = CheckAsync();
         if (!_world.RunUntil(_world.NowMs + 20_000, () => check.IsCompleted))
             throw _world.Violation("Invariant B3: the last flush does not end although the database works.");
         if (check.Exception?.InnerException is { } error)
             throw error as SimulationException ?? _world.Violation($"Invariant B3: the last flush or read fails: {error.Message}");
+        _world.Count("StoreChecked");
+    }
+
+    private void Think()
+    {
+        if (!_world.Chaos)
+            return;
+        _world.After(_random.Below(12_000), null, Think);
+
+        // A flush that has to open its client would continue on the thread pool.
+        if (!_world.Clients.TrueForAll(static client => client.IsOpen))
+            return;
+        KeyHistory history = _random.Pick(_keys);
+        for (int calls = _random.Between(1, 3); calls > 0 && _open < MaxOpenCalls; calls--)
+            StartCall(history, _random.Below(_clients.Length));
+        _oracle.CheckEntries(history.Shard);
     }
 
     private async Task CheckAsync()
@@ -103,17 +147,17 @@ internal sealed class StoreWorkload : INodeWorkload
 
     private void StartCall(KeyHistory history, int client)
     {
-        Counter counter = IsWriteThrough ? Array.Find(_counters, one => one.Shard == history.Shard)! : _world.Random.Pick(_counters);
-        _ = _world.Random.Below(100) switch
+        Counter counter = IsWriteThrough ? Array.Find(_counters, one => one.Shard == history.Shard)! : _random.Pick(_counters);
+        _ = _random.Below(100) switch
         {
             < 25 => WriteAsync(history, isDelete: false, counter: null),
             < 35 => WriteAsync(history, isDelete: true, counter: null),
             < 42 => WriteAsync(history, isDelete: false, counter),
             < 50 => IncrementAsync(counter, client),
             < 70 => ReadAsync(history, client),
-            < 76 => ReadAtomicAsync(history, _world.Random.Pick(_keys), client),
+            < 76 => ReadAtomicAsync(history, _random.Pick(_keys), client),
             < 84 => ReadDirectly(history),
-            < 98 => RunAsync(() => _clients[client].EvictAsync(_world.Random.Chance(0.8) ? history.Key : counter.Key).AsTask()),
+            < 96 => RunAsync(() => _clients[client].EvictAsync(_random.Chance(0.8) ? history.Key : counter.Key).AsTask()),
             _ => FlushAsync(client),
         };
     }
@@ -122,21 +166,23 @@ internal sealed class StoreWorkload : INodeWorkload
     private async Task WriteAsync(KeyHistory history, bool isDelete, Counter? counter)
     {
         IKeyspace<string, string> rows = _clients[history.Owner];
-        int index = history.Begin(isDelete, _world.Random.Chance(0.03) ? SimDatabase.InvalidSuffix : "");
+        int index = history.Begin(isDelete, _random.Chance(0.1) ? SimDatabase.InvalidSuffix : "");
         string? value = history.ValueAt(index);
         Task<bool>? deletion = null;
         HistoryOutcome outcome = await RunAsync(() =>
         {
+            if (value is null)
+                return deletion = rows.DeleteAsync(history.Key, _writeOptions).AsTask();
             if (counter is null)
-                return value is null ? deletion = rows.DeleteAsync(history.Key).AsTask() : rows.SetAsync(history.Key, value).AsTask();
+                return rows.SetAsync(history.Key, value, options: _writeOptions).AsTask();
             GridBatch batch = new();
-            batch.Set(rows, history.Key, value!);
+            batch.Set(rows, history.Key, value);
             batch.Increment(rows, counter.Key);
-            return batch.ExecuteAsync().AsTask();
+            return batch.ExecuteAsync(_writeOptions).AsTask();
         }).ConfigureAwait(false);
         counter?.Add(outcome);
         if (!history.TryEnd(index, outcome))
-            _world.Fail($"Invariant B2: write {index} was read and then refused for {history}.");
+            _oracle.Fail($"Invariant B2: write {index} was read and then refused for {history}.");
 
         // The delete of a missing key stores nothing, and does not wait until an earlier failure is undone.
         if (outcome == HistoryOutcome.Done && IsWriteThrough && (deletion is null || await deletion.ConfigureAwait(false)))
@@ -151,9 +197,9 @@ internal sealed class StoreWorkload : INodeWorkload
         long floor = counter.Highest;
         counter.Add(await RunAsync(async () =>
         {
-            long result = await _clients[client].IncrementAsync(counter.Key).ConfigureAwait(false);
+            long result = await _clients[client].IncrementAsync(counter.Key, options: _writeOptions).ConfigureAwait(false);
             if (result <= floor || !counter.Results.Add(result))
-                _world.Fail($"Invariant B2: an increment after {floor} returns {result} for {counter}.");
+                _oracle.Fail($"Invariant B2: an increment after {floor} returns {result} for {counter}.");
             counter.Highest = Math.Max(counter.Highest, result);
         }).ConfigureAwait(false));
     }
@@ -183,10 +229,10 @@ internal sealed class StoreWorkload : INodeWorkload
     {
         PooledBuffer reply = PooledBuffer.Rent(64);
         byte[] key = Encoding.UTF8.GetBytes(history.Key);
-        foreach (SimulatedNode node in _cluster.Nodes)
+        foreach (SimSilo silo in _world.Running.Where(silo => silo.FrozenUntilUs <= _world.NowUs))
         {
             reply.Truncate(0);
-            if (!node.Node.Requests.Reads.TryRead(history.Shard, Keyspace, key, OperationKind.Get, KeyspaceRouting.InitialVersion, reply))
+            if (!silo.Front.Reads.TryRead(history.Shard, Keyspace, key, OperationKind.Get, KeyspaceRouting.InitialVersion, reply))
                 continue;
             SpanReader reader = new(reply.Span);
             OperationResult result = OperationResult.Read(ref reader);
@@ -209,7 +255,7 @@ internal sealed class StoreWorkload : INodeWorkload
     private void CheckRead(KeyHistory history, string? value, int floor, int end)
     {
         if (!history.TryRead(value, floor, end))
-            _world.Fail($"Invariant B2: a read returns {value ?? "nothing"}, and not one of the writes {floor} to {end - 1} of {history}.");
+            _oracle.Fail($"Invariant B2: a read returns {value ?? "nothing"}, not one of the writes {floor} to {end - 1} of {history}.");
     }
 
     private async Task<HistoryOutcome> RunAsync(Func<Task> call)
@@ -218,7 +264,7 @@ internal sealed class StoreWorkload : INodeWorkload
         try
         {
             await call().ConfigureAwait(false);
-            _world.Count("Acknowledged");
+            _world.Count("StoreCallDone");
             return HistoryOutcome.Done;
         }
         catch (Exception error)
@@ -241,9 +287,8 @@ internal sealed class StoreWorkload : INodeWorkload
     private void NoteOvertaken(GridException error)
     {
         _world.Count("Overtaken");
-        if (!IsWriteThrough && _cluster.MustKeepLinks(error.Shard!.Value)
-            && error.Message.Contains("nothing was changed", StringComparison.Ordinal))
-            _world.Fail($"Invariant B6: {error.Message}");
+        if (!IsWriteThrough && _world.Plan.IsReliable && error.Message.Contains("nothing was changed", StringComparison.Ordinal))
+            _oracle.Fail($"Invariant B6: {error.Message}");
     }
 
     private sealed class Counter(string key, int shard)

@@ -2,19 +2,27 @@ using System.Text;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Storage;
-using Grid.Tests.Simulation;
 
-namespace Grid.Tests.Nodes.Simulated;
+namespace Grid.Tests.Simulation.Stores;
 
 /// <summary>Checks the rows of the database against the clients' writes and the primaries' entries.</summary>
 /// <remarks>The numbers are those of the invariants in src/docs/internals/backing-stores.md.</remarks>
-internal sealed class StoreOracle(NodeCluster cluster, SimDatabase database, IReadOnlyDictionary<string, KeyHistory> histories) : IEntrySink
+internal sealed class StoreOracle(World world, SimDatabase database, IReadOnlyDictionary<string, KeyHistory> histories) : IEntrySink
 {
-    private readonly World _world = cluster.World;
     private readonly HashSet<string> _marked = [];
     private bool _isReadingMarks;
 
-    private bool IsWriteThrough => cluster.Store!.Mode == StoreMode.WriteThrough;
+    /// <summary>Whether an operator has accepted a loss, after which the database can be ahead of the cluster.</summary>
+    public bool HasLoss => world.Oracles.Any(static oracle => oracle.Losses > 0);
+
+    private bool IsWriteThrough => world.Plan.Store == StoreMode.WriteThrough;
+
+    /// <summary>Fails the run unless there has been a loss.</summary>
+    public void Fail(string violation)
+    {
+        if (!HasLoss)
+            world.Fail(violation);
+    }
 
     public void OnCommitted(int shard, string[] keys)
     {
@@ -35,15 +43,18 @@ internal sealed class StoreOracle(NodeCluster cluster, SimDatabase database, IRe
         string? row = database.Rows.GetValueOrDefault(history.Key);
         int index = history.Find(row, floor, history.Count, allowsRefused: IsWriteThrough);
         if (index < 0)
-            _world.Fail($"Invariant {violation}. The row has {row ?? "nothing"}, and must have at least write {floor} of {history}.");
+            Fail($"Invariant {violation}. The row has {row ?? "nothing"}, and must have at least write {floor} of {history}.");
         return index;
     }
 
     /// <summary>Checks that each entry of a shard's latest primary is marked or equals its row.</summary>
     public void CheckEntries(int shard)
     {
-        if (cluster.PrimaryOf(shard).Host is not { Primary.OwnsCopy: true, Copy.Store: var store })
+        if (world.Directory[shard]?.Slot(shard).Primary is not { Core.OwnsCopy: true } primary)
             return;
+        if (primary.Core.Epoch != world.Store.Current(shard).Epoch)
+            return;
+        ShardStore store = primary.Copy.Store;
         _marked.Clear();
         _isReadingMarks = true;
         store.Staging?.Scan(0, int.MaxValue, int.MaxValue, nowMs: 0, this);
@@ -56,13 +67,13 @@ internal sealed class StoreOracle(NodeCluster cluster, SimDatabase database, IRe
         if (_isReadingMarks)
         {
             if (UnsavedMark.TryReadKey(key, out _) && !_marked.Add(Encoding.UTF8.GetString(UnsavedMark.Read(entry.Value).Key)))
-                _world.Fail("A key has two marks.");
+                Fail("A key has two marks.");
             return;
         }
 
         string name = Encoding.UTF8.GetString(key);
         string value = Encoding.UTF8.GetString(entry.Value);
         if (!_marked.Contains(name) && database.Rows.GetValueOrDefault(name) is var row && row != value)
-            _world.Fail($"Invariant B1: {name} has the value {value} without a mark, but its row has {row ?? "nothing"}.");
+            Fail($"Invariant B1: {name} has the value {value} without a mark, but its row has {row ?? "nothing"}.");
     }
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Grid.Histories;
 
-namespace Grid.Tests.Nodes.Simulated;
+namespace Grid.Tests.Simulation.Stores;
 
 /// <summary>The states that one client has tried to give a key, in order. The first is that of its row before the run.</summary>
 /// <remarks>A value starts with its index, and null stands for a missing key.</remarks>
@@ -18,7 +18,10 @@ internal sealed class KeyHistory(string key, int shard, int owner, bool exists)
 
     public int Count => _states.Count;
 
-    /// <summary>The index of the newest state that has been acknowledged or read.</summary>
+    /// <summary>Whether a state that has been read is final. A power loss can undo it until it is acknowledged as persisted.</summary>
+    public bool AreReadsFinal { get; init; }
+
+    /// <summary>The index of the newest state that is final.</summary>
     public int Floor { get; private set; }
 
     /// <summary>The lowest index that the row can have, given the states that it has had.</summary>
@@ -55,7 +58,7 @@ internal sealed class KeyHistory(string key, int shard, int owner, bool exists)
         if (index >= 0 && value is not null)
         {
             _states[index] = _states[index] with { WasRead = true };
-            Floor = Math.Max(Floor, index);
+            Floor = AreReadsFinal ? Math.Max(Floor, index) : Floor;
         }
 
         return index >= 0;

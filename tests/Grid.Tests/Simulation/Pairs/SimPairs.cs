@@ -1,0 +1,89 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Diagnostics.Metrics;
+using System.IO.Pipelines;
+using Grid.Node.Pairs;
+using Grid.Node.Telemetry;
+using Grid.Transport;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Tests.Simulation.Pairs;
+
+/// <summary>A silo's real <see cref="PairSender"/> and its routes to the other silos.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The sender's only timers are on the simulated clock, which ends with the silo.")]
+internal sealed class SimPairs : ISiloRoutes, ILogger<PairSender>
+{
+    private static readonly ReplicationInstruments Instruments = new(new Meters());
+
+    private readonly SimSilo _silo;
+    private readonly Dictionary<string, PairRoute> _routes = [];
+
+    public SimPairs(SimSilo silo)
+    {
+        _silo = silo;
+        Flush = new PairFlush(silo.Scheduler);
+        Sender = new PairSender(RouteTo, Flush, silo.Front.Shards, Instruments, silo.Scheduler, silo.Scheduler, this);
+    }
+
+    public PairFlush Flush { get; }
+
+    public PairSender Sender { get; }
+
+    /// <summary>An older silo is modeled by its routes, and runs the current code.</summary>
+    public PairVersion Version { get; set; } = PairVersion.Duplex;
+
+    /// <summary>The number of items that the current read or call has delivered so far.</summary>
+    public int ItemsInRead { get; set; }
+
+    /// <summary>Whether a copy was taken over during the current read or call.</summary>
+    public bool HasTakeoverInRead { get; set; }
+
+    IShardTransport ISiloRoutes.Elsewhere => _silo.Front.Elsewhere;
+
+    public PairRoute RouteTo(string silo) =>
+        _routes.TryGetValue(silo, out PairRoute? route) ? route : _routes[silo] = new PairRoute(_silo, silo);
+
+    public ServedSilo Serve(SimSilo other, IDuplexPipe pipe, Action<ServedSilo>? onDuplex)
+    {
+        DefaultConnectionContext context = new(other.Name) { Transport = pipe };
+        return new ServedSilo(other.Name, context, _silo.Scheduler, _silo.Front.Node.Replication, _silo.Front.Batches, this, this)
+        {
+            OnDuplex = onDuplex,
+        };
+    }
+
+    public void BeginRead(string route)
+    {
+        _silo.World.Count(route);
+        ItemsInRead = 0;
+        HasTakeoverInRead = false;
+    }
+
+    public void Tick()
+    {
+        foreach (SimSilo other in _silo.World.Running.Where(other => other != _silo))
+            RouteTo(other.Name).Maintain(other);
+    }
+
+    void ISiloRoutes.ReceiveMessage(int shard, ReadOnlySpan<byte> message) => throw new NotSupportedException();
+
+    void ISiloRoutes.CountRead(int batches) => throw new NotSupportedException();
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+    /// <summary>The pair code catches its internal errors, and logs them as warnings.</summary>
+    void ILogger.Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        _silo.World.Fail($"{_silo.Name}: {formatter(state, exception)}: {exception}");
+
+    private sealed class Meters : IMeterFactory
+    {
+        public Meter Create(MeterOptions options) => new("Grid.Tests.Simulation");
+
+        public void Dispose()
+        {
+        }
+    }
+}

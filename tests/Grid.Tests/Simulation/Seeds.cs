@@ -1,0 +1,32 @@
+using System.Globalization;
+
+namespace Grid.Tests.Simulation;
+
+/// <summary>Selects the seeds of a simulation: <c>GRID_SEED</c> alone, or <c>GRID_SEEDS</c> seeds starting at <c>GRID_FROM</c>.</summary>
+internal static class Seeds
+{
+    public static ulong First => (ulong)(Setting("GRID_SEED") ?? Setting("GRID_FROM") ?? 1);
+
+    /// <summary>Returns the number of seeds to run, given the test's own number.</summary>
+    public static long Count(long usual) => Setting("GRID_SEED") is null ? Setting("GRID_SEEDS") ?? usual : 1;
+
+    /// <summary>Returns the numeric value of an environment variable, or null if it has none.</summary>
+    public static long? Setting(string variable) =>
+        long.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out long value) ? value : null;
+
+    /// <summary>Runs the selected seeds in order, and names the seed in a failure.</summary>
+    public static void Run(long usual, Action<ulong> simulate)
+    {
+        for (ulong seed = First; seed < First + (ulong)Count(usual); seed++)
+        {
+            try
+            {
+                simulate(seed);
+            }
+            catch (Exception failure)
+            {
+                throw new SimulationException($"GRID_SEED={seed}: {failure}");
+            }
+        }
+    }
+}
