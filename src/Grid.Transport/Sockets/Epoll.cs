@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Grid.Transport.Sockets;
 
 /// <summary>An edge-triggered Linux epoll instance that reports readable sockets: https://man7.org/linux/man-pages/man7/epoll.7.html.</summary>
-/// <remarks>One thread calls <see cref="Wait"/> and reads its events. The other methods are thread-safe.</remarks>
+/// <remarks>One thread calls <see cref="Wait"/> and reads its events, and only that thread may dispose the instance. The other methods are thread-safe.</remarks>
 internal sealed partial class Epoll : IDisposable
 {
     /// <summary>The maximum number of events that one wait returns.</summary>
@@ -72,8 +72,11 @@ internal sealed partial class Epoll : IDisposable
     /// <summary>Returns the number of events, which may be 0 even if the timeout is <see cref="Timeout.Infinite"/>.</summary>
     public int Wait(int timeoutMs)
     {
-        int count = EpollWait(_handle, _events, MaxEvents, timeoutMs);
-        return count < 0 && Marshal.GetLastPInvokeError() == Interrupted ? 0 : Check(count);
+        int count = EpollWait((int)_handle.DangerousGetHandle(), _events, MaxEvents, timeoutMs);
+        if (count >= 0)
+            return count;
+        int error = Marshal.GetLastSystemError();
+        return error == Interrupted ? 0 : throw new Win32Exception(error);
     }
 
     /// <summary>Ends the current or the next wait, with an event whose id is 0.</summary>
@@ -101,8 +104,8 @@ internal sealed partial class Epoll : IDisposable
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
     private static partial int EpollControl(SafeHandle epoll, int operation, SafeHandle socket, ReadOnlySpan<byte> wanted);
 
-    [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
-    private static partial int EpollWait(SafeHandle epoll, Span<byte> events, int maxEvents, int timeoutMs);
+    [LibraryImport("libc", EntryPoint = "epoll_wait")]
+    private static partial int EpollWait(int epoll, Span<byte> events, int maxEvents, int timeoutMs);
 
     [LibraryImport("libc", EntryPoint = "eventfd", SetLastError = true)]
     private static partial int EventFd(uint value, int flags);

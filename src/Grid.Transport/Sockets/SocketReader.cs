@@ -51,13 +51,7 @@ internal sealed class SocketReader(Socket socket, Action abort) : PipeReader, IV
     }
 
     /// <summary>Called by the loop when bytes have arrived or the stream has ended.</summary>
-    public void OnReadable(bool hasEnded)
-    {
-        // The end may share its only event with the last bytes.
-        lock (_lock)
-            (_isReadable, _isEndReadable) = (true, _isEndReadable || hasEnded);
-        Resume(_isInline);
-    }
+    public void OnReadable(bool hasEnded) => Resume(_isInline, isReadable: true, isEndReadable: hasEnded);
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
@@ -142,12 +136,16 @@ internal sealed class SocketReader(Socket socket, Action abort) : PipeReader, IV
     }
 
     /// <summary>Completes the pending read, if there is one and it has a result.</summary>
-    private void Resume(bool inline)
+    private void Resume(bool inline, bool isReadable = false, bool isEndReadable = false)
     {
         ReadResult result = default;
         Exception? fault = null;
         lock (_lock)
         {
+            _isReadable |= isReadable;
+
+            // The end may share its only event with the last bytes.
+            _isEndReadable |= isEndReadable;
             if (!_isWaiting)
                 return;
             try
@@ -213,7 +211,7 @@ internal sealed class SocketReader(Socket socket, Action abort) : PipeReader, IV
     private void ReceiveAvailable()
     {
         Span<byte> space = _buffer.GetSpace().Span;
-        int received = socket.Receive(space, SocketFlags.None, out SocketError error);
+        int received = SocketCalls.Receive(socket, space, out SocketError error);
 
         // A shorter result proves that the socket is drained, which saves a system call for each request.
         _isReadable = received == space.Length;

@@ -132,7 +132,7 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
     {
         try
         {
-            return bytes.IsEmpty ? 0 : socket.Send(bytes, SocketFlags.None, out _);
+            return bytes.IsEmpty ? 0 : SocketCalls.Send(socket, bytes);
         }
         catch (ObjectDisposedException)
         {
