@@ -41,18 +41,14 @@ internal readonly ref struct FlushScope
     {
         if (_current is not { Depth: > 0 } pending)
             return false;
-        List<IFlushable> outputs = pending.Outputs;
-        foreach (IFlushable known in outputs)
+        Queue<Slot> outputs = output.FeedsOthers ? pending.Feeding : pending.Others;
+        foreach (Slot known in outputs)
         {
-            if (ReferenceEquals(known, output))
+            if (ReferenceEquals(known.Output, output))
                 return true;
         }
 
-        // Outputs that feed others come first. Each of the two groups keeps the order of its calls.
-        int index = output.FeedsOthers ? 0 : outputs.Count;
-        while (index < outputs.Count && outputs[index].FeedsOthers)
-            index++;
-        outputs.Insert(index, output);
+        outputs.Enqueue(new Slot(output));
         return true;
     }
 
@@ -62,19 +58,20 @@ internal readonly ref struct FlushScope
             return;
 
         // An in-memory connection runs its reader during the flush, and that reader opens a scope of its own.
-        List<IFlushable> outputs = _pending.Outputs;
-        while (outputs.Count > 0)
-        {
-            IFlushable next = outputs[0];
-            outputs.RemoveAt(0);
-            next.Flush();
-        }
+        while (_pending.Feeding.TryDequeue(out Slot next) || _pending.Others.TryDequeue(out next))
+            next.Output.Flush();
     }
 
+    /// <summary>The deferred outputs. Each of the two groups keeps the order of its calls.</summary>
     private sealed class Pending
     {
-        public List<IFlushable> Outputs { get; } = [];
+        public Queue<Slot> Feeding { get; } = new();
+
+        public Queue<Slot> Others { get; } = new();
 
         public int Depth { get; set; }
     }
+
+    /// <summary>A struct element avoids the type check that a store into an array of interfaces needs.</summary>
+    private readonly record struct Slot(IFlushable Output);
 }

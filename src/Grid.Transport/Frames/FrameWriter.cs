@@ -22,9 +22,15 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     private const int MaxBufferBytes = 256 * 1024;
 
     private readonly Lock _lock = new();
-    private List<PooledBuffer> _waiting = [];
-    private List<PooledBuffer> _writing = [];
+
+    /// <summary>The waiting buffers that precede <see cref="_open"/>, or null. Only large frames and long writes need any.</summary>
+    private List<PooledBuffer>? _closed;
+
+    /// <summary>The waiting buffer that takes the next frame, or null.</summary>
     private PooledBuffer? _open;
+
+    /// <summary>An empty buffer of the minimum size, or null. With it, small writes allocate nothing.</summary>
+    private PooledBuffer? _spare;
     private TaskCompletionSource? _drained;
     private long _waitingBytes;
     private int _bufferBytes = MinBufferBytes;
@@ -67,8 +73,7 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
             if (_hasFailed)
                 return false;
             AppendHeader(kind, id, prefix.Length + payload.Length, prefix);
-            _waiting.Add(payload.Retain());
-            _open = null;
+            CloseOpen().Add(payload.Retain());
             return TakeFlush();
         }
     }
@@ -93,7 +98,29 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     }
 
     /// <summary>Starts writing the waiting frames on the calling thread, unless a write is in progress.</summary>
-    public void Flush() => _ = WriteAsync();
+    public void Flush()
+    {
+        List<PooledBuffer>? closed;
+        PooledBuffer? last;
+        lock (_lock)
+        {
+            _isQueued = false;
+            if (_isWriting || _waitingBytes == 0)
+                return;
+            _isWriting = true;
+            _bufferBytes = (int)Math.Clamp(_waitingBytes, MinBufferBytes, MaxBufferBytes);
+            _waitingBytes = 0;
+            closed = _closed is null ? null : CloseOpen();
+            last = _open;
+            _closed = null;
+            _open = null;
+        }
+
+        if (closed is null)
+            Write(last!);
+        else
+            _ = WriteAsync(closed, started: null);
+    }
 
     /// <summary>Leaves the next write to the work queue.</summary>
     public void Queue()
@@ -111,6 +138,12 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
 
     void IThreadPoolWorkItem.Execute() => Flush();
 
+    private static void ThrowIfClosed(FlushResult result)
+    {
+        if (result.IsCompleted)
+            throw new IOException("The connection was closed.");
+    }
+
     private void AppendHeader(FrameKind kind, int id, int payloadBytes, ReadOnlySpan<byte> copied)
     {
         PooledBuffer open = Reserve(Frame.HeaderBytes + copied.Length);
@@ -124,10 +157,29 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     /// <summary>Returns the buffer for the next frame, with enough capacity that writing the frame cannot fail halfway.</summary>
     private PooledBuffer Reserve(int bytes)
     {
-        if (_open is not { Length: < MaxBufferBytes })
-            _waiting.Add(_open = PooledBuffer.Rent(Math.Max(_bufferBytes, bytes)));
+        if (_open?.Length >= MaxBufferBytes)
+            CloseOpen();
+        _open ??= TakeBuffer(Math.Max(_bufferBytes, bytes));
         _open.GetSpan(bytes);
         return _open;
+    }
+
+    private PooledBuffer TakeBuffer(int bytes)
+    {
+        if (bytes > MinBufferBytes || _spare is not { } spare)
+            return PooledBuffer.Rent(bytes);
+        _spare = null;
+        return spare;
+    }
+
+    /// <summary>Makes the next frame start a buffer, and returns all waiting buffers.</summary>
+    private List<PooledBuffer> CloseOpen()
+    {
+        _closed ??= [];
+        if (_open is not null)
+            _closed.Add(_open);
+        _open = null;
+        return _closed;
     }
 
     private bool TakeFlush()
@@ -137,53 +189,76 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
         return isFirst;
     }
 
-    private async Task WriteAsync()
+    /// <summary>Writes one buffer. That usually completes at once, and then needs no state machine.</summary>
+    private void Write(PooledBuffer buffer)
     {
-        lock (_lock)
-        {
-            _isQueued = false;
-            if (_isWriting || _waiting.Count == 0)
-                return;
-            _isWriting = true;
-            (_waiting, _writing) = (_writing, _waiting);
-            _bufferBytes = (int)Math.Clamp(_waitingBytes, MinBufferBytes, MaxBufferBytes);
-            _waitingBytes = 0;
-            _open = null;
-        }
-
         Exception? fault = null;
         try
         {
-            foreach (PooledBuffer buffer in _writing)
+            ValueTask<FlushResult> writing = output.WriteAsync(buffer.Memory);
+            if (!writing.IsCompleted)
             {
-                if ((await output.WriteAsync(buffer.Memory).ConfigureAwait(false)).IsCompleted)
-                    throw new IOException("The connection was closed.");
+                _ = WriteAsync([buffer], writing.AsTask());
+                return;
             }
+
+            ThrowIfClosed(writing.Result);
         }
         catch (Exception e)
         {
             fault = e;
         }
 
-        EndWrite(fault);
+        if (buffer.Capacity == MinBufferBytes && buffer.TryClear())
+        {
+            EndWrite(fault, spare: buffer);
+            return;
+        }
+
+        buffer.Release();
+        EndWrite(fault, spare: null);
+    }
+
+    /// <param name="buffers">The buffers to write and release.</param>
+    /// <param name="started">The write of the only buffer, if it has started.</param>
+    private async Task WriteAsync(List<PooledBuffer> buffers, Task<FlushResult>? started)
+    {
+        Exception? fault = null;
+        try
+        {
+            foreach (PooledBuffer buffer in buffers)
+                ThrowIfClosed(await (started ?? output.WriteAsync(buffer.Memory).AsTask()).ConfigureAwait(false));
+        }
+        catch (Exception e)
+        {
+            fault = e;
+        }
+
+        Release(buffers);
+        EndWrite(fault, spare: null);
     }
 
     /// <summary>Leaves the next write to another thread, so that a caller never ends up writing the frames of others indefinitely.</summary>
-    private void EndWrite(Exception? fault)
+    private void EndWrite(Exception? fault, PooledBuffer? spare)
     {
-        Release(_writing);
         bool hasMore;
         TaskCompletionSource? drained = null;
         lock (_lock)
         {
             if (fault is not null)
             {
-                (_hasFailed, _open, _waitingBytes) = (true, null, 0);
-                Release(_waiting);
+                _hasFailed = true;
+                _waitingBytes = 0;
+                Release(CloseOpen());
             }
 
+            if (_spare is null)
+                _spare = spare;
+            else
+                spare?.Release();
             _isWriting = false;
-            hasMore = _isFlushDue = _waiting.Count > 0;
+            hasMore = _waitingBytes > 0;
+            _isFlushDue = hasMore;
             if (!hasMore)
                 (drained, _drained) = (_drained, null);
         }
