@@ -40,6 +40,9 @@ internal sealed partial class ShardHost
     private readonly ShardWorker _worker;
     private readonly ConcurrentQueue<(string Silo, long Attach)> _sentLater = new();
 
+    /// <summary>The length of <see cref="_sentLater"/>, which every step checks. Asking the queue would cost several cache misses.</summary>
+    private int _sentLaterCount;
+
     // Used on turns only.
     private readonly List<ShardWork> _work = [];
     private bool _isTickParked;
@@ -190,6 +193,7 @@ internal sealed partial class ShardHost
     public void NoteSentLater(string silo, long attach)
     {
         _sentLater.Enqueue((silo, attach));
+        Interlocked.Increment(ref _sentLaterCount);
         RequestTurn();
     }
 
@@ -364,8 +368,12 @@ internal sealed partial class ShardHost
     /// <summary>Reports the items that the links have accepted. This may send more items, up to a limit per step.</summary>
     private void EndStep(Instant now)
     {
-        while (!_sentLater.IsEmpty && _sentLater.TryDequeue(out (string Silo, long Attach) item))
+        while (Volatile.Read(ref _sentLaterCount) > 0 && _sentLater.TryDequeue(out (string Silo, long Attach) item))
+        {
+            Interlocked.Decrement(ref _sentLaterCount);
             _taken.Add(item.Silo, item.Attach);
+        }
+
         bool hasMore = _taken.Announce((Primary, Now: now), static (step, silo, attach) => step.Primary.OnSent(silo, attach, step.Now));
         if (hasMore && !_isReportScheduled)
         {
