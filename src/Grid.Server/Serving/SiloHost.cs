@@ -51,6 +51,7 @@ internal static class SiloHost
             extend?.Invoke(silo);
         });
         ReflectionActivators.AddTo(builder.Services);
+        MessageBlockPool.AddTo(builder.Services);
         if (extend is null && settings.Clustering.Stores is [{ Provider: ClusteringProvider.Embedded }])
             builder.Services.AddSingleton<IGrainStorageSerializer>(CreateMetadataSerializer);
         builder.Services.AddSingleton(settings);
