@@ -13,8 +13,14 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     /// <summary>The number of seconds for which the process must have been idle.</summary>
     public const int IdleSeconds = 5;
 
-    /// <summary>The pause grows with the objects that a compaction can move, which include large values but not slabs.</summary>
+    /// <summary>The pause grows with the objects that a compaction can move. Slabs are pinned, and the data's arrays count separately.</summary>
     public const long MaxMovableBytes = 64 << 20;
+
+    /// <summary>
+    /// Large values and logs are few arrays without references, so they move several times faster than other objects. Beside more of them,
+    /// the runtime's free memory is a small part of the process.
+    /// </summary>
+    public const long MaxArrayBytes = 256 << 20;
 
     /// <summary>This much removed data or idle buffers are worth a compaction.</summary>
     public const long MinGarbageBytes = 4 << 20;
@@ -85,7 +91,8 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
         bool isWanted = isWorthwhile && _secondsWithoutGarbage == IdleSeconds && _creditSeconds >= SecondsPerCompaction;
 
         // The compaction stays wanted while the heap is too large, because backlogs keep removed values for a while.
-        bool isSmall = heapBytes - pages.SlabBytesHeld <= MaxMovableBytes;
+        long arrayBytes = Math.Clamp(pages.Memory.UsedBytes - pages.RentedBytes, 0, MaxArrayBytes);
+        bool isSmall = heapBytes - pages.SlabBytesHeld - arrayBytes <= MaxMovableBytes;
         if (isWanted && !isSmall && !_hasCollected)
         {
             process.CollectInBackground();

@@ -127,6 +127,19 @@ public sealed class FreedMemoryTests : IDisposable
         Assert.Equal(1, _process.FullCollections);
     }
 
+    [Theory]
+    [InlineData(IdleCompaction.MaxArrayBytes, 1)]
+    [InlineData(2 * IdleCompaction.MaxArrayBytes, 0)]
+    public void Large_values_have_their_own_limit(long valueBytes, int compactions)
+    {
+        _options.CompactHeapWhenIdle = true;
+        _pages.Memory.Take(valueBytes);
+        _process.HeapBytes += valueBytes;
+        _process.ResidentBytes += valueBytes;
+        Run(seconds: 600);
+        Assert.Equal(compactions, _process.Compactions);
+    }
+
     /// <summary>After a mass expiry, the backlogs keep the values for a while, and background collections then return only some memory.</summary>
     [Fact]
     public void A_compaction_waits_until_the_heap_is_small_enough()
