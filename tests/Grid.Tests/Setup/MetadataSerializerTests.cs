@@ -52,6 +52,23 @@ public sealed class MetadataSerializerTests : IDisposable
         Assert.Equal(0, _fallbacks);
     }
 
+    /// <summary>Some of their properties start with a value that is not the default, so neither serializer restores every object.</summary>
+    [Fact]
+    public void Keyspaces_are_written_and_read_as_in_Orleans()
+    {
+        Random random = new(1);
+        for (int i = 0; i < 200; i++)
+        {
+            var state = (KeyspacesState)Generate(typeof(KeyspacesState), random)!;
+            BinaryData stored = _orleans.Serialize(state);
+            Assert.Equal(stored.ToString(), _ours.Serialize(state).ToString());
+            BinaryData expected = _orleans.Serialize(_orleans.Deserialize<KeyspacesState>(stored));
+            Assert.Equal(expected.ToString(), _orleans.Serialize(_ours.Deserialize<KeyspacesState>(stored)).ToString());
+        }
+
+        Assert.Equal(0, _fallbacks);
+    }
+
     [Fact]
     public void Any_text_passes_between_the_serializers()
     {
@@ -70,7 +87,7 @@ public sealed class MetadataSerializerTests : IDisposable
     [Fact]
     public void Other_types_and_repeated_objects_are_left_to_Orleans()
     {
-        AssertSame(new KeyspacesState { Version = 3, Keyspaces = { ["orders"] = new() } });
+        AssertSame(new Dictionary<int, double> { [3] = 0.5 });
         UserRecord user = new() { Name = "ann" };
         UserState read = _ours.Deserialize<UserState>(_orleans.Serialize(new UserState { Users = [user, user] }))!;
         Assert.Equal(["ann", "ann"], read.Users.Select(static each => each.Name));
@@ -84,6 +101,16 @@ public sealed class MetadataSerializerTests : IDisposable
             return isDefault ? "" : random.GetString("ab1:@$+/=\"\\\n é", random.Next(20));
         if (type.IsValueType && isDefault)
             return Activator.CreateInstance(type);
+        if (Nullable.GetUnderlyingType(type) is { } inner)
+            return Generate(inner, random);
+        if (type.IsEnum)
+            return Enum.ToObject(type, random.Next(4));
+        if (type == typeof(ulong))
+            return ulong.MaxValue - (ulong)random.NextInt64();
+        if (type == typeof(TimeSpan))
+            return TimeSpan.FromTicks(random.NextInt64() >> random.Next(64));
+        if (type == typeof(IReadOnlyList<string>))
+            return Enumerable.Range(0, random.Next(3)).Select(static number => $"queue{number}:*").ToList();
         if (type == typeof(int))
             return random.Next(int.MinValue, int.MaxValue);
         if (type == typeof(long))
@@ -98,6 +125,13 @@ public sealed class MetadataSerializerTests : IDisposable
             for (int count = random.Next(4); count > 0; count--)
                 list.Add(Generate(type.GenericTypeArguments[0], random));
             return list;
+        }
+
+        if (made is System.Collections.IDictionary dictionary)
+        {
+            for (int count = random.Next(4); count > 0; count--)
+                dictionary[Generate(typeof(string), random)!] = Generate(type.GenericTypeArguments[1], random);
+            return dictionary;
         }
 
         foreach (System.Reflection.PropertyInfo property in type.GetProperties().Where(_ => random.Next(5) > 0))
