@@ -52,7 +52,7 @@ public sealed partial class Keyspace
             }
             finally
             {
-                contents.RewriteTree(place, collection.Stored, version);
+                contents.RewriteTree(place, collection, version);
             }
 
             if (edits.Remaining == 0 && collection.IsSmallTree)
@@ -127,7 +127,7 @@ public sealed partial class Keyspace
         finally
         {
             // Even a failed append can have changed the root.
-            contents.RewriteTree(place, collection.Stored, piece.Version);
+            contents.RewriteTree(place, collection, piece.Version);
         }
     }
 

@@ -88,7 +88,7 @@ public sealed partial class Keyspace
 
     private long FixedBytes => SequenceStripes.MemoryBytes + _sharedCounters.MemoryBytes;
 
-    /// <summary>Counts a read served by <see cref="Lookup"/>, which does not count because writes also use it.</summary>
+    /// <summary>Counts a read served by <c>Lookup</c>, which does not count because writes also use it.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void CountRead(bool found)
     {
@@ -129,10 +129,15 @@ public sealed partial class Keyspace
     /// <param name="nowMs">Unix milliseconds.</param>
     /// <param name="entry">The entry, live or expired, valid until the next mutation of the store.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public EntryState Lookup(ReadOnlySpan<byte> key, ulong hash, long nowMs, out EntryView entry)
+    public EntryState Lookup(ReadOnlySpan<byte> key, ulong hash, long nowMs, out EntryView entry) =>
+        Lookup(key, hash, nowMs, out entry, out _);
+
+    /// <summary>Looks up a key, and also returns its record's address for <see cref="At"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal EntryState Lookup(ReadOnlySpan<byte> key, ulong hash, long nowMs, out EntryView entry, out ulong address)
     {
         KeyspaceContents? contents = _contents;
-        ulong address = contents is null ? 0 : contents.Index.Find(key, hash);
+        address = contents is null ? 0 : contents.Index.Find(key, hash);
         if (address == 0)
         {
             entry = default;
@@ -142,6 +147,10 @@ public sealed partial class Keyspace
         entry = new EntryView(new Record(ref contents!.Heap.At(address)));
         return HasExpired(entry, nowMs) ? EntryState.Expired : EntryState.Live;
     }
+
+    /// <summary>Returns an entry that a lookup has found. The store must not have changed since.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal EntryView At(ulong address) => new(new Record(ref _contents!.Heap.At(address)));
 
     /// <summary>A hash also expires with the last of its fields.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -81,16 +81,17 @@ internal sealed class KeyspaceContents
     }
 
     /// <summary>Updates a large collection's handle and version in place. No snapshot may share the record.</summary>
-    public void RewriteTree(in SlotPlace place, ReadOnlySpan<byte> stored, ulong version)
+    public void RewriteTree(in SlotPlace place, OpenCollection tree, ulong version)
     {
         ref byte start = ref Heap.At(place.Address);
         ReadOnlySpan<byte> old = new Record(ref start).Value;
-        TreeBytes += new StoredCollection(stored).TreeBytes - new StoredCollection(old).TreeBytes;
+        TreeBytes += tree.Tree.Bytes - new StoredCollection(old).Tree.Bytes;
         Index.Enter(place);
-        stored.CopyTo(MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(old), old.Length));
+        tree.WriteTreeValue(MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(old), old.Length));
         Unsafe.WriteUnaligned(ref start, version);
         Index.Exit(place);
-        NoteFieldExpiries(place.Address);
+        if (tree.Type == ExpiringHashLayout.Type)
+            NoteFieldExpiries(place.Address);
     }
 
     /// <summary>Adds an entry that is not in the index.</summary>

@@ -44,8 +44,14 @@ internal static class SetCommands
     private static void ReplyWithAll(RespWriter reply, Collection? set)
     {
         reply.Set(set?.Count ?? 0);
+        bool hasIntegers = set is { HasIntegerKeys: true };
         for (long rank = 0; rank < set?.Count; rank++)
-            reply.Bulk(set[rank].Key);
+        {
+            if (hasIntegers)
+                reply.Bulk(set.IntegerKeyAt(rank));
+            else
+                reply.Bulk(set[rank].Key);
+        }
     }
 
     private static void RandomMembers(CommandContext context, CommandArguments arguments)

@@ -45,6 +45,9 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <summary>Whether the items are in one record of this shard, and therefore take a few KiB at most. This is a read.</summary>
     public bool IsPacked => ApplyEdits() is null && !_draft.IsTree;
 
+    /// <summary>Whether the keys are stored as numbers, which <see cref="IntegerKeyAt"/> returns. This is a read.</summary>
+    public bool HasIntegerKeys => ApplyEdits() is null && _draft.HasIntegerKeys;
+
     /// <summary>An estimate of the bytes that the edits add.</summary>
     internal long Growth { get; private set; }
 
@@ -58,6 +61,13 @@ internal sealed class Collection(Transaction transaction, Entry entry)
 
     /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
     public Item this[long rank] => ApplyEdits() is { } remote ? remote.At(rank) : _draft.At(rank);
+
+    /// <summary>Returns a key as a number. <see cref="HasIntegerKeys"/> must have been true since the last write.</summary>
+    public long IntegerKeyAt(long rank)
+    {
+        transaction.NoteWork(1);
+        return _draft.IntegerKeyAt(rank);
+    }
 
     /// <inheritdoc cref="OpenCollection.MemberAt"/>
     public ReadOnlySpan<byte> MemberAt(long rank, out double score)
@@ -150,6 +160,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     {
         _draft.Open(stored);
         _inserted.Reset();
+        _hasNewEdits = false;
         (_type, _remote, Count, Growth, _appliedEditBytes) = (_draft.Type, null, _draft.Count, 0, 0);
     }
 
@@ -160,6 +171,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     {
         _draft.Create(type);
         _inserted.Reset();
+        _hasNewEdits = false;
         (_type, _remote, Count, Growth, _appliedEditBytes) = (type, null, 0, 0, 0);
     }
 

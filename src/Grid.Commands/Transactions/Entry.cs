@@ -24,6 +24,10 @@ internal sealed partial class Entry(Transaction transaction)
     private long _expiry;
     private long _storedBytes;
 
+    /// <summary>The stored record's address, which is valid only during the evaluation in which it was found.</summary>
+    private ulong _address;
+    private long _addressEvaluation;
+
     public string Keyspace { get; private set; } = "";
 
     public ReadOnlySpan<byte> Key => _key.Buffer.Span;
@@ -106,6 +110,8 @@ internal sealed partial class Entry(Transaction transaction)
         _collection ??= new Collection(transaction, this);
         if (_origin!._remote is { } remote)
             _collection.Open(type, remote.Items!);
+        else if (_origin == this && _addressEvaluation == transaction.Evaluation)
+            _collection.Open(_stored!.At(_address));
         else
             _collection.Open(LookUp());
         _isCollectionOpen = true;
@@ -178,13 +184,14 @@ internal sealed partial class Entry(Transaction transaction)
         _key.Buffer.Write(key);
         _stored = transaction.Store.Find(keyspace);
         EntryView view = default;
-        StoredState = _stored?.Lookup(key, hash, clockMs, out view) ?? EntryState.Missing;
+        StoredState = _stored?.Lookup(key, hash, clockMs, out view, out _address) ?? EntryState.Missing;
         if (StoredState != EntryState.Live)
         {
             _isUntouched = _needsFetch = transaction.NeedsFetch(this);
             return;
         }
 
+        _addressEvaluation = transaction.Evaluation;
         (_type, _version, _expiry, _origin) = (view.Type, view.Version, view.ExpiryUnixMs, this);
         _storedBytes = Storage.Keyspace.BytesOf(key.Length, view.Stored.Length, _expiry != 0) + view.ValueBytes - view.Stored.Length;
     }
@@ -222,6 +229,7 @@ internal sealed partial class Entry(Transaction transaction)
         _collection?.Close();
         _remote?.Opened = null;
         _needsFetch = false;
+        _addressEvaluation = 0;
         (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth, MayExpireBeforeValidation) = (null, false, false, false, null, false);
     }
 

@@ -57,7 +57,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>Whether a result depends on the whole shard instead of only the opened entries.</summary>
     public bool HasScanned { get; private set; }
 
-    public bool HasChanges => WrittenBytes > 0 && Entries.Exists(static entry => entry.IsChanged);
+    public bool HasChanges => WrittenBytes > 0 && IsAnyEntryChanged();
 
     /// <summary>Whether the changes exceed one mutation, so that the owner must stage the collections that they create.</summary>
     public bool NeedsStaging => WrittenBytes > MaxWrittenBytes && !IsUnreplicated;
@@ -98,6 +98,9 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
 
     internal ShardStore Store => store;
 
+    /// <summary>A positive number that changes whenever the store may have changed.</summary>
+    internal long Evaluation { get; private set; } = 1;
+
     /// <param name="clockMs">The time on the clock that stored expiries use.</param>
     /// <param name="wallAheadMs">How far the wall clock is ahead of that clock.</param>
     /// <param name="isReadOnly">Whether writes are errors.</param>
@@ -105,6 +108,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     {
         (_clockMs, _wallAheadMs, IsReadOnly, _steps) = (clockMs, wallAheadMs, isReadOnly, 0);
         (_routing, _linkToken, Cleared) = (rules.Routing, null, null);
+        Evaluation++;
         store.Nodes.BeginDraft();
     }
 
@@ -210,6 +214,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>Frees the drafts of trees. Collections can no longer be read afterward, and the store may change.</summary>
     public void EndEvaluation()
     {
+        Evaluation++;
         if (!IsAborted)
             store.Nodes.DiscardDrafts();
     }
@@ -285,6 +290,17 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     internal long ToWall(long clockMs) => clockMs == 0 ? 0 : Math.Max(1, clockMs + _wallAheadMs);
 
     internal long FromWall(long wallMs) => wallMs == 0 ? 0 : (long)Int128.Clamp((Int128)wallMs - _wallAheadMs, 1, long.MaxValue);
+
+    private bool IsAnyEntryChanged()
+    {
+        foreach (Entry entry in Entries)
+        {
+            if (entry.IsChanged)
+                return true;
+        }
+
+        return false;
+    }
 
     private bool IsValid(ReadOnlySpan<byte> key) => !key.IsEmpty && key.Length <= store.Options.KeyBytesMax;
 

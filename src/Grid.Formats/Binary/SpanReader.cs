@@ -16,7 +16,11 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
     public int Position { get; private set; }
 
     /// <summary>The number of unread bytes.</summary>
-    public readonly int Remaining => _data.Length - Position;
+    public readonly int Remaining
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => _data.Length - Position;
+    }
 
     /// <summary>The unread bytes.</summary>
     internal readonly ReadOnlySpan<byte> Rest => _data[Position..];

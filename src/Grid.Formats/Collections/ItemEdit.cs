@@ -20,24 +20,43 @@ internal enum ItemEditKind : byte
 /// <summary>A change to a collection. It addresses items by zero-based rank, so applying it does not depend on the collection's type.</summary>
 internal readonly ref struct ItemEdit
 {
-    public ItemEditKind Kind { get; private init; }
+    // Copying a nested item that was just written would stall the CPU, so its parts are separate fields.
+    private readonly ReadOnlySpan<byte> _key;
+    private readonly ReadOnlySpan<byte> _value;
 
-    public long Rank { get; private init; }
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ItemEdit(ItemEditKind kind, long rank, long count, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        Kind = kind;
+        Rank = rank;
+        Count = count;
+        _key = key;
+        _value = value;
+    }
+
+    public ItemEditKind Kind { get; }
+
+    public long Rank { get; }
 
     /// <summary>The number of items to remove.</summary>
-    public long Count { get; private init; }
+    public long Count { get; }
 
     /// <summary>The item to insert, or the replacement value with an empty key.</summary>
-    public Item Item { get; private init; }
+    public Item Item
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => new(_key, _value);
+    }
 
     /// <summary>An upper bound on the encoded size, which is exact for an insert.</summary>
     public int MaxLength => 1 + LengthOf(Rank) + (Kind == ItemEditKind.Remove ? LengthOf(Count) : Item.PackedLength);
 
-    public static ItemEdit Insert(long rank, Item item) => new() { Kind = ItemEditKind.Insert, Rank = rank, Item = item };
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static ItemEdit Insert(long rank, Item item) => new(ItemEditKind.Insert, rank, count: 0, item.Key, item.Value);
 
-    public static ItemEdit Replace(long rank, ReadOnlySpan<byte> value) => new() { Kind = ItemEditKind.Replace, Rank = rank, Item = new([], value) };
+    public static ItemEdit Replace(long rank, ReadOnlySpan<byte> value) => new(ItemEditKind.Replace, rank, count: 0, [], value);
 
-    public static ItemEdit Remove(long rank, long count) => new() { Kind = ItemEditKind.Remove, Rank = rank, Count = count };
+    public static ItemEdit Remove(long rank, long count) => new(ItemEditKind.Remove, rank, count, [], []);
 
     /// <exception cref="MalformedException">The edit is incomplete or of an unknown kind.</exception>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -49,7 +68,7 @@ internal readonly ref struct ItemEdit
             ThrowUnknown(kind);
         ReadOnlySpan<byte> key = kind == ItemEditKind.Insert ? reader.ReadBytes() : default;
         ReadOnlySpan<byte> value = kind == ItemEditKind.Remove ? default : reader.ReadBytes();
-        return new() { Kind = kind, Rank = rank, Count = kind == ItemEditKind.Remove ? reader.ReadVarLong() : 0, Item = new(key, value) };
+        return new ItemEdit(kind, rank, kind == ItemEditKind.Remove ? reader.ReadVarLong() : 0, key, value);
     }
 
     /// <summary>Returns whether the edit can be applied to a collection of <paramref name="items"/> items.</summary>
@@ -66,8 +85,8 @@ internal readonly ref struct ItemEdit
         bytes[0] = (byte)Kind;
         int at = BufferFields.WriteVarLong(bytes, 1, Rank);
         if (Kind == ItemEditKind.Insert)
-            at = BufferFields.WriteBytes(bytes, at, Item.Key);
-        buffer.Advance(Kind == ItemEditKind.Remove ? BufferFields.WriteVarLong(bytes, at, Count) : BufferFields.WriteBytes(bytes, at, Item.Value));
+            at = BufferFields.WriteBytes(bytes, at, _key);
+        buffer.Advance(Kind == ItemEditKind.Remove ? BufferFields.WriteVarLong(bytes, at, Count) : BufferFields.WriteBytes(bytes, at, _value));
     }
 
     private static void ThrowUnknown(ItemEditKind kind) =>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Grid.Formats.Binary;
@@ -24,13 +25,17 @@ internal readonly ref struct CommandArguments(ReadOnlySpan<byte> bytes, ReadOnly
     public static CommandArguments Parse(ReadOnlySpan<byte> encoded, List<(int Start, int Length)> ranges)
     {
         ranges.Clear();
-        SpanReader reader = new(encoded);
+        int position = 0;
         do
         {
-            int length = reader.ReadBytes().Length;
-            ranges.Add((reader.Position - length, length));
+            // A reader would keep its position in memory, so it handles only long arguments and errors.
+            int length = (uint)position < (uint)encoded.Length ? encoded[position] : int.MaxValue;
+            bool isShort = length < 0x80 && length < encoded.Length - position;
+            (int Start, int Length) range = isShort ? (position + 1, length) : ReadRange(encoded, position);
+            ranges.Add(range);
+            position = range.Start + range.Length;
         }
-        while (reader.Remaining > 0);
+        while (position < encoded.Length);
         return new CommandArguments(encoded, CollectionsMarshal.AsSpan(ranges));
     }
 
@@ -39,4 +44,13 @@ internal readonly ref struct CommandArguments(ReadOnlySpan<byte> bytes, ReadOnly
 
     /// <summary>Returns the arguments from <paramref name="start"/> on.</summary>
     public CommandArguments From(int start) => new(_bytes, _ranges[start..]);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static (int Start, int Length) ReadRange(ReadOnlySpan<byte> encoded, int position)
+    {
+        SpanReader reader = new(encoded);
+        reader.Read(position);
+        int length = reader.ReadBytes().Length;
+        return (reader.Position - length, length);
+    }
 }

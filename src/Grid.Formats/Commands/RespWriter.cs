@@ -14,6 +14,7 @@ internal readonly struct RespWriter(PooledBuffer buffer, bool isResp3, int maxBy
     public const int MaxReplyBytes = (64 << 20) + 1024;
 
     private const int MaxHeaderLength = 24;
+    private const int MaxBulkNumberLength = 27;
 
     public PooledBuffer Buffer => buffer;
 
@@ -55,7 +56,18 @@ internal readonly struct RespWriter(PooledBuffer buffer, bool isResp3, int maxBy
     public void Bulk(string text) => Bulk(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Writes a number as a bulk string.</summary>
-    public void Bulk(long number) => Bulk(NumberText.Format(number, stackalloc byte[NumberText.MaxLength]));
+    public void Bulk(long number)
+    {
+        // The digits are written in place, after a length of one or two digits.
+        Span<byte> span = Reserve(MaxBulkNumberLength);
+        int start = number is > -100_000_000 and < 1_000_000_000 ? "$9\r\n"u8.Length : "$10\r\n"u8.Length;
+        span[start] = (byte)'-';
+        int end = number < 0 ? DecimalDigits.Write(0 - (ulong)number, span, start + 1) : DecimalDigits.Write((ulong)number, span, start);
+        span[0] = (byte)'$';
+        WriteShortNumber(span, (uint)(end - start));
+        "\r\n"u8.CopyTo(span[end..]);
+        buffer.Advance(end + 2);
+    }
 
     public void Double(double number) => Double(NumberText.Format(number, stackalloc byte[NumberText.MaxLength]));
 

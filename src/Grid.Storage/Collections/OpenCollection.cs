@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
@@ -33,12 +34,14 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
 
     public bool IsTree { get; private set; }
 
-    public Tree Tree => _tree;
+    public ref readonly Tree Tree => ref _tree;
 
     /// <summary>The time up to which <see cref="IHashFields"/> treats fields as expired. With 0, it shows all stored fields.</summary>
     public long ClockMs { get; set; }
 
     public long Count => IsTree ? _tree.Count : IsSortedSet ? SortedSet.Count : _packed.Count;
+
+    public bool HasIntegerKeys => !IsTree && _packed.HasIntegerKeys;
 
     /// <summary>Whether this is a tree that has become small enough for <see cref="TryPack"/>.</summary>
     public bool IsSmallTree => IsTree && _tree.Count > 0 && (IsSortedSet
@@ -55,10 +58,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
             int length = TreeValueLength;
             if (_handle.Length < length)
                 _handle = new byte[length];
-            Unsafe.WriteUnaligned(ref _handle[0], (ushort)((int)Type | StoredCollection.TreeFlag));
-            Unsafe.WriteUnaligned(ref _handle[StoredCollection.HeaderBytes], _tree);
-            if (IsStream)
-                Stream.Dictionary.Stored.CopyTo(_handle.AsSpan(StoredCollection.TreeLength));
+            WriteTreeValue(_handle);
             return _handle.AsSpan(0, length);
         }
     }
@@ -94,6 +94,16 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
             Stream.Dictionary.Open(stored.StreamDictionary);
     }
 
+    /// <summary>Writes the <see cref="TreeValueLength"/> bytes of <see cref="Stored"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void WriteTreeValue(Span<byte> destination)
+    {
+        MemoryMarshal.Write(destination, (ushort)((int)Type | StoredCollection.TreeFlag));
+        MemoryMarshal.Write(destination[StoredCollection.HeaderBytes..], in _tree);
+        if (IsStream)
+            Stream.Dictionary.Stored.CopyTo(destination[StoredCollection.TreeLength..]);
+    }
+
     /// <inheritdoc cref="TreeReader.Find"/>
     public bool Find(ReadOnlySpan<byte> key, out long rank)
     {
@@ -112,6 +122,15 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         if (IsTree)
             return IsStream ? StreamItemAt(rank) : _reader.At(rank);
         return IsSortedSet ? SortedSet.At((int)rank) : _packed.At((int)rank);
+    }
+
+    /// <summary>Returns the key at a rank of a collection that <see cref="HasIntegerKeys"/>.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public long IntegerKeyAt(long rank)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)_packed.Count, nameof(rank));
+        return _packed.IntegerKeyAt((int)rank);
     }
 
     /// <summary>Returns the member and score of a sorted set's item. This is faster than <see cref="At"/>.</summary>

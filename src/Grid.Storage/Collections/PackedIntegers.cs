@@ -63,7 +63,7 @@ internal static class PackedIntegers
 
     /// <summary>Reads the word that ends with a string of a <see cref="Column"/>, where the bytes before it are readable.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static long Read(ReadOnlySpan<byte> encoded)
+    public static long Read(ReadOnlySpan<byte> encoded)
     {
         int unusedBytes = sizeof(long) - encoded.Length;
         return Unsafe.ReadUnaligned<long>(ref Unsafe.Subtract(ref MemoryMarshal.GetReference(encoded), unusedBytes)) >> (8 * unusedBytes);

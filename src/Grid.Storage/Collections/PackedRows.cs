@@ -45,6 +45,8 @@ internal sealed unsafe partial class PackedRows
 
     public int Count { get; private set; }
 
+    public bool HasIntegerKeys => _hasIntegerKeys;
+
     /// <summary>The record value.</summary>
     public ReadOnlySpan<byte> Stored => MemoryMarshal.CreateReadOnlySpan(ref Start, _length);
 
@@ -139,6 +141,10 @@ internal sealed unsafe partial class PackedRows
         ReadOnlySpan<byte> key = Keys.At(row, ref _keyCursor);
         return _hasNumericKeys ? DecodeKey(key, row) : key;
     }
+
+    /// <summary>Returns a key if the rows <see cref="HasIntegerKeys"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public long IntegerKeyAt(int row) => PackedIntegers.Read(Keys.IndexedAt(row));
 
     /// <summary>Returns an upper bound on the total length of the keys before a row.</summary>
     public int KeyBytesBefore(int row) => Keys.OffsetOf(row) * (_hasNumericKeys ? 2 : 1);

@@ -34,7 +34,11 @@ internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
 
     public bool IsTree => (_header & TreeFlag) != 0;
 
-    public Tree Tree => Unsafe.ReadUnaligned<Tree>(ref MemoryMarshal.GetReference(_value[HeaderBytes..TreeLength]));
+    public Tree Tree
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => MemoryMarshal.Read<Tree>(_value[HeaderBytes..]);
+    }
 
     /// <summary>The <see cref="Collections.StreamDictionary"/> that follows the handle of a stream's tree. Other trees have none.</summary>
     public ReadOnlySpan<byte> StreamDictionary => _value[TreeLength..];
@@ -43,7 +47,11 @@ internal readonly ref struct StoredCollection(ReadOnlySpan<byte> value)
     public long Count => IsTree ? Tree.Count : Rows + (Type == EntryType.SortedSet ? ScoreOrder.Length : 0);
 
     /// <summary>The memory used outside the record.</summary>
-    public long TreeBytes => IsTree ? Tree.Bytes : 0;
+    public long TreeBytes
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => IsTree ? Tree.Bytes : 0;
+    }
 
     /// <summary>The size of the record value in bytes.</summary>
     public int Length => _value.Length;
