@@ -13,7 +13,7 @@ internal sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISo
     private readonly Lock _lock = new();
     private readonly List<SocketLoop> _loops = [];
     private readonly HashSet<WatchedSocket> _sockets = [];
-    private readonly LoopCount _count = new(maxLoops);
+    private readonly LoopCount _count = new(maxLoops, MachineIdleTime.Read);
 
     /// <summary>The number of loops, from the start of the list, that have sockets.</summary>
     private int _used;

@@ -6,7 +6,7 @@ namespace Grid.Tests.Transport;
 /// <summary>Tests how the number of socket loops follows their load.</summary>
 public sealed class LoopCountTests
 {
-    private readonly LoopCount _count = new(maxLoops: 6);
+    private readonly LoopCount _count = new(maxLoops: 6, readIdleTime: static () => null);
 
     [Theory]
     [InlineData(1, 0.6)]
@@ -16,6 +16,40 @@ public sealed class LoopCountTests
     [InlineData(6, 1.0, 1.0, 1.0, 1.0)]
     public void The_count_doubles_when_a_loop_is_nearly_saturated(int expected, params double[] loads) =>
         Assert.Equal(expected, _count.Next(loads, TimeSpan.FromSeconds(10)));
+
+    [Theory]
+    [InlineData(0.4, 1)]
+    [InlineData(0.6, 2)]
+    public void The_count_doubles_only_if_half_a_CPU_is_idle(double idleCpus, int expected)
+    {
+        TimeSpan now = TimeSpan.Zero;
+        LoopCount count = new(maxLoops: 6, () => now * idleCpus);
+        Assert.Equal([1, 1, 1, expected], [Next(), Next(), Next(), Next()]);
+
+        int Next() => count.Next([0.9], now += LoopLoad.Period);
+    }
+
+    [Fact]
+    public void Idle_time_between_two_bursts_does_not_count()
+    {
+        TimeSpan idleTime = TimeSpan.Zero;
+        LoopCount count = new(maxLoops: 6, () => idleTime);
+        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(10)));
+        idleTime += TimeSpan.FromSeconds(10);
+        Assert.Equal(1, count.Next([0.1], TimeSpan.FromSeconds(20)));
+        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(20.1)));
+        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(20.5)));
+        idleTime += TimeSpan.FromSeconds(0.4);
+        Assert.Equal(2, count.Next([0.9], TimeSpan.FromSeconds(20.9)));
+    }
+
+    [Theory]
+    [InlineData("cpu  11 12 13 400 50 0 17 18 0 0", 4.5)]
+    [InlineData("cpu  0 0 0 0 0 0 0 0 0 0", null)]
+    [InlineData("cpu  1 2 3 x 5", null)]
+    [InlineData("", null)]
+    public void The_idle_time_includes_waits_for_disks(string line, double? seconds) =>
+        Assert.Equal(seconds, MachineIdleTime.Parse(line)?.TotalSeconds);
 
     [Fact]
     public void The_count_halves_only_after_a_second_of_low_load()
