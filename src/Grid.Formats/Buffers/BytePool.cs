@@ -28,6 +28,7 @@ internal sealed class BytePool : ArrayPool<byte>
     private readonly int _maxStrongArraysPerSize;
     private readonly long _maxStrongBytes;
     private readonly Bucket[] _buckets = [.. Enumerable.Range(0, MaxPooledLog2 + 1).Select(static _ => new Bucket())];
+    private long _unreportedBytes;
 
     internal BytePool(long heapBytes, int cpus)
     {
@@ -71,10 +72,10 @@ internal sealed class BytePool : ArrayPool<byte>
     }
 
     /// <summary>Leaves the arrays that have not been rented since the previous call to the garbage collector.</summary>
-    /// <returns>Their total size in bytes.</returns>
+    /// <returns>Their total size in bytes, including those that full collections have trimmed since the previous call.</returns>
     public long Trim()
     {
-        long bytes = 0;
+        long bytes = Interlocked.Exchange(ref _unreportedBytes, 0);
         for (int log2 = 0; log2 < _buckets.Length; log2++)
         {
             Bucket bucket = _buckets[log2];
@@ -120,7 +121,9 @@ internal sealed class BytePool : ArrayPool<byte>
                 return;
             }
 
-            alive.Trim();
+            // The arrays become garbage only now, after the collection, so the next caller must learn of them.
+            long bytes = alive.Trim();
+            Interlocked.Add(ref alive._unreportedBytes, bytes);
             GC.ReRegisterForFinalize(this);
         }
     }

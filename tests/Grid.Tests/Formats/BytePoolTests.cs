@@ -67,6 +67,7 @@ public sealed class BytePoolTests
         }
 
         Assert.Equal(trimsItself, !idle.IsAlive);
+        Assert.Equal(trimsItself ? 128 << 10 : 0, _pool.Trim());
         GC.KeepAlive(_pool);
     }
 
