@@ -43,7 +43,7 @@ internal sealed partial class ShardHost
 
             _owner.OnExecuting(token, request);
             Primary.Execute(token, request, now);
-            Primary.Flush(now);
+            SendMutationsSoon(now);
             return true;
         }
         catch

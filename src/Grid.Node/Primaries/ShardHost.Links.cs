@@ -1,8 +1,15 @@
+using Grid.Replication.Primary;
+using Grid.Replication.Time;
+using Grid.Transport;
+
 namespace Grid.Node.Primaries;
 
-/// <content>Reports the outcomes of the items that the owner sends to replicas.</content>
-internal sealed partial class ShardHost
+/// <content>Sends mutations to replicas, and reports the outcomes of the items.</content>
+internal sealed partial class ShardHost : IFlushable
 {
+    /// <summary>Whether the scope of some thread will send the mutations. Set under the lock.</summary>
+    private volatile bool _isSendDeferred;
+
     /// <summary>Follows an item until its link has accepted it. The owner calls this from its send methods.</summary>
     /// <param name="sending">Completes when the link has capacity for more items, and faults if the link has failed.</param>
     /// <param name="silo">The replica's silo.</param>
@@ -18,6 +25,30 @@ internal sealed partial class ShardHost
     /// <summary>Ends a link on the next turn, because its stream has failed or the replica's silo has rejected its items.</summary>
     public void FailLink(string silo, long attach, string reason) =>
         Post(static (primary, link, now) => primary.OnLinkFailed(link.silo, link.attach, link.reason, now), (silo, attach, reason));
+
+    void IFlushable.Flush()
+    {
+        // In this order, so that every batch that finds the flag set precedes the step.
+        _isSendDeferred = false;
+        if (!TryInline(Send, 0) && !TryDuringCall(Send, 0))
+            Post(static (primary, _, now) => primary.Flush(now), 0);
+
+        static bool Send(ShardPrimary primary, int unused, Instant now)
+        {
+            primary.Flush(now);
+            return true;
+        }
+    }
+
+    /// <summary>Sends the new mutations when the thread has handled all its input, so that the batches of many clients share an item.</summary>
+    private void SendMutationsSoon(Instant now)
+    {
+        if (_isSendDeferred || Primary.Links.IsEmpty)
+            return;
+        _isSendDeferred = FlushScope.TryDeferInside(this);
+        if (!_isSendDeferred)
+            Primary.Flush(now);
+    }
 
     private async Task NoteSentLaterAsync(Task sending, string silo, long attach)
     {

@@ -12,6 +12,7 @@ using Grid.Silo.Commands;
 using Grid.Storage;
 using Grid.Tests.Engine;
 using Grid.Tests.Replication.Rigs;
+using Grid.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Xunit;
@@ -51,6 +52,20 @@ public sealed class LongCallTests : IDisposable
         Assert.Equal(0, runs);
         Finish();
         Assert.Equal("run 1", call.Done.Results[^1].Value);
+    }
+
+    [Fact]
+    public void A_write_in_the_same_scope_as_a_procedure_is_replicated_before_the_procedure_runs()
+    {
+        int before = _rig.ItemsSent;
+        using (FlushScope.Begin())
+        {
+            _rig.Submit(client: 8, Op.Set("other"));
+            _rig.Submit(Procedure);
+        }
+
+        Assert.Equal(1, _rig.Workers.Queued);
+        Assert.Equal(before + 1, _rig.ItemsSent);
     }
 
     [Fact]

@@ -28,6 +28,34 @@ public sealed class ShardHostTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_writes_of_one_scope_share_an_item_even_if_the_shard_is_busy_when_the_scope_ends(bool isBusy)
+    {
+        using HostRig rig = new(replicas: 1);
+        int before = rig.ItemsSent;
+        HostCall[] calls;
+        using (FlushScope.Begin())
+        {
+            calls = [rig.Submit(client: 1, Op.Set("a")), rig.Submit(client: 2, Op.Set("b"))];
+            Assert.Equal(before, rig.ItemsSent);
+            if (isBusy)
+                rig.Copy.Gate.Enter();
+        }
+
+        if (isBusy)
+        {
+            rig.Copy.Gate.Exit();
+            rig.Turns.RunAll();
+        }
+
+        Assert.Equal(before + 1, rig.ItemsSent);
+        rig.Submit(Op.Set("c"));
+        Assert.Equal(before + 2, rig.ItemsSent);
+        Assert.All(calls, static call => Assert.Null(call.Reply));
+    }
+
+    [Theory]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(100)]
