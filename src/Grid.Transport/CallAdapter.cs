@@ -4,7 +4,7 @@ using Grid.Formats.Buffers;
 namespace Grid.Transport;
 
 /// <summary>Passes the outcome of a task-based call, such as a grain call, to an <see cref="IReplyReceiver"/>.</summary>
-internal sealed class CallAdapter
+public sealed class CallAdapter
 {
     private readonly ConfiguredValueTaskAwaitable<PooledBuffer>.ConfiguredValueTaskAwaiter _call;
     private readonly IReplyReceiver _receiver;

@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 namespace Grid.Transport;
 
 /// <summary>The two directions of a connection.</summary>
-internal sealed record DuplexPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe
+public sealed record DuplexPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe
 {
     /// <summary>Creates the two ends of an in-memory connection.</summary>
     public static (DuplexPipe Client, DuplexPipe Server) CreateInMemory(PipeOptions options)

@@ -1,7 +1,7 @@
 namespace Grid.Transport;
 
 /// <summary>Buffered output that is written on request.</summary>
-internal interface IFlushable
+public interface IFlushable
 {
     /// <summary>Gets whether flushing adds to other outputs. A scope flushes such outputs first, so that the others write only once.</summary>
     bool FeedsOthers => false;
@@ -15,7 +15,7 @@ internal interface IFlushable
 /// one write for each destination, outside any shard lock and without a thread switch.
 /// </summary>
 /// <remarks>Scopes nest, and the outermost one flushes. Do not await inside a scope.</remarks>
-internal readonly ref struct FlushScope
+public readonly ref struct FlushScope
 {
     [ThreadStatic]
     private static Pending? _current;

@@ -7,7 +7,7 @@ namespace Grid.Transport;
 /// Implementations are thread-safe. They may reorder batches and lose replies: order and exactly-once execution rely on the numbers
 /// inside each batch, not on the channel.
 /// </remarks>
-internal interface IRequestChannel
+public interface IRequestChannel
 {
     /// <summary>Gets whether a batch can be sent on the caller's thread without blocking it or capturing its context.</summary>
     bool CanSendInline { get; }
@@ -22,7 +22,7 @@ internal interface IRequestChannel
 }
 
 /// <summary>Receives the outcome of one request, on the thread that read it. Implementations must not block.</summary>
-internal interface IReplyReceiver
+public interface IReplyReceiver
 {
     /// <summary>Handles the reply.</summary>
     /// <param name="reply">The reply, valid only during the call.</param>
@@ -36,7 +36,7 @@ internal interface IReplyReceiver
 }
 
 /// <summary>Application code that is ready to resume, and that may block. Call one of the methods, once.</summary>
-internal interface IContinuations
+public interface IContinuations
 {
     /// <summary>Runs the code on the calling thread.</summary>
     void Start();
@@ -46,4 +46,4 @@ internal interface IContinuations
 }
 
 /// <summary>A request ended without a reply, so its outcome is unknown.</summary>
-internal sealed class RequestLostException(string message) : Exception(message);
+public sealed class RequestLostException(string message) : Exception(message);

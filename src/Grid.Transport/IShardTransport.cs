@@ -3,7 +3,7 @@ using Grid.Formats.Buffers;
 namespace Grid.Transport;
 
 /// <summary>Sends one request to a shard's primary and returns its reply, as a grain call does. Requests may arrive out of order.</summary>
-internal interface IShardTransport
+public interface IShardTransport
 {
     /// <summary>Sends one request, with the contract of <c>IShardGrain.ExecuteAsync</c>.</summary>
     /// <remarks>

@@ -1,7 +1,7 @@
 namespace Grid.Transport;
 
 /// <summary>Schedules the work of the request path: on the thread pool, or one step at a time in tests and simulations.</summary>
-internal interface IWorkQueue
+public interface IWorkQueue
 {
     /// <summary>Runs <paramref name="work"/> soon, outside the caller's stack and execution context.</summary>
     void Queue(IThreadPoolWorkItem work);
@@ -29,7 +29,7 @@ internal interface IWorkQueue
 }
 
 /// <summary>Schedules work on the thread pool.</summary>
-internal sealed class ThreadPoolWorkQueue : IWorkQueue
+public sealed class ThreadPoolWorkQueue : IWorkQueue
 {
     /// <summary>A shared queue for components that have little short work.</summary>
     public static readonly ThreadPoolWorkQueue Instance = new();

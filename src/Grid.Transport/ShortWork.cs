@@ -11,7 +11,7 @@ namespace Grid.Transport;
 /// </remarks>
 /// <param name="queue">Runs this item.</param>
 /// <param name="time">The clock that limits holds, or null for the system's.</param>
-internal sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : IThreadPoolWorkItem, IFlushable
+public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : IThreadPoolWorkItem, IFlushable
 {
     /// <summary>The time after which work runs in spite of holds. On a busy machine, it includes the holder's wait for a CPU.</summary>
     public static readonly TimeSpan MaxHold = TimeSpan.FromMilliseconds(2);

@@ -8,7 +8,7 @@ namespace Grid.Transport.Connections;
 /// <param name="work">The work queue of the connection.</param>
 /// <param name="time">The clock of the connection.</param>
 /// <param name="cancellation">Cancels the opening. It has no effect on an open connection.</param>
-internal sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider time, CancellationToken cancellation)
+public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider time, CancellationToken cancellation)
 {
     private readonly TaskCompletionSource<RequestConnection> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -4,7 +4,7 @@ namespace Grid.Transport.Connections;
 
 /// <summary>Holds the connection to one silo, and reconnects with backoff from 1 s to 60 s.</summary>
 /// <remarks>Thread-safe, except that <see cref="EnsureConnected"/> must have one caller at a time.</remarks>
-internal sealed class ConnectionSlot(TimeProvider time) : IDisposable
+public sealed class ConnectionSlot(TimeProvider time) : IDisposable
 {
     /// <summary>The default time limit for connecting. It is generous because no request waits for it.</summary>
     public static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromSeconds(10);

@@ -12,7 +12,7 @@ namespace Grid.Transport.Connections;
 /// <param name="Version">The version of the frames that follow.</param>
 /// <param name="IsRejected">In a response, whether the silo rejects the connection.</param>
 /// <param name="Text">In a request, the intended silo. In a response, the reason for a rejection, or else the capabilities.</param>
-internal readonly record struct Handshake(byte Version, bool IsRejected, string Text)
+public readonly record struct Handshake(byte Version, bool IsRejected, string Text)
 {
     /// <summary>The version of the frames. A peer with another version is rejected and uses Orleans calls instead.</summary>
     public const byte CurrentVersion = 4;

@@ -15,7 +15,7 @@ namespace Grid.Transport.Connections;
 /// </para>
 /// <para>When the connection closes, the requests in flight fail and their outcome is unknown.</para>
 /// </remarks>
-internal sealed class RequestConnection : IRequestChannel
+public sealed class RequestConnection : IRequestChannel
 {
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PipeReader _input;

@@ -5,7 +5,7 @@ namespace Grid.Transport.Connections;
 /// Thread-safe. A reply may legitimately take long, for example while it waits for a replica. The watchdog therefore measures silence
 /// on the connection, not the age of a request. Its timer runs only while requests are in flight.
 /// </remarks>
-internal sealed class RequestTable
+public sealed class RequestTable
 {
     /// <summary>The maximum number of requests in flight.</summary>
     public const int MaxRequests = 16_384;

@@ -12,7 +12,7 @@ namespace Grid.Transport.Connections;
 /// once. Other replies follow when they are ready, in any order.
 /// </summary>
 /// <remarks>The methods that send are thread-safe and never write on the calling thread, so they may be called under a lock.</remarks>
-internal abstract class ServedConnection
+public abstract class ServedConnection
 {
     /// <summary>The maximum length of the reason in a <see cref="FrameKind.Fault"/> frame.</summary>
     public const int MaxReasonBytes = 1024;

@@ -4,7 +4,7 @@ using Grid.Formats.Buffers;
 namespace Grid.Transport.Frames;
 
 /// <summary>The type of a frame. The values are part of the wire format: never reuse one.</summary>
-internal enum FrameKind : byte
+public enum FrameKind : byte
 {
     /// <summary>A request with one batch of operations.</summary>
     Batch = 1,
@@ -53,7 +53,7 @@ internal enum FrameKind : byte
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
-internal readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> payload)
+public readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> payload)
 {
     /// <summary>The size of the header: payload length, kind and request id.</summary>
     public const int HeaderBytes = 9;

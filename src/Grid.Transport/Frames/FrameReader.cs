@@ -6,7 +6,7 @@ namespace Grid.Transport.Frames;
 /// <summary>Splits received bytes into frames. A payload is copied only if it spans segments, and is valid until the next read.</summary>
 /// <param name="input">The received bytes.</param>
 /// <param name="maxPayloadBytes">The largest accepted payload. No memory is allocated for bytes that have not arrived.</param>
-internal ref struct FrameReader(ReadOnlySequence<byte> input, int maxPayloadBytes)
+public ref struct FrameReader(ReadOnlySequence<byte> input, int maxPayloadBytes)
 {
     /// <summary>The unread part of the current segment.</summary>
     private ReadOnlySpan<byte> _segment = input.FirstSpan;

@@ -3,7 +3,7 @@ using Grid.Formats.Buffers;
 namespace Grid.Transport.Frames;
 
 /// <summary>A payload that is encoded directly in the output buffer of a connection, which saves a buffer and a copy.</summary>
-internal interface IFramePayload
+public interface IFramePayload
 {
     /// <summary>Gets a limit for the size of the encoded payload, in bytes.</summary>
     int MaxBytes { get; }

@@ -12,7 +12,7 @@ namespace Grid.Transport.Sockets;
 /// </remarks>
 /// <param name="reserveDivisor">The port leaves 1/N of the descriptors free. A more important port leaves fewer.</param>
 /// <param name="onShortage">Receives the reason why connections are not accepted, once until the port has had a minute without one.</param>
-internal sealed partial class AcceptGuard(int reserveDivisor, Action<string> onShortage)
+public sealed partial class AcceptGuard(int reserveDivisor, Action<string> onShortage)
 {
     private static readonly Backoff Backoff = Backoff.FromMilliseconds(10, 1000);
     private static readonly TimeSpan QuietTime = TimeSpan.FromMinutes(1);

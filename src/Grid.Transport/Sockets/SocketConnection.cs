@@ -8,7 +8,7 @@ namespace Grid.Transport.Sockets;
 /// A TCP connection on which the writing thread sends and the reading thread receives. Orleans' own sockets pass each message through a
 /// pipe to another thread, which costs more than executing a small request.
 /// </summary>
-internal sealed class SocketConnection : DefaultConnectionContext
+public sealed class SocketConnection : DefaultConnectionContext
 {
     private readonly Socket _socket;
     private readonly CancellationTokenSource _closed = new();

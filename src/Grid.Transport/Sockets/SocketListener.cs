@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Connections;
 namespace Grid.Transport.Sockets;
 
 /// <summary>Accepts <see cref="SocketConnection"/> instances on a port.</summary>
-internal sealed class SocketListener : IConnectionListener
+public sealed class SocketListener : IConnectionListener
 {
     private const int Backlog = 512;
 

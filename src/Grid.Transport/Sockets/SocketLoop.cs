@@ -9,7 +9,7 @@ namespace Grid.Transport.Sockets;
 /// small request. A loop wakes once for all sockets that are readable, and handles them in one <see cref="FlushScope"/>, so the writes of
 /// many clients share one message to a replica. Thread-safe.
 /// </remarks>
-internal sealed class SocketLoop : IDisposable
+public sealed class SocketLoop : IDisposable
 {
     /// <summary>Shorter than the default slice, so that a request doesn't wait behind the JIT compiler or background work on a busy CPU.</summary>
     internal static readonly TimeSpan Slice = TimeSpan.FromMicroseconds(400);

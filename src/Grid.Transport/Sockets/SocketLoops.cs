@@ -8,7 +8,7 @@ namespace Grid.Transport.Sockets;
 /// <remarks>Thread-safe. A loop that is no longer needed has no sockets, and sleeps until it is needed again.</remarks>
 /// <param name="maxLoops">The maximum number of loops.</param>
 /// <param name="onFault">Reports an exception from a deferred write.</param>
-internal sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISocketWatcher, IDisposable
+public sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISocketWatcher, IDisposable
 {
     private readonly Lock _lock = new();
     private readonly List<SocketLoop> _loops = [];

@@ -19,7 +19,7 @@ namespace Grid.Transport.Sockets;
 /// turn on before it runs a reader, so a reader that blocks delays no other. Thread-safe.
 /// </para>
 /// </remarks>
-internal sealed class SocketPoller : ISocketWatcher, IThreadPoolWorkItem
+public sealed class SocketPoller : ISocketWatcher, IThreadPoolWorkItem
 {
     /// <summary>The number of readers after which a thread returns to the pool, and so to the work that the readers have queued.</summary>
     private const int MaxReadsInRow = 64;

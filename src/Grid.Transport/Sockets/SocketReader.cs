@@ -11,7 +11,7 @@ namespace Grid.Transport.Sockets;
 /// </remarks>
 /// <param name="socket">The socket, in non-blocking mode. The reader does not own it.</param>
 /// <param name="abort">Aborts the connection after a receive has failed.</param>
-internal sealed class SocketReader(Socket socket, Action abort) : PipeReader, IValueTaskSource<ReadResult>
+public sealed class SocketReader(Socket socket, Action abort) : PipeReader, IValueTaskSource<ReadResult>
 {
     private readonly Lock _lock = new();
     private readonly ReceiveBuffer _buffer = new();

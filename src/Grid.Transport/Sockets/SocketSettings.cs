@@ -8,7 +8,7 @@ namespace Grid.Transport.Sockets;
 /// <param name="KeepAliveSeconds">The idle time before the first keep-alive probe.</param>
 /// <param name="KeepAliveIntervalSeconds">The time between probes.</param>
 /// <param name="KeepAliveRetries">The number of unanswered probes after which the connection is closed.</param>
-internal sealed record SocketSettings(bool NoDelay, bool KeepAlive, int KeepAliveSeconds, int KeepAliveIntervalSeconds, int KeepAliveRetries)
+public sealed record SocketSettings(bool NoDelay, bool KeepAlive, int KeepAliveSeconds, int KeepAliveIntervalSeconds, int KeepAliveRetries)
 {
     /// <summary>The same defaults as in Orleans.</summary>
     public static readonly SocketSettings Default = new(NoDelay: true, KeepAlive: true, 90, 30, 10);

@@ -3,7 +3,7 @@ using Grid.Formats.Operations;
 namespace Grid.Transport.Telemetry;
 
 /// <summary>The attribute names and values for metrics and spans.</summary>
-internal static class GridAttributes
+public static class GridAttributes
 {
     public const string Operation = "grid.operation";
     public const string Keyspace = "grid.keyspace";

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 namespace Grid.Transport.Telemetry;
 
 /// <summary>The default histogram bucket boundaries.</summary>
-internal static class GridBuckets
+public static class GridBuckets
 {
     /// <summary>Operation latency in seconds, from a read within a silo to beyond the default timeout.</summary>
     public static readonly InstrumentAdvice<double> Operations = new()

@@ -7,7 +7,7 @@ namespace Grid.Transport.Telemetry;
 /// Creates Grid's spans. Only that of a transaction becomes the current activity, because a batch serves many callers and a turn many batches.
 /// </summary>
 /// <remarks>When nothing is sampled, a call costs only a check for listeners and a check of the caller's activity.</remarks>
-internal static class GridSpans
+public static class GridSpans
 {
     public static readonly ActivitySource Source = new(TelemetryNames.ActivitySource, typeof(GridSpans).Assembly.GetName().Version?.ToString(3));
 

@@ -1,7 +1,7 @@
 namespace Grid.Transport.Telemetry;
 
 /// <summary>The names that clients and nodes share. Applications find them in <c>GridTelemetry</c>.</summary>
-internal static class TelemetryNames
+public static class TelemetryNames
 {
     public const string Meter = "Grid";
     public const string ActivitySource = "Grid";
