@@ -1,5 +1,4 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Silo.Metadata.Consensus;
 
 namespace Grid.Admin;
 
@@ -21,19 +20,19 @@ internal sealed record RecordsLine(string Text, string Severity)
         if (status.Records is not { Keepers: [_, ..] voters } records)
             return null;
         Dictionary<string, string> names = status.Silos.GroupBy(static silo => SiloAddressText.Endpoint(silo.Address)).ToDictionary(static silos => silos.Key, static silos => silos.First().Name);
-        string[] reported = [.. voters.Select(voter => NameOf(voter) + (voter.State == VoterStatus.Votes ? "" : $" ({VoterStatus.Word(voter)})"))];
-        int voting = VoterStatus.CountVoting(records);
+        string[] reported = [.. voters.Select(voter => NameOf(voter) + (voter.State == VoterStates.Votes ? "" : $" ({VoterStates.Word(voter)})"))];
+        int voting = VoterStates.CountVoting(records);
         string decide = voters.Count == 1 ? "only" : voting < records.Majority ? $"quorum of {records.Majority} lost" : $"quorum {records.Majority}";
         return new RecordsLine(
             $"Metadata: stored on {Join(reported)}{(voters.Count == 1 ? " " : ", ")}{decide}; {Memory(voters, NameOf)}.",
-            voting < records.Majority ? Bad : voters.Any(static voter => voter.State != VoterStatus.Votes) ? Warn : Good);
+            voting < records.Majority ? Bad : voters.Any(static voter => voter.State != VoterStates.Votes) ? Warn : Good);
 
         string NameOf(RecordKeeper voter) => names.GetValueOrDefault(voter.Address, voter.Address);
     }
 
     private static string Memory(IReadOnlyList<RecordKeeper> voters, Func<RecordKeeper, string> nameOf)
     {
-        RecordKeeper[] there = [.. voters.Where(static voter => voter.State != VoterStatus.Away)];
+        RecordKeeper[] there = [.. voters.Where(static voter => voter.State != VoterStates.Away)];
         RecordKeeper[] durable = [.. there.Where(static voter => voter.Durable)];
         return durable.Length == 0 ? "in memory" : durable.Length == there.Length ? "on disk" : $"on disk at {Join([.. durable.Select(nameOf)])} only";
     }

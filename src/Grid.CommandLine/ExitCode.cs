@@ -1,7 +1,7 @@
 namespace Grid.Server;
 
 /// <summary>The process exit codes, documented in src/docs/reference/command-line.md.</summary>
-internal static class ExitCode
+public static class ExitCode
 {
     /// <summary>The command succeeded.</summary>
     public const int Done = 0;
@@ -26,7 +26,7 @@ internal static class ExitCode
 }
 
 /// <summary>An expected failure whose message is shown to the user without a stack trace.</summary>
-internal sealed class CommandException(int exitCode, string message, Exception? cause = null) : Exception(message, cause)
+public sealed class CommandException(int exitCode, string message, Exception? cause = null) : Exception(message, cause)
 {
     public int ExitCode { get; } = exitCode;
 

@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Silo;
-using Grid.Silo.Membership.Peers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -97,7 +96,7 @@ public static class GridProvidersExtensions
     {
         // Membership is not enough, because a silo stays active while it drains.
         services.TryAddSingleton(static services =>
-            new ShutdownMonitor(() => services.GetRequiredService<SiloFactsCache>().Active.Any(static silo => !silo.Leaving)));
+            new ShutdownMonitor(() => !services.GetRequiredService<GridDrain>().IsClusterStopping));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ShutdownMonitor>(
             static services => services.GetRequiredService<ShutdownMonitor>()));
     }

@@ -10,8 +10,6 @@ using Grid.Replication.Links;
 using Grid.Replication.Regions;
 using Grid.Replication.Time;
 using Grid.Silo.Contracts;
-using Grid.Storage;
-using Grid.Storage.Snapshots;
 
 namespace Grid.Regions;
 
@@ -111,10 +109,7 @@ internal sealed class RangeReader(CopyHost host, int shard, INodeSettings settin
         if (host.Find(shard) is not { } hosted || PrimaryLogs.LeaseHolderOf(hosted, now) is not { } primary)
             throw new InvalidOperationException($"Shard {shard} has moved to another primary.");
 
-        // The staging keyspace has the tokens of this cluster's own links.
-        ShardSnapshot scan = Reading.Scan(copy);
-        scan.OmitStaging();
-        _reader = new ContentReader(new RandomAccessSnapshot(copy.Store, scan), salt);
+        _reader = ContentReader.Of(copy.Store, Reading.Scan(copy), salt);
         _sending = null;
         return new OpenedSnapshot(
             primary.Record.Mark,

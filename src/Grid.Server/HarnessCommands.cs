@@ -1,12 +1,6 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Runtime.CompilerServices;
-using Grid.Harness.Bench;
-using Grid.Harness.Bench.Peers;
-using Grid.Harness.Bench.Streams;
-using Grid.Harness.Bench.Sync;
-using Grid.Harness.Bench.Transactions;
-using Grid.Harness.Chaos;
+using Grid.Harness;
 using Grid.Server.Clusters;
 using Grid.Server.Configuration;
 using Grid.Server.Serving;
@@ -19,7 +13,7 @@ internal static class HarnessCommands
     public static Command CreateBench()
     {
         ConnectOptions connect = new();
-        Command bench = BenchCommand.Create(async (parsed, load, cancellation) =>
+        Command bench = HarnessEntry.CreateBench(async (parsed, load, cancellation) =>
         {
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             return await load(cluster.Grid);
@@ -28,20 +22,10 @@ internal static class HarnessCommands
         return bench;
     }
 
-    public static Command CreateChaos() => ChaosCommand.Create();
+    public static Command CreateChaos() => HarnessEntry.CreateChaos();
 
     /// <summary>Runs a benchmark's child process if the arguments name one of the hidden commands. Otherwise returns null.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public static Task<int>? TryRunChild(string[] args) => args switch
-    {
-        [StreamsBench.SiloCommand, .. string[] ports] => StreamsBench.RunSiloAsync(ports),
-        [SyncBenchSilo.SiloCommand, .. string[] settings] =>
-            SyncBenchSilo.RunAsync(SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, Overrides.Parse(settings, []))))),
-        [BenchApplication.EmbeddedCommand, .. string[] settings] => BenchApplication.RunEmbeddedAsync(settings),
-        [BenchApplication.ExternalCommand, .. string[] gateways] => BenchApplication.RunExternalAsync(gateways),
-        [OrleansBank.SiloCommand, string first, string own, string gateway] => OrleansBank.RunSiloAsync(Port(first), Port(own), Port(gateway)),
-        _ => null,
-    };
-
-    private static int Port(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+    public static Task<int>? TryRunChild(string[] args) => HarnessEntry.TryRunChild(
+        args, static settings => SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, Overrides.Parse(settings, [])))));
 }

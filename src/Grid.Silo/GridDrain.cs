@@ -1,3 +1,4 @@
+using Grid.Silo.Membership.Peers;
 using Grid.Silo.Rebalancing;
 
 namespace Grid.Silo;
@@ -9,8 +10,16 @@ namespace Grid.Silo;
 public sealed class GridDrain
 {
     private readonly Drainer _drainer;
+    private readonly SiloFactsCache _facts;
 
-    internal GridDrain(Drainer drainer) => _drainer = drainer;
+    internal GridDrain(Drainer drainer, SiloFactsCache facts)
+    {
+        _drainer = drainer;
+        _facts = facts;
+    }
+
+    /// <summary>Gets whether every active silo that this one knows is leaving, as when the whole cluster stops.</summary>
+    public bool IsClusterStopping => _facts.Active.All(static silo => silo.Leaving);
 
     /// <summary>
     /// Announces that the silo is about to stop. From then on, it reports not ready and receives no new copies or primaries.

@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using System.ComponentModel;
 using System.Globalization;
 using System.Reflection;
 using Grid.Formats.Operations;
@@ -70,7 +71,8 @@ public sealed partial class GridOptions
     }
 
     /// <summary>Returns whether the profile, and no explicit setting, gives a keyspace an eviction policy.</summary>
-    internal bool EvictsByProfile(string keyspace) => Profile == GridProfile.Cache
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool EvictsByProfile(string keyspace) => Profile == GridProfile.Cache
         && !KeyspaceRules.IsReserved(keyspace)
         && _keyspaces.GetValueOrDefault(keyspace) is not { HasEviction: true };
 

@@ -137,7 +137,7 @@ public sealed class GridRecovery
         (HostPort at, RenewalReport report) = await CreateClient().PlanAsync([AddressOf(settings)], cancellation).ConfigureAwait(false);
         if (report.Obstacle is not null)
             return (at, new GridRenewalPlan { Obstacle = report.Obstacle });
-        string[] lost = [.. report.Keepers!.Keepers.Where(static voter => !VoterStatus.CanVote(voter)).Select(static voter => voter.Address)];
+        string[] lost = [.. report.Keepers!.Keepers.Where(static voter => !VoterStates.CanVote(voter)).Select(static voter => voter.Address)];
         return (at, new GridRenewalPlan { LostVoters = lost, Description = RenewalClient.Describe(report, at) });
     }
 

@@ -125,7 +125,7 @@ public static class GridSiloExtensions
         services.AddLoop<MemoryWarning>();
         services.AddLoop<UsageExchange>();
         services.AddSingleton<InitialCopiesReadiness>();
-        services.AddSingleton(static sp => new GridDrain(sp.GetRequiredService<Drainer>()));
+        services.AddSingleton(static sp => new GridDrain(sp.GetRequiredService<Drainer>(), sp.GetRequiredService<SiloFactsCache>()));
         services.AddSingleton(static sp => new GridHealth(
             sp.GetRequiredService<SiloMembership>(),
             sp.GetRequiredService<SiloRole>(),

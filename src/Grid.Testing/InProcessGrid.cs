@@ -1,21 +1,8 @@
 using Grid.Client;
-using Grid.Client.Hosting;
-using Grid.Client.Locks;
-using Grid.Client.Pipelines;
-using Grid.Client.Routes;
-using Grid.Client.Serialization;
-using Grid.Commands;
 using Grid.Silo;
-using Grid.Silo.Commands;
-using Grid.Silo.Hosting;
+using Grid.Silo.InProcess;
 using Grid.Silo.Stores;
-using Grid.Silo.Topics;
-using Grid.Transport;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
-using Orleans.Serialization;
 
 namespace Grid.Testing;
 
@@ -29,18 +16,8 @@ namespace Grid.Testing;
 /// </remarks>
 public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
 {
-    /// <summary>Created on first use and shared, because Orleans scans the application's assemblies to build it.</summary>
-    private static readonly Lazy<Serializer> DefaultSerializer =
-        new(static () => new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>());
-
-    private static readonly IServiceProvider NoServices = new ServiceCollection().BuildServiceProvider();
-
-    private readonly GridClient _client;
-    private readonly IGridSerializer _serializer;
-    private readonly ProcedureCommands _procedures;
-    private readonly RegisteredStores _stores;
-    private readonly InProcessKeyspaceSettings _keyspaces;
-    private readonly CancellationTokenSource _disposing = new();
+    private readonly InProcessHost _host;
+    private readonly IGrid _client;
 
     /// <summary>Creates an empty grid, which is ready immediately.</summary>
     /// <param name="timeProvider">The clock for expiry, such as a <c>FakeTimeProvider</c>, or null for the system clock.</param>
@@ -51,8 +28,8 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
         TimeProvider? timeProvider = null, Action<GridOptions>? configure = null, Action<GridClientOptions>? configureClient = null)
         : this(
             timeProvider,
-            new GridSettings(Options.Create(Build(configure, new GridOptionsValidator()))),
-            Build(configureClient, new GridClientOptionsValidator()),
+            InProcessHost.BuildSettings(configure),
+            InProcessHost.BuildClientOptions(configureClient),
             services: null)
     {
     }
@@ -61,30 +38,9 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     {
         TimeProvider time = timeProvider ?? TimeProvider.System;
         TimeProvider = time;
-        OrleansGridSerializer orleans = new(() => services?.GetService<Serializer>() ?? DefaultSerializer.Value);
-        _serializer = options.Serializer ?? orleans;
-        ILogger logger = services?.GetService<ILoggerFactory>()?.CreateLogger(ProcedureCommands.LogCategory) ?? NullLogger.Instance;
-        _procedures = new ProcedureCommands(settings, "in-process", logger);
-        ProcedureCatalog.Load(services ?? NoServices, settings.Current.ProcedureAssemblies, _serializer).ForEach(_procedures.Add);
-        Lazy<CommandTable> commands =
-            new(() => CommandTable.Standard.With([.. _procedures.Commands, .. new NumberCommands(orleans).Commands]));
-        CommandHost host = new() { Commands = () => commands.Value, Limits = () => settings.Current.ToCallLimits() };
-        _stores = new RegisteredStores(settings, services ?? NoServices, () => this, TimeProvider.System, report: static _ => { });
-        InProcessTransport transport = new(settings, time, host, _stores.Node);
-        _keyspaces = new InProcessKeyspaceSettings(settings, transport);
-        _keyspaces.ApplyConfiguredRouting();
-        OperationDispatcher dispatcher = new(
-            options, new ShardRouter(transport), transport, new ClientClock(time), new ThreadPoolWorkQueue(), new Random())
-        {
-            WaitTime = time == TimeProvider.System ? time : new WaitClock(time),
-        };
-        _client = new GridClient(dispatcher, _serializer, transport, _keyspaces)
-        {
-            Topics = new TopicHub(network: null, TimeProvider.System),
-        };
-        LockTable.Register(this, time);
-        foreach (StoreRegistration store in services?.GetServices<StoreRegistration>() ?? [])
-            AddBackingStore(store);
+        _host = new InProcessHost(time, settings, options, services, owner: this);
+        _client = _host.Client;
+        _host.Start();
     }
 
     /// <inheritdoc/>
@@ -108,7 +64,7 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     /// <inheritdoc/>
     public ValueTask RunTransactionAsync(
         Func<IGridTransaction, Task> body, GridTransactionOptions? options = null, CancellationToken cancellationToken = default) =>
-        ((IGrid)_client).RunTransactionAsync(body, options, cancellationToken);
+        _client.RunTransactionAsync(body, options, cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<KeyspaceSettings> GetKeyspaceSettingsAsync(string name, CancellationToken cancellationToken = default) =>
@@ -124,7 +80,7 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     public void AddProcedure(GridProcedure procedure)
     {
         ArgumentNullException.ThrowIfNull(procedure);
-        _procedures.Add(new InstalledProcedure(procedure, _serializer));
+        _host.AddProcedure(procedure);
     }
 
     /// <summary>Puts a database behind a keyspace, as <c>AddGridBackingStore</c> does in a silo.</summary>
@@ -142,39 +98,12 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(store);
-        AddBackingStore(new StoreRegistration<TKey, TValue>(keyspace, _ => store, configure));
+        _host.AddBackingStore(new StoreRegistration<TKey, TValue>(keyspace, _ => store, configure));
     }
 
     /// <summary>Fails pending calls and watches, and frees the data. Writes that a backing store has yet to get are lost.</summary>
-    public ValueTask DisposeAsync()
-    {
-        _ = _disposing.CancelAsync();
-        _stores.Dispose();
-        return _client.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
-
-    private static T Build<T>(Action<T>? configure, IValidateOptions<T> validator)
-        where T : class =>
-        new OptionsFactory<T>([new ConfigureOptions<T>(configure)], [], [validator]).Create(Options.DefaultName);
-
-    private void AddBackingStore(StoreRegistration store)
-    {
-        if (_keyspaces.Attach(store.Keyspace, store.Setting) is { } problem)
-            throw new ArgumentException($"Keyspace '{store.Keyspace}' cannot get a backing store, because {problem}.");
-        _stores.Add(store);
-        if (store.Options.Preload)
-            _ = Task.Run(() => _stores.PreloadAsync(store, onFailure: static _ => { }, _disposing.Token), _disposing.Token);
-    }
-
-    /// <summary>
-    /// The application's time of day with the system's timers. A stopped clock must not stall retries, and advancing it must not time out
-    /// the calls that are in flight.
-    /// </summary>
-    private sealed class ClientClock(TimeProvider application) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => application.GetUtcNow();
-    }
 }

@@ -1,9 +1,7 @@
 using System.Diagnostics.Metrics;
 using Grid.Client;
-using Grid.Node.Copies;
+using Grid.Client.Contracts.Operator;
 using Grid.Silo;
-using Grid.Silo.Events;
-using Grid.Silo.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -33,8 +31,7 @@ internal sealed class SiloQueueMetrics(IServiceProvider services) : IHostedServi
     {
         if (!services.GetRequiredService<GridHealth>().IsStarted)
             return [];
-        CopyHost copies = services.GetRequiredService<CopyHost>();
-        OperationMeter operations = services.GetRequiredService<OperationMeter>();
-        return QueueName.Among(KeyspaceCensus.Of(copies, operations, name: null).Where(static keyspace => keyspace.Entries > 0));
+        IEnumerable<KeyspaceReport> keyspaces = services.GetRequiredService<ILocalKeyspaces>().GetReports();
+        return QueueName.Among(keyspaces.Where(static keyspace => keyspace.Entries > 0));
     }
 }

@@ -3,7 +3,7 @@ using Grid.Client.Contracts.Operator;
 namespace Grid.Server.Clusters;
 
 /// <summary>The result of comparing the digests of a shard's copies.</summary>
-internal enum DigestVerdict
+public enum DigestVerdict
 {
     /// <summary>All copies have the same offset and digest.</summary>
     Equal,
@@ -19,7 +19,7 @@ internal enum DigestVerdict
 }
 
 /// <summary>The digests of a shard's copies and the result of comparing them.</summary>
-internal sealed record ShardDigest(int Shard, DigestVerdict Verdict, IReadOnlyList<CopyDigest> Copies)
+public sealed record ShardDigest(int Shard, DigestVerdict Verdict, IReadOnlyList<CopyDigest> Copies)
 {
     /// <summary>Compares the copies. Copies at the same offset must have the same digest.</summary>
     public static ShardDigest Compare(int shard, IReadOnlyList<CopyDigest> copies)

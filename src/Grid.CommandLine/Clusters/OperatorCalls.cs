@@ -5,7 +5,7 @@ using Grid.Client.Contracts.Operator;
 namespace Grid.Server.Clusters;
 
 /// <summary>Operator requests that are safe to retry.</summary>
-internal static class OperatorCalls
+public static class OperatorCalls
 {
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Grid.Server.Terminals;
 
 /// <summary>Formats and parses numbers for display.</summary>
-internal static class Amounts
+public static class Amounts
 {
     private const double MostBytes = 1L << 60;
     private static readonly string[] Units = ["B", "KiB", "MiB", "GiB", "TiB"];

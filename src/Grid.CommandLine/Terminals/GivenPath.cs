@@ -1,7 +1,7 @@
 namespace Grid.Server.Terminals;
 
 /// <summary>Validates paths from the command line.</summary>
-internal static class GivenPath
+public static class GivenPath
 {
     /// <summary>Returns the full path.</summary>
     /// <param name="path">The argument. An empty one usually comes from an unset shell variable.</param>

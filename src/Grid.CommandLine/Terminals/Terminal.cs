@@ -5,7 +5,7 @@ using Spectre.Console;
 namespace Grid.Server.Terminals;
 
 /// <summary>Writes command output: results to standard output, and progress and notes to standard error.</summary>
-internal static class Terminal
+public static class Terminal
 {
     private const int PlainWidth = 200;
 

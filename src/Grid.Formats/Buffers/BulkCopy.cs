@@ -11,7 +11,8 @@ namespace Grid.Formats.Buffers;
 /// instruction is 15 times slower if the target lies up to 31 bytes after the source, modulo 4 KiB. Pooled arrays, whose sizes are powers
 /// of two, often do.
 /// </remarks>
-internal static class BulkCopy
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class BulkCopy
 {
     /// <summary>Copies <paramref name="source"/> to the start of <paramref name="target"/>. They must not overlap.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The target is too short.</exception>

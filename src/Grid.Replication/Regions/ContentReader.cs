@@ -40,6 +40,10 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
 
     private delegate void Visitor(int range, ReadOnlySpan<byte> key, ulong version, ulong fingerprint);
 
+    /// <summary>Creates a reader of a new snapshot. It omits the staging keyspace, which has the tokens of this cluster's own links.</summary>
+    public static ContentReader Of(ShardStore store, ShardSnapshot scan, ulong salt) =>
+        new(new RandomAccessSnapshot(store, scan.OmitStaging()), salt);
+
     /// <summary>Adds the fingerprints of each range to its digest.</summary>
     public IEnumerable<bool> Digest(RangePage page, ulong[] digests) =>
         Walk(page, selected: null, hashesContents: true, (range, _, _, fingerprint) => digests[range] += fingerprint);

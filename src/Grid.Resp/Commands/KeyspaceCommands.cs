@@ -4,7 +4,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Commands.Databases;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
-using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
 

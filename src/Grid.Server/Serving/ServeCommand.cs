@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
-using Grid.Harness.Chaos.Delivery;
-using Grid.Harness.Databases;
+using Grid.Harness;
 using Grid.Server.Configuration;
 
 namespace Grid.Server.Serving;
@@ -35,8 +34,8 @@ internal static class ServeCommand
             Description = "The addresses and silo ports of the cluster's seed silos (Clustering:Silos).",
             HelpName = "HOST:PORT,...",
         };
-        Option<string?> consumers = new(ConsumerSettings.OptionName) { Hidden = true };
-        Option<string?> database = new(HarnessDatabase.OptionName) { Hidden = true };
+        Option<string?> consumers = new(HarnessEntry.ConsumersOption) { Hidden = true };
+        Option<string?> database = new(HarnessEntry.DatabaseOption) { Hidden = true };
         Command serve = new("serve", "Run a silo until SIGTERM or Ctrl-C.")
         {
             siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first, consumers, database,
@@ -64,11 +63,6 @@ internal static class ServeCommand
 
     /// <summary>This is a separate method so that an ordinary silo does not load Grid.Harness.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static Action<ISiloBuilder>? HarnessExtension(string? chaosConsumers, string? harnessDatabase)
-    {
-        Action<ISiloBuilder>? extend = chaosConsumers is null ? null : ConsumerSettings.Parse(chaosConsumers).AddTo;
-        if (harnessDatabase is not null)
-            extend += silo => HarnessDatabase.AddStores(silo.Services, harnessDatabase);
-        return extend;
-    }
+    private static Action<ISiloBuilder>? HarnessExtension(string? chaosConsumers, string? harnessDatabase) =>
+        HarnessEntry.ExtendSilo(chaosConsumers, harnessDatabase);
 }

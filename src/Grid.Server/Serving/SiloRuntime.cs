@@ -1,4 +1,4 @@
-using Grid.Harness.Bench.Sync;
+using Grid.Harness;
 
 namespace Grid.Server.Serving;
 
@@ -11,7 +11,7 @@ internal static class SiloRuntime
     /// <summary>Call this before anything uses the thread pool. The environment and the runtime configuration take precedence.</summary>
     public static void Configure(string[] args)
     {
-        if (args is not ["serve" or SyncBenchSilo.SiloCommand, ..])
+        if (args is not ["serve" or HarnessEntry.SiloCommand, ..])
             return;
 
         // A silo resolves its services at its start and for a new grain, which does not repay compiling code for each of them.

@@ -1,3 +1,4 @@
+using Grid.Client.Contracts.Operator;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -10,6 +11,7 @@ internal static class EventServices
     {
         services.AddSingleton(static sp => new EventRing(sp.GetRequiredService<ILocalSiloDetails>(), sp.GetRequiredService<TimeProvider>()));
         services.AddSingleton<FailureReporter>();
+        services.AddSingleton<ILocalKeyspaces, LocalKeyspaces>();
         services.AddLoop<MembershipEvents>();
         services.AddLoop<SiloSampler>();
     }

@@ -19,7 +19,7 @@ internal sealed class RecordInstruments(IMeterFactory meters, RegisterNode? node
         {
             Meter meter = meters.Create(GridTelemetry.MeterName);
             meter.CreateObservableGauge("grid.records.keepers", () => Of(static records => records.Keepers.Count), "{silo}", "Silos in the metadata voter set.");
-            meter.CreateObservableGauge("grid.records.keepers.voting", () => Of(VoterStatus.CountVoting), "{silo}", "Metadata voters that can vote, as seen by this silo.");
+            meter.CreateObservableGauge("grid.records.keepers.voting", () => Of(VoterStates.CountVoting), "{silo}", "Metadata voters that can vote, as seen by this silo.");
             meter.CreateObservableGauge("grid.records.keepers.needed", () => Of(static records => records.Majority), "{silo}", "Metadata voters needed for a quorum.");
             Histogram<double> writes = meter.CreateHistogram("grid.records.write.duration", "s", "Duration of this silo's metadata writes, by outcome.", tags: null, GridBuckets.Changes);
             node?.Written = (end, time) => writes.Record(time.TotalSeconds, GridAttributes.Tag(GridAttributes.Outcome, end.ToString().ToLowerInvariant()));

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Grid.Replication.Time;
 
-namespace Grid.Testing;
+namespace Grid.Silo.InProcess;
 
 /// <summary>Derives the time of the state machines from the application's clock. Not thread-safe.</summary>
 /// <remarks>

@@ -2,10 +2,9 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Formats.Queries;
-using Grid.Silo;
 using Grid.Silo.Keyspaces;
 
-namespace Grid.Testing;
+namespace Grid.Silo.InProcess;
 
 /// <summary>Stores keyspace settings in memory, under the same rules as a cluster. Thread-safe.</summary>
 internal sealed class InProcessKeyspaceSettings(GridSettings options, InProcessTransport shards) : IKeyspaceSettingsStore

@@ -12,7 +12,7 @@ using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Transport;
 
-namespace Grid.Testing;
+namespace Grid.Silo.InProcess;
 
 /// <summary>
 /// Owns the <see cref="ShardHost"/> of a shard that has no replicas, as a grain does in a silo. Record writes and disk flushes succeed on

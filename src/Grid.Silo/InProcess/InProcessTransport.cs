@@ -14,11 +14,10 @@ using Grid.Replication.Capacity;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
-using Grid.Silo;
 using Grid.Storage;
 using Grid.Transport;
 
-namespace Grid.Testing;
+namespace Grid.Silo.InProcess;
 
 /// <summary>Executes the client's requests on a <see cref="GridNode"/> in this process, whose shards start on first use. Thread-safe.</summary>
 /// <remarks>
@@ -109,7 +108,7 @@ internal sealed class InProcessTransport : IShardTransport, IClusterInfoSource, 
         lock (_lock)
         {
             _now = _clock.Read();
-            ObjectDisposedException.ThrowIf(_isDisposed, typeof(InProcessGrid));
+            ObjectDisposedException.ThrowIf(_isDisposed, typeof(IGrid));
             _shards[shard]?.BuildIndexes(Indexes);
 
             // Under a limit, a write also depends on the entries that have expired in other shards.

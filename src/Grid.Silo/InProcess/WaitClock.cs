@@ -1,4 +1,4 @@
-namespace Grid.Testing;
+namespace Grid.Silo.InProcess;
 
 /// <summary>
 /// Times the waits for elements. A timer fires when either the application's clock or the system's has advanced far enough, so a test can

@@ -96,7 +96,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
         // A set that has handed over decides nothing, however many of its voters answer.
         VoterSet deciding = node.Successor is { } next && next.Number > last.Number ? next : last;
         RecordsStatus status = await voters.AskAsync(deciding, CancellationToken.None).ConfigureAwait(false);
-        int voting = VoterStatus.CountVoting(status);
+        int voting = VoterStates.CountVoting(status);
         Register[] left = await CopyAsync(last, silos.Where(silo => silo.VotesIn > 0 && silo.VotesIn == best.VotesIn)).ConfigureAwait(false);
         RenewalReport report = new() { Keepers = status };
         return voting >= deciding.Majority

@@ -4,7 +4,6 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Consensus;
-using Grid.Silo.Metadata.Consensus;
 
 namespace Grid.Silo.Operators;
 
@@ -28,7 +27,7 @@ internal sealed class RenewalClient(string clusterId, TimeSpan timeout, Func<Hos
     public static string Describe(RenewalReport plan, HostPort at)
     {
         RecordsStatus voters = plan.Keepers!;
-        string states = string.Join(", ", voters.Keepers.Select(static voter => $"{voter.Address} {VoterStatus.Word(voter)}"));
+        string states = string.Join(", ", voters.Keepers.Select(static voter => $"{voter.Address} {VoterStates.Word(voter)}"));
         string records = plan.Records == 0
             ? "no records"
             : string.Create(CultureInfo.InvariantCulture, $"the {plan.Records:N0} remaining records");
@@ -37,11 +36,11 @@ internal sealed class RenewalClient(string clusterId, TimeSpan timeout, Func<Hos
             : "A shard whose newest record is lost may resume from an older copy";
         List<string> lines =
         [
-            $"{VoterStatus.CountVoting(voters)} of the {voters.Keepers.Count} metadata voters can vote, " +
+            $"{VoterStates.CountVoting(voters)} of the {voters.Keepers.Count} metadata voters can vote, " +
                 $"and {voters.Majority} are required: {states}.",
             $"{at} would renew the metadata with {records}, and running silos would write back the records they know. {risk}.",
         ];
-        string[] away = [.. voters.Keepers.Where(static voter => voter.State == VoterStatus.Away).Select(static voter => voter.Address)];
+        string[] away = [.. voters.Keepers.Where(static voter => voter.State == VoterStates.Away).Select(static voter => voter.Address)];
         if (away.Length > 0)
         {
             lines.Add($"Make sure that {string.Join(" and ", away)} {(away.Length == 1 ? "has" : "have")} stopped. Silos that are only " +
@@ -104,7 +103,7 @@ internal sealed class RenewalClient(string clusterId, TimeSpan timeout, Func<Hos
         try
         {
             RenewalReport report = await AskAsync(at, accept: false, cancellation).ConfigureAwait(false);
-            return report.Keepers is { } voters && VoterStatus.CountVoting(voters) >= voters.Majority;
+            return report.Keepers is { } voters && VoterStates.CountVoting(voters) >= voters.Majority;
         }
         catch (IOException)
         {

@@ -5,7 +5,6 @@ using Grid.Replication.Pairs;
 using Grid.Silo.Contracts;
 using Grid.Silo.Services;
 using Grid.Streams;
-using Grid.Streams.Items;
 using Grid.Streams.Queues;
 using Grid.Transport.Connections;
 using Microsoft.Extensions.DependencyInjection;
@@ -51,7 +50,7 @@ internal sealed class SiloPeers(IServiceProvider services, IGridSiloServiceClien
             foreach (IGrouping<PairLink, PooledBuffer> ofLink in call.Items.GroupBy(static one => one.Link, static one => one.Item.Retain()))
             {
                 StreamId stream = StreamId.Create(GridConstants.CommandStreams, SiloBoundKey.ForReplica(ofLink.Key.Shard, silo));
-                foreach (PooledBuffer item in FaultInjection.Apply(injector, stream, ItemKind<PooledBuffer>.Instance, [.. ofLink]))
+                foreach (PooledBuffer item in FaultInjection.Apply(injector, stream, [.. ofLink]))
                     items.Add((ofLink.Key, item));
             }
 

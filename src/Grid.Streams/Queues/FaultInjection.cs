@@ -1,12 +1,19 @@
+using System.ComponentModel;
+using Grid.Formats.Buffers;
 using Grid.Streams.Items;
 
 namespace Grid.Streams.Queues;
 
 /// <summary>Applies the faults that an <see cref="IGridStreamFaults"/> selects.</summary>
-internal static class FaultInjection
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class FaultInjection
 {
     /// <summary>Returns the items to deliver in place of <paramref name="items"/>, and transfers their references.</summary>
-    public static T[] Apply<T>(IGridStreamFaults faults, StreamId streamId, ItemKind<T> kind, T[] items)
+    public static PooledBuffer[] Apply(IGridStreamFaults faults, StreamId streamId, PooledBuffer[] items) =>
+        Apply(faults, streamId, ItemKind<PooledBuffer>.Instance, items);
+
+    /// <inheritdoc cref="Apply(IGridStreamFaults, StreamId, PooledBuffer[])"/>
+    internal static T[] Apply<T>(IGridStreamFaults faults, StreamId streamId, ItemKind<T> kind, T[] items)
     {
         var sent = new List<T>(items.Length + 1);
         foreach (T item in items)

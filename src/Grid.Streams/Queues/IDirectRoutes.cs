@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Grid.Formats.Buffers;
 
 namespace Grid.Streams.Queues;
@@ -10,12 +11,14 @@ namespace Grid.Streams.Queues;
 /// True once the consumer has processed the item. False, within a limited time, if the route has failed. The consumer may then have
 /// received the item, but receives no later one unless it received this one.
 /// </returns>
-internal delegate Task<bool> DirectRoute(PooledBuffer item);
+[EditorBrowsable(EditorBrowsableState.Never)]
+public delegate Task<bool> DirectRoute(PooledBuffer item);
 
 /// <summary>
 /// Finds the streams of pooled buffers whose consumer can be reached directly. Register it as a keyed service with the provider's name.
 /// </summary>
-internal interface IDirectRoutes
+[EditorBrowsable(EditorBrowsableState.Never)]
+public interface IDirectRoutes
 {
     /// <summary>Returns the route of a new stream, or null if it needs a pulling agent. Must not block or use the provider.</summary>
     DirectRoute? Find(StreamId stream);

@@ -1,7 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
-using Grid.Silo.Metadata.Consensus;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Admin;
@@ -25,7 +24,7 @@ public sealed class RecoveryPageTests
             ["--Clustering:Provider=Embedded", "--Grid:ShardCount=12", "--Grid:Replicas=1", "--Grid:BootstrapSilos=3", $"--Admin:Token={Token}"];
         await using GridProcesses cluster = await GridProcesses.StartAsync(home.Sub("cluster"), 3, [.. settings, GridProcesses.NoFreezes]);
         ClusterStatus before = await cluster.UntilAsync("three silos vote and hold the shards", Until.Limit, static status =>
-            GridProcesses.IsWhole(status, copies: 2) && status.Records?.Keepers.Count(VoterStatus.CanVote) == 3
+            GridProcesses.IsWhole(status, copies: 2) && status.Records?.Keepers.Count(VoterStates.CanVote) == 3
             && status.Rebalance is { Left: 0 });
         string survivor = before.Silos.Single(static silo => silo.Name == "silo-0").Address;
         int lost = before.Shards.Count(shard => !shard.InSync.Contains(survivor));

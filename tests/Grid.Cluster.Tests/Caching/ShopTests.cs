@@ -6,7 +6,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Server.Clusters;
-using Grid.Silo.Metadata.Consensus;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Caching;
@@ -146,7 +145,7 @@ public sealed class ShopTests : IAsyncDisposable
             try
             {
                 ClusterStatus status = await connection.Operator.GetStatusAsync();
-                int? voters = status.Records?.Keepers.Count(static voter => voter.State == VoterStatus.Votes);
+                int? voters = status.Records?.Keepers.Count(static voter => voter.State == VoterStates.Votes);
                 return GridProcesses.IsWhole(status, Servers) && voters == Servers;
             }
             catch (Exception noAnswer) when (noAnswer is OrleansException or TimeoutException)

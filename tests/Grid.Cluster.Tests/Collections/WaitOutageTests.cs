@@ -11,7 +11,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Stores;
 using Grid.Silo;
-using Grid.Testing;
+using Grid.Silo.InProcess;
 using Grid.Transport;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;

@@ -6,7 +6,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
 using Grid.Server.Clusters;
-using Grid.Silo.Metadata.Consensus;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Deploy;
@@ -161,7 +160,7 @@ public sealed class ManifestClusterTests
         {
             ClusterStatus status = await cluster.Operator.AskStatusAsync(TestContext.Current.CancellationToken);
             if (status.Silos.Count(static silo => silo.State == "Active") == silos && !status.Silos.Any(static silo => silo is { State: "Active", Weight: 0 }) && GridProcesses.IsWhole(status, 2)
-                && status.Records is { Keepers.Count: 3 } records && records.Keepers.All(static voter => voter.State == VoterStatus.Votes))
+                && status.Records is { Keepers.Count: 3 } records && records.Keepers.All(static voter => voter.State == VoterStates.Votes))
                 return status;
             if (Stopwatch.GetElapsedTime(began) > WaitLimit)
                 Assert.Fail($"After {WaitLimit.TotalSeconds} s {silos} silos are still not whole:\n{string.Join('\n', status.Warnings)}");

@@ -1,6 +1,5 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
-using Grid.Silo.Metadata.Consensus;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Elastic;
@@ -60,6 +59,6 @@ public sealed class ScaleInTests
             && GridProcesses.IsWhole(status, copies: 3)
             && status.Shards.Count > 0
             && status.Shards.All(shard => shard.InSync.All(IsHolder))
-            && status.Records?.Keepers.Count(voter => voter.State == VoterStatus.Votes && IsHolder(voter.Address)) == holders.Length);
+            && status.Records?.Keepers.Count(voter => voter.State == VoterStates.Votes && IsHolder(voter.Address)) == holders.Length);
     }
 }

@@ -60,6 +60,12 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     }
 
     [Fact]
+    public void The_package_of_the_transport_has_nothing_to_compile_against() => Assert.Equal(
+        ["ref/net10.0/_._"],
+        Files(Directory.GetFiles(workshop.Packages, "Grid.Transport.*.nupkg").Single())
+            .Where(static file => file.StartsWith("ref/", StringComparison.Ordinal)));
+
+    [Fact]
     public void The_packages_require_each_other_in_exactly_their_own_version()
     {
         XElement[] packages = [.. Directory.GetFiles(workshop.Packages, "*.nupkg").Select(Metadata)];

@@ -3,7 +3,7 @@ using Grid.Cluster.Tests.Server;
 using Grid.Formats.Operations;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
-using Microsoft.Extensions.DependencyInjection;
+using Grid.Silo.Features;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp;
@@ -22,7 +22,7 @@ public sealed class ScriptByHashTests
             options.RespPort = Ports.Free(1)[0];
         });
         await cluster.UntilHealthyAsync(copies: 2);
-        IRespCluster ports = cluster.Silos[0].ServiceProvider.GetRequiredService<IRespCluster>();
+        IRespCluster ports = OptionalFeatures.Resp(cluster.Silos[0].ServiceProvider).Server.Cluster;
         await Until.TrueAsync("the port knows the other silos' versions", () => ports.AllSilosSupport(FormatLevels.Fourth));
         using RespClient client = await RespClient.ConnectAsync(cluster.SettingsOf(cluster.Silos[0]).Current.RespPort);
 

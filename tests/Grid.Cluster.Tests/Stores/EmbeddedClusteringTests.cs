@@ -5,7 +5,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
-using Grid.Silo.Metadata.Consensus;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Stores;
@@ -64,7 +63,7 @@ public sealed class EmbeddedClusteringTests
         await cluster.Silo(1).ExitAsync(WaitLimit);
         ChildProcess waiting = cluster.Silo(cluster.StartSilo(sameAs: 1));
         cluster.StartSilo(sameAs: 2);
-        ClusterStatus status = await cluster.UntilAsync("two came back without their memory", WaitLimit, static status => status.Records?.Keepers.Count(static voter => voter.State == VoterStatus.Forgot) == 2);
+        ClusterStatus status = await cluster.UntilAsync("two came back without their memory", WaitLimit, static status => status.Records?.Keepers.Count(static voter => voter.State == VoterStates.Forgot) == 2);
         await Until.TrueAsync("the silo that waits names the command", () => (waiting.Output + waiting.Errors).Contains($"grid records renew --silo {silo}", StringComparison.Ordinal));
         Assert.Contains(status.Warnings, static warning => warning.Contains("reads and writes continue", StringComparison.Ordinal));
 
@@ -89,7 +88,7 @@ public sealed class EmbeddedClusteringTests
 
     /// <summary>Waits until each silo has a copy of every shard and is a voter.</summary>
     private static Task<ClusterStatus> UntilHealthyAsync(GridProcesses cluster) => cluster.UntilAsync("three silos have all shards, and keep the records", WaitLimit, static status =>
-        status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 3) && status.Records?.Keepers.Count(static voter => voter.State == VoterStatus.Votes) == 3);
+        status.Silos.Count == 3 && GridProcesses.IsWhole(status, copies: 3) && status.Records?.Keepers.Count(static voter => voter.State == VoterStates.Votes) == 3);
 
     /// <summary>Waits until the silos have logged the given number of voter changes.</summary>
     private static Task VotersAsync(GridProcesses cluster, int silos, int changes)

@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Disks;
 using Grid.Cluster.Tests.Server;
-using Grid.Silo.Metadata.Consensus;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Upgrades;
@@ -104,7 +103,7 @@ internal sealed partial class MixedCluster : IAsyncDisposable
     private static bool IsHealthy(ClusterStatus status)
     {
         bool allServe = status.Silos.Count == Silos && status.Silos.All(static silo => silo is { Primaries: > 0, Disk.CopiesMissing: 0 });
-        bool allVote = status.Records?.Keepers.Count(static voter => voter.State == VoterStatus.Votes) == Silos;
+        bool allVote = status.Records?.Keepers.Count(static voter => voter.State == VoterStates.Votes) == Silos;
         return allServe && allVote && GridProcesses.IsWhole(status, copies: Silos);
     }
 

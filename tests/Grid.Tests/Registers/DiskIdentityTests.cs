@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Grid.Client.Contracts.Operator;
 using Grid.Consensus;
 using Grid.Replication.Consensus;
 using Grid.Silo.Metadata.Consensus;
@@ -103,7 +104,7 @@ public sealed class DiskIdentityTests : IAsyncDisposable
 
         RenewalReport report = await RenewAsync(waiting);
         Assert.Null(report.Obstacle);
-        Assert.Equal(VoterStatus.Forgot, Assert.Single(report.Keepers!.Keepers).State);
+        Assert.Equal(VoterStates.Forgot, Assert.Single(report.Keepers!.Keepers).State);
         await joining.WaitAsync(ListeningNode.Timeout, Ending);
         VoterAnswer kept = await waiting.Voter.AskAsync(waiting.Voter.Id, waiting.Set!.Cluster, waiting.Set.Number, new CopyRequest());
         Assert.Contains(Assert.IsType<ContentsAnswer>(kept).Contents, static register => register.Key == "shard");

@@ -3,7 +3,6 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Consensus;
-using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Operators;
 using Xunit;
 
@@ -18,12 +17,12 @@ public sealed class RenewalClientTests
 
     [Fact]
     public async Task A_renewal_that_took_effect_succeeds() =>
-        Assert.Null(await Create(null, Report(VoterStatus.Votes)).RenewAsync(Silo, Ending));
+        Assert.Null(await Create(null, Report(VoterStates.Votes)).RenewAsync(Silo, Ending));
 
     [Fact]
     public async Task A_renewal_that_cannot_be_confirmed_is_indeterminate()
     {
-        await Assert.ThrowsAsync<GridIndeterminateException>(() => Create(null, Report(VoterStatus.Away)).RenewAsync(Silo, Ending));
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => Create(null, Report(VoterStates.Away)).RenewAsync(Silo, Ending));
         await Assert.ThrowsAsync<GridIndeterminateException>(() => Create(null, null).RenewAsync(Silo, Ending));
     }
 

@@ -5,7 +5,6 @@ using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
-using Grid.Security;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Users;
 using Grid.Tests.Replication.Rigs;

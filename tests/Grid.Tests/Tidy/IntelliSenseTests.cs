@@ -5,6 +5,7 @@ using Grid.Client;
 using Grid.OrleansProviders;
 using Grid.Silo;
 using Grid.Streams;
+using Grid.Transport;
 using Xunit;
 
 namespace Grid.Tests.Tidy;
@@ -15,6 +16,9 @@ namespace Grid.Tests.Tidy;
 /// </summary>
 public sealed class IntelliSenseTests
 {
+    /// <summary>Its package has no reference assembly, so an application sees none of its types.</summary>
+    private static readonly Assembly Transport = typeof(IWorkQueue).Assembly;
+
     private static readonly Assembly[] UserAssemblies =
     [
         typeof(IGrid).Assembly, typeof(GridOptions).Assembly, typeof(GridRateLimiter).Assembly, typeof(GridStreamOptions).Assembly,
@@ -29,12 +33,26 @@ public sealed class IntelliSenseTests
             Visit(type, mentioned);
         Type[] engine = [.. UserAssemblies.SelectMany(static assembly => assembly.GetReferencedAssemblies())
             .Where(static name => name.Name!.StartsWith("Grid.", StringComparison.Ordinal))
+            .Where(static name => name.Name != Transport.GetName().Name)
             .Select(Assembly.Load).Except(UserAssemblies).SelectMany(TypesOf)];
 
         Assert.Contains(typeof(Grid.Replication.Primary.ShardPrimary), engine);
         string[] wrong = [.. engine.Where(type => IsVisible(type) != mentioned.Contains(type))
             .Select(static type => $"{(IsVisible(type) ? "Add" : "Remove")} [EditorBrowsable(EditorBrowsableState.Never)]: {type}")];
         Assert.True(wrong.Length == 0, string.Join('\n', wrong));
+    }
+
+    [Fact]
+    public void The_user_API_needs_no_type_of_the_transport()
+    {
+        HashSet<Type> mentioned = [];
+        foreach (Type type in UserAssemblies.SelectMany(TypesOf))
+        {
+            Visit(type, mentioned);
+            mentioned.UnionWith([.. type.GetInterfaces(), type.BaseType ?? type]);
+        }
+
+        Assert.DoesNotContain(mentioned, static type => type.Assembly == Transport);
     }
 
     [Fact]

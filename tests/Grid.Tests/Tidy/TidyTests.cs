@@ -70,7 +70,7 @@ public sealed partial class TidyTests
     public void The_silo_reads_the_time_from_its_provider()
     {
         // These adapt the system's provider, or need the real time: for file times, spans, unique numbers, the JIT's delay and the
-        // scripts' CPU limit.
+        // scripts' CPU limit. The in-process host keeps the real time beside a test's clock.
         string[] exempt =
         [
             "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions",
@@ -79,6 +79,7 @@ public sealed partial class TidyTests
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
         Assert.Equal(exempt, Sources()
             .Where(file => SiloFolders.Any(folder => Shown(file).StartsWith(folder, StringComparison.Ordinal)))
+            .Where(static file => !Shown(file).StartsWith("src/Grid.Silo/InProcess/", StringComparison.Ordinal))
             .Where(file => File.ReadLines(file).Any(line => clocks.Any(WithoutComment(line).Contains)))
             .Select(Path.GetFileNameWithoutExtension)
             .Order(StringComparer.Ordinal));
@@ -159,6 +160,17 @@ public sealed partial class TidyTests
         Assert.Empty(references.Except(allowed));
         if (PureLayers.Contains(project))
             Assert.DoesNotContain(file.Descendants("PackageReference"), reference => reference.Attribute("Include")!.Value.StartsWith("Microsoft.Orleans", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_silo_uses_its_optional_projects_in_one_folder()
+    {
+        string[] optional = ["Grid.Following", "Grid.Regions", "Grid.Resp"];
+        IEnumerable<string> folders = Sources().Where(static file => Shown(file).StartsWith("src/Grid.Silo/", StringComparison.Ordinal))
+            .Where(file => File.ReadLines(file).Any(line => optional.Any(WithoutComment(line).Contains)
+                && line.StartsWith("using ", StringComparison.Ordinal)))
+            .Select(static file => Shown(Path.GetDirectoryName(file)!));
+        Assert.Equal(["src/Grid.Silo/Features"], folders.Distinct());
     }
 
     [Theory]

@@ -3,7 +3,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Node.Files;
 using Grid.Server.Configuration;
-using Grid.Silo.Metadata.Consensus;
 
 namespace Grid.Server.Commands.Doctor;
 
@@ -32,8 +31,8 @@ internal static class RecordChecks
     {
         if (status.Records is not { } records)
             return;
-        int all = records.Keepers.Count, voting = VoterStatus.CountVoting(records);
-        string missing = string.Join(", ", records.Keepers.Where(static voter => voter.State is VoterStatus.Away or VoterStatus.Forgot).Select(static voter => $"{voter.Address} {VoterStatus.Word(voter)}"));
+        int all = records.Keepers.Count, voting = VoterStates.CountVoting(records);
+        string missing = string.Join(", ", records.Keepers.Where(static voter => voter.State is VoterStates.Away or VoterStates.Forgot).Select(static voter => $"{voter.Address} {VoterStates.Word(voter)}"));
         if (voting < records.Majority)
             findings.Error("records.majority",
                 $"{voting} of the {all} metadata voters can vote, but {records.Majority} are required. " +
@@ -41,15 +40,15 @@ internal static class RecordChecks
                 "Start the unavailable silos. If too many have permanently lost their state, run 'grid records renew'.");
         else if (missing.Length > 0)
             findings.Warn("records.away", $"{voting} of the {all} metadata voters can vote ({missing}).", "Restart or replace the silo.");
-        foreach (RecordKeeper failing in records.Keepers.Where(static voter => voter.State == VoterStatus.Failing))
-            findings.Error("records.disk", $"{failing.Address} {VoterStatus.Word(failing)}: it cannot vote on the cluster metadata.",
+        foreach (RecordKeeper failing in records.Keepers.Where(static voter => voter.State == VoterStates.Failing))
+            findings.Error("records.disk", $"{failing.Address} {VoterStates.Word(failing)}: it cannot vote on the cluster metadata.",
                 "Free up space or repair the disk of its Grid:DataDirectory.");
         if (all == 1 && status.Silos.Count > 1)
             findings.Warn("records.few",
                 $"Only one of {status.Silos.Count} silos stores the cluster metadata ({records.Keepers[0].Address}). If it fails, shards " +
                 "cannot fail over. A second voter would not help, because both would be needed for a quorum.",
                 "Start a third silo so that any one silo may fail.");
-        if (voting >= records.Majority && records.Keepers.Any(static voter => voter is { Durable: false, State: VoterStatus.Votes }))
+        if (voting >= records.Majority && records.Keepers.Any(static voter => voter is { Durable: false, State: VoterStates.Votes }))
             findings.Note("records.memory",
                 "Voters store the cluster metadata in memory. If a majority of them stop at the same time, an operator must renew the metadata.",
                 "Set Grid:DataDirectory on all silos to persist the metadata.");

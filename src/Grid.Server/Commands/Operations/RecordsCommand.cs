@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Consensus;
 using Grid.Server.Configuration;
-using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -55,7 +55,7 @@ internal static class RecordsCommand
                 settings.Silo.ClusterId, time, (to, request, token) => RenewalClient.CallAsync(to, request, connector, token));
             (HostPort at, RenewalReport plan) = await PlanAsync(client, silos, cancellation);
             Refuse(plan.Obstacle);
-            int lost = plan.Keepers!.Keepers.Count - VoterStatus.CountVoting(plan.Keepers);
+            int lost = plan.Keepers!.Keepers.Count - VoterStates.CountVoting(plan.Keepers);
             await Console.Out.WriteLineAsync(RenewalClient.Describe(plan, at));
             if (!parsed.GetValue(yes) && !AcceptLossCommand.Confirms(string.Create(CultureInfo.InvariantCulture,
                 $"Renew the metadata? Type the number of voters to remove, {lost}, to continue: "), lost))

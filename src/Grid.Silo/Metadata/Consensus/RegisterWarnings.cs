@@ -26,8 +26,8 @@ internal sealed class RegisterWarnings(RegisterNode node, IClusterMembershipServ
     {
         if (records is not { Keepers.Count: > 1 })
             yield break;
-        int all = records.Keepers.Count, voting = VoterStatus.CountVoting(records);
-        string missing = string.Join(", ", records.Keepers.Where(static keeper => keeper.State is not (VoterStatus.Votes or VoterStatus.Behind)).Select(static keeper => $"{keeper.Address} ({VoterStatus.Word(keeper)})"));
+        int all = records.Keepers.Count, voting = VoterStates.CountVoting(records);
+        string missing = string.Join(", ", records.Keepers.Where(static keeper => keeper.State is not (VoterStates.Votes or VoterStates.Behind)).Select(static keeper => $"{keeper.Address} ({VoterStates.Word(keeper)})"));
         if (voting < records.Majority)
             yield return $"{voting} of the {all} metadata voters can vote, and {records.Majority} are needed. Takeovers, joins and in-sync set changes are blocked; reads and writes continue. Missing: {missing}. Restart them. If a majority has permanently lost its state, run 'grid records renew' to rebuild the metadata from what remains.";
         else if (voting == records.Majority)

@@ -11,12 +11,6 @@ namespace Grid.Silo.Metadata.Consensus;
 /// <summary>Reports the metadata voters and their health to operators. Polls them periodically and on request.</summary>
 internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<VoterStatus> logger) : SiloLoop
 {
-    public const string Votes = nameof(Votes);
-    public const string Behind = nameof(Behind);
-    public const string Away = nameof(Away);
-    public const string Forgot = nameof(Forgot);
-    public const string Failing = nameof(Failing);
-
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StartPeriod = TimeSpan.FromSeconds(1);
 
@@ -40,13 +34,8 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
 
     /// <summary>Whether the last poll, or the last attempt to join, found no quorum of the newest voter set.</summary>
     public bool IsQuorumLost =>
-        node.WaitsForQuorum || (Volatile.Read(ref _lastSet) == node.Set?.Number && _last is { } last && CountVoting(last) < last.Majority);
-
-    /// <summary>Returns whether a voter can vote. One that is behind can, because it is updated on demand.</summary>
-    public static bool CanVote(RecordKeeper keeper) => keeper.State is Votes or Behind;
-
-    /// <summary>Counts the voters that can vote.</summary>
-    public static int CountVoting(RecordsStatus records) => records.Keepers.Count(CanVote);
+        node.WaitsForQuorum
+        || (Volatile.Read(ref _lastSet) == node.Set?.Number && _last is { } last && VoterStates.CountVoting(last) < last.Majority);
 
     /// <summary>
     /// Returns the reason why a rolling restart must wait, or null. Either this silo cannot write metadata to disk, or it has just started
@@ -59,18 +48,8 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
             return $"the silo cannot write the cluster metadata to disk: {failureReason}";
         if (_wasHealthy || _last is not { } records || time.GetElapsedTime(_began) > StartTime)
             return null;
-        return $"only {CountVoting(records)} of the {records.Keepers.Count} metadata voters are available so far";
+        return $"only {VoterStates.CountVoting(records)} of the {records.Keepers.Count} metadata voters are available so far";
     }
-
-    /// <summary>Returns the display text for a voter's state.</summary>
-    public static string Word(RecordKeeper keeper) => keeper.State switch
-    {
-        Votes => "votes",
-        Behind => "behind",
-        Forgot => "restarted without its state",
-        Failing => $"cannot write to disk: {keeper.Problem}",
-        _ => "away",
-    };
 
     /// <summary>
     /// Polls all voters, or returns null if this silo has not found them yet. A voter that does not respond within a second is reported as
@@ -81,7 +60,7 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
         if (node.Set is not { } set)
             return null;
         RecordsStatus records = await AskAsync(set, cancellation).ConfigureAwait(false);
-        _wasHealthy |= CountVoting(records) == records.Keepers.Count;
+        _wasHealthy |= VoterStates.CountVoting(records) == records.Keepers.Count;
         _last = records;
         Volatile.Write(ref _lastSet, set.Number);
         return records;
@@ -115,11 +94,11 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
             Address = handshake?.Voter.Address ?? address?.ToString() ?? voter.Address,
             State = handshake switch
             {
-                null => Away,
-                _ when handshake.Voter.Id != voter.Id => Forgot,
-                { Trouble: not null } => Failing,
-                _ when handshake.VotesIn < set.Number => Behind,
-                _ => Votes,
+                null => VoterStates.Away,
+                _ when handshake.Voter.Id != voter.Id => VoterStates.Forgot,
+                { Trouble: not null } => VoterStates.Failing,
+                _ when handshake.VotesIn < set.Number => VoterStates.Behind,
+                _ => VoterStates.Votes,
             },
             Durable = handshake?.IsDurable ?? false,
             Problem = handshake?.Trouble,

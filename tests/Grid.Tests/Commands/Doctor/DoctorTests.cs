@@ -10,7 +10,6 @@ using Grid.Server.Commands.Doctor;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Silo;
-using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Operators;
 using Grid.Testing;
 using Grid.Tests.Pages;
@@ -44,11 +43,11 @@ public sealed partial class DoctorTests
         ("records.names", Severity.Error, all => RecordChecks.Check(Embedded(("Clustering:Silos", "nobody.invalid:11111")), all)),
         ("records.names", Severity.Warning, all => RecordChecks.Check(Embedded(("Clustering:Silos", "127.0.0.1:11111,nobody.invalid:11111")), all)),
         ("records.folder", Severity.Error, all => RecordChecks.Check(Embedded(("Grid:DataDirectory", Own())), all)),
-        ("records.majority", Severity.Error, all => RecordChecks.Check(Kept(VoterStatus.Votes, VoterStatus.Away, VoterStatus.Forgot), all)),
-        ("records.away", Severity.Warning, all => RecordChecks.Check(Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Away), all)),
-        ("records.disk", Severity.Error, all => RecordChecks.Check(Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Failing), all)),
-        ("records.few", Severity.Warning, all => RecordChecks.Check(Kept(VoterStatus.Votes), all)),
-        ("records.memory", Severity.Note, all => RecordChecks.Check(Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Votes), all)),
+        ("records.majority", Severity.Error, all => RecordChecks.Check(Kept(VoterStates.Votes, VoterStates.Away, VoterStates.Forgot), all)),
+        ("records.away", Severity.Warning, all => RecordChecks.Check(Kept(VoterStates.Votes, VoterStates.Votes, VoterStates.Away), all)),
+        ("records.disk", Severity.Error, all => RecordChecks.Check(Kept(VoterStates.Votes, VoterStates.Votes, VoterStates.Failing), all)),
+        ("records.few", Severity.Warning, all => RecordChecks.Check(Kept(VoterStates.Votes), all)),
+        ("records.memory", Severity.Note, all => RecordChecks.Check(Kept(VoterStates.Votes, VoterStates.Votes, VoterStates.Votes), all)),
         ("security.open", Severity.Warning, all => SecurityChecks.Check(Embedded(("Silo:Address", "192.0.2.1")), all)),
         ("security.open", Severity.Warning, all => SecurityChecks.Check(Embedded(("Silo:HttpAddress", "192.0.2.1"), ("Silo:HttpPort", "8080")), all)),
         ("security.open", Severity.Note, all => SecurityChecks.Check(Embedded(("Silo:Address", "192.0.2.1"), ("Security:AllowInsecure", "true")), all)),
@@ -133,7 +132,7 @@ public sealed partial class DoctorTests
         DiskChecks.Check(Disks(OnDisk(), OnDisk()), all);
         DiskChecks.Check(Disks(null, null), all);
         Backing(Backed(), all);
-        ClusterStatus kept = Kept(VoterStatus.Votes, VoterStatus.Votes, VoterStatus.Votes);
+        ClusterStatus kept = Kept(VoterStates.Votes, VoterStates.Votes, VoterStates.Votes);
         RecordChecks.Check(kept with { Records = kept.Records! with { Keepers = [.. kept.Records.Keepers.Select(static voter => voter with { Durable = true })] } }, all);
         Assert.Empty(all.All);
     }
@@ -251,7 +250,7 @@ public sealed partial class DoctorTests
 
     private static ClusterStatus Kept(params string[] states) => Status(Shard(0)) with
     {
-        Records = new RecordsStatus { Keepers = [.. states.Select(static (state, i) => new RecordKeeper { Address = $"10.0.0.{i}:11111", State = state, Problem = state == VoterStatus.Failing ? "no space" : null })], Majority = (states.Length / 2) + 1 },
+        Records = new RecordsStatus { Keepers = [.. states.Select(static (state, i) => new RecordKeeper { Address = $"10.0.0.{i}:11111", State = state, Problem = state == VoterStates.Failing ? "no space" : null })], Majority = (states.Length / 2) + 1 },
     };
 
     private static DiskStatus OnDisk() => new() { Folder = "/var/lib/grid", UsedBytes = GiB, FreeBytes = 3 * GiB };

@@ -1,12 +1,10 @@
 using System.Text;
-using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 
-namespace Grid.Security;
+namespace Grid.Client.Security;
 
 /// <summary>
 /// Defines the permissions that each operation requires, and marks unauthorized operations in a batch so that the shard rejects them in

@@ -1,0 +1,64 @@
+using System.Reflection;
+using Grid.Client;
+using Grid.Client.Hosting;
+using Grid.Node.Copies;
+using Grid.Silo.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+
+namespace Grid.Silo.InProcess;
+
+/// <summary>Prepares an application's services for an <see cref="InProcessHost"/>.</summary>
+internal static class InProcessServices
+{
+    private static readonly Assembly GridSilo = typeof(GridOptions).Assembly;
+
+    /// <summary>Keeps the application's silo or client from starting, and registers the settings and their validation.</summary>
+    public static void Prepare(IServiceCollection services)
+    {
+        RemoveHostedServices(services, typeof(IGrid).Assembly);
+        if (services.Any(static service => service.ServiceType == typeof(CopyHost)))
+            DisableSilo(services);
+        services.AddOptions();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridOptions>, GridOptionsValidator>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridClientOptions>, GridClientOptionsValidator>());
+        services.TryAddSingleton<GridSettings>();
+    }
+
+    private static void DisableSilo(IServiceCollection services)
+    {
+        RemoveHostedServices(services, GridSilo);
+        RemoveHostedServices(services, typeof(Orleans.Runtime.Silo).Assembly);
+
+        // Read only the Grid section. The silo's other settings would resolve host names and look for free ports.
+        services.Replace(ServiceDescriptor.Singleton(static provider => new HostSettings(
+            new ConfigurationBuilder()
+                .AddInMemoryCollection(provider.GetRequiredService<IConfiguration>().GetSection(GridConstants.ConfigurationSection).AsEnumerable())
+                .Build())));
+        services.PostConfigure<HealthCheckServiceOptions>(static health =>
+        {
+            foreach (HealthCheckRegistration check in health.Registrations.Where(static check => check.Factory.Method.Module.Assembly == GridSilo))
+            {
+                check.Factory = static provider => new ClientHealthCheck(
+                    provider.GetRequiredService<IGrid>(), provider.GetRequiredService<IOptions<GridClientOptions>>().Value.Timeout);
+            }
+        });
+    }
+
+    private static void RemoveHostedServices(IServiceCollection services, Assembly assembly)
+    {
+        for (int i = services.Count - 1; i >= 0; i--)
+        {
+            if (services[i] is { IsKeyedService: false } service
+                && service.ServiceType == typeof(IHostedService)
+                && service.ImplementationType?.Assembly == assembly)
+            {
+                services.RemoveAt(i);
+            }
+        }
+    }
+}
