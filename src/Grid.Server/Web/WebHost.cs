@@ -89,8 +89,6 @@ internal sealed partial class WebHost(ServerSettings settings, IServiceProvider 
     /// </summary>
     private void Listen(ListenOptions listener)
     {
-        // Probes and scrapers would choose HTTP/2, which gains them nothing and takes the silo 2 MiB.
-        listener.Protocols = HttpProtocols.Http1;
         PendingConnections pending = services.GetRequiredService<PendingConnections>();
         listener.Use(next => connection => pending.RunAsync(next, connection));
         Encrypt(listener);
