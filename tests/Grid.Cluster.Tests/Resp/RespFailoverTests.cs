@@ -2,7 +2,6 @@ using System.Text;
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Commands;
-using Grid.Resp.Hosting;
 using Grid.Silo;
 using Orleans.TestingHost;
 using StackExchange.Redis;

@@ -10,7 +10,6 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Commands;
-using Grid.Resp.Port;
 using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
 using Grid.Security;
