@@ -63,6 +63,16 @@ internal sealed partial class Oracle
         _syncedIn[silo] = epoch;
     }
 
+    /// <summary>A silo that has left or is suspended starts again with the initial budget.</summary>
+    public void ForgetBudgetsExcept(long epoch, HashSet<string> working)
+    {
+        foreach ((long Epoch, string Silo) link in _budgets.Keys)
+        {
+            if (link.Epoch == epoch && !working.Contains(link.Silo))
+                _budgets.Remove(link);
+        }
+    }
+
     /// <summary>Checks that a replica that overruns its pinned log budget gets twice the budget next time, up to the maximum.</summary>
     private void NoteBudget(SimPrimary primary, PrimaryEvent what, string silo)
     {

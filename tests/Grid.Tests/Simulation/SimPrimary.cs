@@ -96,7 +96,12 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
             AsTurn(TickOnTurn);
     }
 
-    public void OnSilosChanged() => Turn(() => Core.OnSilosChanged(Silo.Working, Now));
+    public void OnSilosChanged() => Turn(() =>
+    {
+        HashSet<string> working = Silo.Working;
+        _oracle.ForgetBudgetsExcept(Core.Epoch, working);
+        Core.OnSilosChanged(working, Now);
+    });
 
     public void StepDown(string reason) => Turn(() => Core.StepDown(reason));
 
