@@ -5,7 +5,10 @@ using Microsoft.Win32.SafeHandles;
 namespace Grid.Transport.Sockets;
 
 /// <summary>An edge-triggered Linux epoll instance that reports readable sockets: https://man7.org/linux/man-pages/man7/epoll.7.html.</summary>
-/// <remarks>One thread calls <see cref="Wait"/> and reads its events, and only that thread may dispose the instance. The other methods are thread-safe.</remarks>
+/// <remarks>
+/// One thread calls <see cref="Wait"/> and reads its events. Only that thread may dispose the instance, because a wait holds no reference
+/// to the handle. The other methods are thread-safe.
+/// </remarks>
 internal sealed partial class Epoll : IDisposable
 {
     /// <summary>The maximum number of events that one wait returns.</summary>
