@@ -58,6 +58,10 @@ public sealed partial class Keyspace
             if (edits.Remaining == 0 && collection.IsSmallTree)
                 PackIfSmall(contents, key, hash, collection, expiryMs, version);
         }
+        else if (created is null && TryReplaceInRecord(contents, place, collection, ref edits, expiryMs, version))
+        {
+            applied = 1;
+        }
         else
         {
             applied = ApplyPacked(collection, ref edits);
@@ -129,6 +133,21 @@ public sealed partial class Keyspace
             // Even a failed append can have changed the root.
             contents.RewriteTree(place, collection, piece.Version);
         }
+    }
+
+    /// <summary>Applies a single replacement to a packed collection without copying its record, if that is possible.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool TryReplaceInRecord(
+        KeyspaceContents contents, in SlotPlace place, OpenCollection collection, ref SpanReader edits, long expiryMs, ulong version)
+    {
+        if (edits.Rest is not [(byte)ItemEditKind.Replace, ..] || _store.HasSnapshots)
+            return false;
+        SpanReader rest = edits;
+        ItemEdit edit = ItemEdit.Read(ref rest);
+        if (rest.Remaining > 0 || !contents.TryReplaceItem(place, collection, edit, expiryMs, version))
+            return false;
+        edits = rest;
+        return true;
     }
 
     /// <summary>Applies edits until the collection becomes a tree, and returns their number.</summary>

@@ -94,6 +94,21 @@ internal sealed class KeyspaceContents
             NoteFieldExpiries(place.Address);
     }
 
+    /// <summary>Does <see cref="OpenCollection.TryReplaceInRecord"/> and sets the version. No snapshot may need the record.</summary>
+    public bool TryReplaceItem(in SlotPlace place, OpenCollection packed, in ItemEdit edit, long expiry, ulong version)
+    {
+        ref byte start = ref Heap.At(place.Address);
+        var record = new Record(ref start);
+        if (record.IsLarge || record.Expiry != expiry || packed.Type == ExpiringHashLayout.Type)
+            return false;
+        Index.Enter(place);
+        bool isReplaced = packed.TryReplaceInRecord(edit);
+        if (isReplaced)
+            Unsafe.WriteUnaligned(ref start, version);
+        Index.Exit(place);
+        return isReplaced;
+    }
+
     /// <summary>Adds an entry that is not in the index.</summary>
     /// <returns>The record's address.</returns>
     public ulong Insert(ReadOnlySpan<byte> key, ulong hash, in SlotPlace place, ReadOnlySpan<byte> value, long expiry, ulong version, uint flags = 0)

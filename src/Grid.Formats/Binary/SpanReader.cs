@@ -47,7 +47,19 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
 
     /// <summary>Reads a number in base 128, least significant group first, of at most five bytes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public int ReadVarInt() => (uint)Position < (uint)_data.Length && _data[Position] < 0x80 ? _data[Position++] : ReadLongerVarInt();
+    public int ReadVarInt()
+    {
+        int position = Position;
+        if ((uint)position < (uint)_data.Length && _data[position] < 0x80)
+        {
+            Position = position + 1;
+            return _data[position];
+        }
+
+        (int value, int end) = ReadLongerVarInt(_data, position);
+        Position = end;
+        return value;
+    }
 
     /// <summary>Reads a number in base 128, least significant group first, of at most nine bytes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -77,6 +89,7 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
     }
 
     /// <summary>Reads bytes that have a varint length prefix.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ReadOnlySpan<byte> ReadBytes() => Read(ReadVarInt());
 
     /// <summary>A separate method, because formatting the message would keep the caller from being inlined.</summary>
@@ -85,20 +98,23 @@ public ref struct SpanReader(ReadOnlySpan<byte> data)
 
     private static void ThrowTooLong(int position) => throw new MalformedException($"A number at byte {position} does not fit in 63 bits.");
 
-    private int ReadLongerVarInt()
+    /// <summary>A static method, because passing the reader by reference would keep it out of registers.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static (int Value, int End) ReadLongerVarInt(ReadOnlySpan<byte> data, int position)
     {
+        SpanReader reader = new(data) { Position = position };
         uint result = 0;
         for (int shift = 0; shift < 35; shift += 7)
         {
-            byte b = ReadByte();
+            byte b = reader.ReadByte();
             if (shift == 28 && b > 0x07)
                 break;
             result |= (uint)(b & 0x7F) << shift;
             if ((b & 0x80) == 0)
-                return (int)result;
+                return ((int)result, reader.Position);
         }
 
-        throw new MalformedException($"A length at byte {Position} does not fit in 31 bits.");
+        throw new MalformedException($"A length at byte {reader.Position} does not fit in 31 bits.");
     }
 }
 

@@ -32,6 +32,7 @@ internal readonly ref struct Item(ReadOnlySpan<byte> key, ReadOnlySpan<byte> val
     }
 
     /// <exception cref="MalformedException">The item is incomplete.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static Item Read(scoped ref SpanReader reader) => new(reader.ReadBytes(), reader.ReadBytes());
 
     /// <summary>Writes the packed form at the start of <paramref name="destination"/>.</summary>

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -12,44 +13,62 @@ internal static class Numerals
     /// <summary>The maximum length of a text, which is enough for any 64-bit integer.</summary>
     public const int MaxLength = 20;
 
-    /// <summary>The characters with the codes 1 to 15. The digits are between them.</summary>
-    private const byte First = (byte)'-';
-    private const byte Last = (byte)';';
-    private const int Padding = First - 1;
+    /// <summary>The character with the code 0. The codes 1 to 15 stand for '-' to ';', which include the digits.</summary>
+    private const byte Padding = '-' - 1;
+    private const ulong EachByte = 0x0101_0101_0101_0101;
 
-    public static int WidthOf(int length) => (length + 1) / 2;
+    public static int WidthOf(int length) => (length + 1) >> 1;
 
-    public static bool Fits(ReadOnlySpan<byte> text, int width = MaxLength / 2) =>
-        text.Length <= 2 * width && !text.ContainsAnyExceptInRange(First, Last);
+    /// <summary>Returns false for a first character that rules out a text, which is faster than an attempt to encode it.</summary>
+    public static bool MayStartWith(byte character) => (uint)(character - Padding - 1) < 15;
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool Fits(ReadOnlySpan<byte> text, int width = MaxLength / 2)
+    {
+        if (text.Length > 2 * width)
+            return false;
+        for (; text.Length > sizeof(ulong); text = text[sizeof(ulong)..])
+        {
+            if (!TryGetCodes(text[..sizeof(ulong)], out _))
+                return false;
+        }
+
+        return text.IsEmpty || TryGetCodes(text, out _);
+    }
 
     /// <summary>Fills <paramref name="destination"/> with a text that <see cref="Fits"/> it, and returns it.</summary>
     public static ReadOnlySpan<byte> Encode(scoped ReadOnlySpan<byte> text, Span<byte> destination)
     {
-        for (int i = 0; i < destination.Length; i++)
-        {
-            int high = 2 * i < text.Length ? text[2 * i] - First + 1 : 0;
-            int low = (2 * i) + 1 < text.Length ? text[(2 * i) + 1] - First + 1 : 0;
-            destination[i] = (byte)((high << 4) | low);
-        }
-
+        _ = TryEncode(text, destination);
+        for (int i = WidthOf(text.Length); i < destination.Length; i++)
+            destination[i] = 0;
         return destination;
     }
 
     /// <summary>Writes a text in the smallest width. Returns false, after writing any part, unless it <see cref="Fits"/>.</summary>
+    /// <remarks>It also writes up to three zeros after that width, as far as <paramref name="destination"/> reaches.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryEncode(ReadOnlySpan<byte> text, Span<byte> destination)
     {
         if (text.Length > MaxLength)
             return false;
-        int pair = 0;
-        for (int i = 0; i < text.Length; i++)
+        for (; text.Length >= sizeof(ulong); text = text[sizeof(ulong)..])
         {
-            if (text[i] is < First or > Last)
+            if (!TryGetCodes(text[..sizeof(ulong)], out ulong codes))
                 return false;
-            pair = (i & 1) == 0 ? (text[i] - Padding) << 4 : pair | (text[i] - Padding);
-            destination[i >> 1] = (byte)pair;
+            BinaryPrimitives.WriteUInt32LittleEndian(destination, ToPairs(codes));
+            destination = destination[sizeof(uint)..];
         }
 
+        if (text.IsEmpty)
+            return true;
+        if (!TryGetCodes(text, out ulong lastCodes))
+            return false;
+        uint pairs = ToPairs(lastCodes);
+        if (BinaryPrimitives.TryWriteUInt32LittleEndian(destination, pairs))
+            return true;
+        for (int i = 0; i < destination.Length; i++, pairs >>= 8)
+            destination[i] = (byte)pairs;
         return true;
     }
 
@@ -65,8 +84,35 @@ internal static class Numerals
         word >>= 8 * (sizeof(ulong) - encoded.Length);
         Vector128<ushort> pairs = Vector128.WidenLower(Vector128.CreateScalarUnsafe(word).AsByte());
         Vector128<byte> codes = ((pairs >>> 4) | (pairs << 8)).AsByte() & Vector128.Create((byte)0x0F);
-        (codes + Vector128.Create((byte)Padding)).CopyTo(destination);
+        (codes + Vector128.Create(Padding)).CopyTo(destination);
         return destination[..BitOperations.PopCount(Vector128.GreaterThan(codes.AsSByte(), Vector128<sbyte>.Zero).ExtractMostSignificantBits())];
+    }
+
+    /// <summary>Converts 1 to 8 characters to a code in each byte, the first in the lowest. Returns false if any has no code.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool TryGetCodes(ReadOnlySpan<byte> text, out ulong codes)
+    {
+        // The reads overlap, so that none leaves the text.
+        ref byte start = ref MemoryMarshal.GetReference(text);
+        int last = text.Length - 1;
+        int tail = text.Length - sizeof(uint);
+        ulong word = tail >= 0
+            ? Unsafe.ReadUnaligned<uint>(ref start) | ((ulong)Unsafe.ReadUnaligned<uint>(ref Unsafe.Add(ref start, tail)) << (8 * tail))
+            : start | ((ulong)Unsafe.Add(ref start, last >> 1) << (8 * (last >> 1))) | ((ulong)Unsafe.Add(ref start, last) << (8 * last));
+        ulong ones = EachByte >> (8 * (sizeof(ulong) - text.Length));
+        codes = word - (Padding * ones);
+
+        // A code of 0 sets its high bits when it is decremented.
+        return ((codes | (codes - ones)) & (0xF0 * EachByte)) == 0;
+    }
+
+    /// <summary>Packs eight codes into four bytes, each with its first code in the high bits.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static uint ToPairs(ulong codes)
+    {
+        ulong pairs = ((codes << 4) | (codes >> 8)) & 0x00FF_00FF_00FF_00FF;
+        pairs = (pairs | (pairs >> 8)) & 0x0000_FFFF_0000_FFFF;
+        return (uint)(pairs | (pairs >> 16));
     }
 
     private static ReadOnlySpan<byte> DecodeLong(scoped ReadOnlySpan<byte> encoded, Span<byte> destination)

@@ -25,8 +25,8 @@ internal sealed partial class OpenCollection
         get => _stream ?? CreateCodec();
     }
 
-    /// <summary>An estimate of the size of a stream's items after decoding. The dictionary is longer than any entry's names.</summary>
-    private long DecodedStreamBytes => _tree.Bytes + (_tree.Count * (StreamLayout.EntryKeyLength + Stream.Dictionary.Stored.Length));
+    /// <summary>An estimate of the size of a stream's items after decoding.</summary>
+    private long DecodedStreamBytes => _tree.Bytes + (_tree.Count * (StreamLayout.EntryKeyLength + Stream.Dictionary.MaxNamesBytes));
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private StreamCodec CreateCodec() => _stream = new StreamCodec();

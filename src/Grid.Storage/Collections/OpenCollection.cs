@@ -211,10 +211,16 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         }
     }
 
-    /// <summary>Prepares and applies the next edit, or the next two if they must be applied together. Returns their number.</summary>
+    /// <summary>Applies a replacement to the stored record of a packed collection, if the value keeps its size.</summary>
+    public bool TryReplaceInRecord(in ItemEdit edit) =>
+        !IsSortedSet && edit.Fits(_packed.Count) && _packed.TryReplaceInRecord((int)edit.Rank, edit.Item.Value);
+
+    /// <summary>Prepares and applies the next edit, or several that are applied together. Returns their number.</summary>
     /// <exception cref="MalformedException">An edit is invalid.</exception>
     public int ApplyNext(ref SpanReader edits)
     {
+        if (!IsTree && _packed.Count == 0 && TryLoadAppends(ref edits) is > 0 and int appended)
+            return appended;
         ItemEdit edit = ItemEdit.Read(ref edits);
         Prepare(edit);
         if (!IsTree && IsSortedSet && edits.Remaining > 0 && SortedSet.InsertsScoreItem(edit))
@@ -229,27 +235,6 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
 
         Apply(edit);
         return 1;
-    }
-
-    /// <summary>Fills a new collection with the first piece of a snapshot.</summary>
-    /// <remarks>If it runs out of memory, the collection is valid but incomplete.</remarks>
-    public void Load(in CollectionPiece piece)
-    {
-        if (piece.IsLast && piece.TotalItems <= StoredCollection.MaxRows && TryLoadPacked(piece.Items))
-            return;
-        _packed.Create(Type);
-        CreateTree(piece.Items);
-    }
-
-    /// <summary>Returns items in the form that <see cref="Append"/> takes. It can change <see cref="TreeValueLength"/>.</summary>
-    public ReadOnlySpan<byte> PrepareAppend(ReadOnlySpan<byte> items) => IsStream ? EncodeStreamItems(items) : items;
-
-    /// <summary>Appends prepared items to a tree. If it runs out of memory, the tree is valid but incomplete.</summary>
-    public void Append(ReadOnlySpan<byte> prepared)
-    {
-        editor.Append(ref _tree, prepared);
-        _reader.Reset(_tree);
-        _encodedItems?.Clear();
     }
 
     /// <summary>Changes from a tree to a packed copy of its items if they allow that. The tree itself is not released.</summary>
@@ -268,8 +253,6 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
             items.Release();
         }
     }
-
-    private bool TryLoadPacked(ReadOnlySpan<byte> items) => IsSortedSet ? SortedSet.TryLoad(items) : _packed.TryLoad(Type, items);
 
     private bool TryApplyPacked(in ItemEdit edit)
     {
@@ -303,19 +286,5 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         {
             items.Release();
         }
-    }
-
-    private void CreateTree(ReadOnlySpan<byte> items)
-    {
-        if (IsStream)
-            Stream.Dictionary.Create();
-        _tree = editor.Create(Type switch
-        {
-            EntryType.List or EntryType.Hash => ValueCoding.Choose(items),
-            EntryType.SortedSet => TreeCoding.SharedMembers,
-            _ => TreeCoding.None,
-        });
-        IsTree = true;
-        Append(PrepareAppend(items));
     }
 }

@@ -201,6 +201,20 @@ internal sealed unsafe partial class PackedRows
         return true;
     }
 
+    /// <summary>Replaces a row's value in the record that is read in place. Returns false if anything else would have to change.</summary>
+    public bool TryReplaceInRecord(int row, scoped ReadOnlySpan<byte> text)
+    {
+        if (_record is null)
+            return false;
+        Span<byte> stored = Values[row];
+        bool fits = _hasNumericValues ? Numerals.Fits(text) && ValueWidthFor(text) == stored.Length : text.Length == stored.Length;
+        if (fits && _hasNumericValues)
+            Numerals.Encode(text, stored);
+        else if (fits)
+            text.CopyTo(stored);
+        return fits;
+    }
+
     public void Remove(int row, int count)
     {
         BeginEdit(0);

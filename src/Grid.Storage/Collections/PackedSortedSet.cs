@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -28,23 +29,22 @@ internal sealed class PackedSortedSet(PackedRows rows)
     {
         if (items.Length > PackedRows.MaxSerializedBytes)
             return false;
+        Span<ulong> scores = stackalloc ulong[MaxMembers];
+        int members = 0;
         int width = 1;
-        SpanReader reader = new(items);
-        for (SpanReader next = reader; next.Remaining > 0 && Item.Read(ref next) is var item && IsValidMemberItem(item); reader = next)
-            width = Math.Max(width, PackedScore.WidthOf(ScoreOf(item)));
-        if (!TryLoadMembers(items[..reader.Position], width))
-            return false;
-        Span<byte> order = stackalloc byte[rows.Count];
-        int count = 0;
-        for (; reader.Remaining > 0; count++)
+        int memberBytes = 0;
+        for (SpanReader reader = new(items); reader.Remaining > 0; memberBytes = reader.Position)
         {
-            if (count == order.Length || !TryFindRow(Item.Read(ref reader), out int row))
+            Item item = Item.Read(ref reader);
+            if (!IsValidMemberItem(item))
+                break;
+            if (members == MaxMembers)
                 return false;
-            order[count] = (byte)row;
+            scores[members++] = MemoryMarshal.Read<ulong>(item.Value);
+            width = Math.Max(width, PackedScore.WidthOf(ReadScore(item.Value)));
         }
 
-        rows.SpliceTail(0, 0, order[..count]);
-        return true;
+        return TryLoadMembers(items[..memberBytes], width) && TryLoadOrder(items[memberBytes..], scores[..members]);
     }
 
     /// <summary>Returns the member and score of an item of either kind, without building the item.</summary>
@@ -196,22 +196,52 @@ internal sealed class PackedSortedSet(PackedRows rows)
 
     private bool TryLoadMembers(ReadOnlySpan<byte> memberItems, int width)
     {
-        Span<byte> score = stackalloc byte[PackedScore.MaxWidth];
+        // A row is shorter than its item, which leaves room to write every score at its full width.
         PooledBuffer members = PooledBuffer.Rent(memberItems.Length);
         try
         {
-            for (SpanReader reader = new(memberItems); reader.Remaining > 0;)
+            Span<byte> output = members.GetSpan(memberItems.Length);
+            int length = 0;
+            for (SpanReader reader = new(memberItems); reader.Remaining > 0; length += width)
             {
-                Item item = Item.Read(ref reader);
-                new Item(MemberOf(item), PackedScore.Write(score, ScoreOf(item), width)).Write(members);
+                length = BufferFields.WriteBytes(output, length, reader.ReadBytes()[MemberPrefixBytes..]);
+                output[length++] = (byte)width;
+                PackedScore.Write(output[length..], ReadScore(reader.ReadBytes()), width);
             }
 
-            return rows.TryLoad(EntryType.SortedSet, members.Span);
+            return rows.TryLoad(EntryType.SortedSet, output[..length]);
         }
         finally
         {
             members.Release();
         }
+    }
+
+    /// <param name="scoreItems">The serialized score items.</param>
+    /// <param name="scores">The bytes of each row's score. They usually identify a row without a search for its member.</param>
+    private bool TryLoadOrder(ReadOnlySpan<byte> scoreItems, scoped ReadOnlySpan<ulong> scores)
+    {
+        Span<byte> order = stackalloc byte[MaxMembers];
+        int count = 0;
+        int row = 0;
+        for (SpanReader reader = new(scoreItems); reader.Remaining > 0; count++)
+        {
+            Item item = Item.Read(ref reader);
+            if (count == scores.Length || item.Key.Length < ScorePrefixBytes || item.Key[0] != ScoreTag || !item.Value.IsEmpty)
+                return false;
+
+            // Members with equal scores are in the order of their rows.
+            ulong score = MemoryMarshal.Read<ulong>(item.Key[1..]);
+            int first = count > 0 && scores[row] == score ? row + 1 : 0;
+            row = first + scores[first..].IndexOf(score);
+            bool isFound = row >= first && rows.KeyAt(row).SequenceEqual(item.Key[ScorePrefixBytes..]);
+            if (!isFound && !TryFindRow(item, out row))
+                return false;
+            order[count] = (byte)row;
+        }
+
+        rows.SpliceTail(0, 0, order[..count]);
+        return true;
     }
 
     private bool TryInsertMember(int row, Item item)

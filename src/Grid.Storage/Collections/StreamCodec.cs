@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
@@ -11,8 +10,7 @@ namespace Grid.Storage.Collections;
 /// <remarks>
 /// <para>
 /// An entry's key is shortened by <see cref="StreamKeys"/>. Its value becomes a byte that selects a list of names in the
-/// <see cref="StreamDictionary"/>, and then a varint tag and the bytes for each field's value. A tag up to <see cref="MaxNumeralBytes"/> is
-/// the size of a number in <see cref="Numerals"/>, and a greater one gives the length of a text.
+/// <see cref="StreamDictionary"/>, and then the values as <see cref="StreamFields"/> stores them.
 /// </para>
 /// <para>A value that is large, malformed or has unknown names is stored as it is. A leading marker gets an <see cref="Escape"/>.</para>
 /// </remarks>
@@ -20,8 +18,6 @@ internal sealed class StreamCodec
 {
     private const byte FirstListMarker = byte.MaxValue + 1 - StreamDictionary.MaxLists;
     private const byte Escape = FirstListMarker - 1;
-    private const int MaxNumeralBytes = Numerals.MaxLength / 2;
-    private const int FirstTextTag = MaxNumeralBytes + 1;
 
     /// <summary>A larger value is not worth copying for each read.</summary>
     private const int MaxEncodedBytes = 8 << 10;
@@ -60,6 +56,7 @@ internal sealed class StreamCodec
     }
 
     /// <summary>Encodes an item that is about to be stored. <see cref="Encoded"/> returns the result.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public void Encode(scoped ReadOnlySpan<byte> key, scoped ReadOnlySpan<byte> value)
     {
         HasUnknownNames = false;
@@ -100,8 +97,8 @@ internal sealed class StreamCodec
     {
         for (SpanReader reader = new(items); reader.Remaining > 0;)
         {
-            ReadOnlySpan<byte> key = reader.Read(reader.ReadVarInt());
-            ReadOnlySpan<byte> value = reader.Read(reader.ReadVarInt());
+            ReadOnlySpan<byte> key = reader.ReadBytes();
+            ReadOnlySpan<byte> value = reader.ReadBytes();
             Encode(key, value);
             if (HasUnknownNames && Dictionary.TryAdd(Names, StreamKeys.TimeOf(key)))
                 Encode(key, value);
@@ -118,13 +115,14 @@ internal sealed class StreamCodec
         Span<byte> buffer = Reserve(ref _decoded, DecodingBytes(key, names, value));
         int keyLength = StreamKeys.Decode(key, Dictionary.BaseMs, buffer);
         if (!names.IsEmpty)
-            value = buffer.Slice(keyLength, Join(names, value, buffer[keyLength..]));
+            value = buffer.Slice(keyLength, StreamFields.Join(names, value[1..], buffer[keyLength..]));
         else if (StartsWithMarker(value))
             value = value[1..];
         return new Item(buffer[..keyLength], value);
     }
 
     /// <summary>Serializes the result of <see cref="Decode"/>, without an intermediate copy for an entry that shares its names.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public void WriteDecoded(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, PooledBuffer destination)
     {
         const int LengthAt = 1 + StreamLayout.EntryKeyLength;
@@ -137,7 +135,7 @@ internal sealed class StreamCodec
 
         Span<byte> output = destination.GetSpan(DecodingBytes(key, names, value));
         output[0] = (byte)StreamKeys.Decode(key, Dictionary.BaseMs, output[1..]);
-        int length = Join(names, value, output[(LengthAt + 1)..]);
+        int length = StreamFields.Join(names, value[1..], output[(LengthAt + 1)..]);
         if (length >= 0x80)
             output.Slice(LengthAt + 1, length).CopyTo(output[(LengthAt + BufferFields.VarIntLength(length))..]);
         destination.Advance(BufferFields.WriteVarLong(output, LengthAt, length) + length);
@@ -149,13 +147,13 @@ internal sealed class StreamCodec
     /// <summary>Returns the buffer size for decoding an item. It includes the bytes that a copy can overwrite after the end.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int DecodingBytes(ReadOnlySpan<byte> key, ReadOnlySpan<byte> names, ReadOnlySpan<byte> value) =>
-        key.Length + StreamKeys.MaxGrowth + (names.IsEmpty ? 0 : names.Length + (2 * value.Length));
+        key.Length + StreamKeys.MaxGrowth + (names.IsEmpty ? 0 : names.Length + (2 * value.Length) + StreamFields.Padding);
 
     /// <summary>Writes a text with a length prefix, and returns the position after it.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int WriteText(Span<byte> destination, int position, ReadOnlySpan<byte> text, int lengthBias = 0)
+    private static int WriteText(Span<byte> destination, int position, ReadOnlySpan<byte> text)
     {
-        position = BufferFields.WriteVarLong(destination, position, text.Length + lengthBias);
+        position = BufferFields.WriteVarLong(destination, position, text.Length);
         ref byte target = ref MemoryMarshal.GetReference(destination.Slice(position, text.Length));
         ShortCopy.Move(ref MemoryMarshal.GetReference(text), ref target, text.Length);
         return position + text.Length;
@@ -170,87 +168,18 @@ internal sealed class StreamCodec
         return buffer;
     }
 
-    /// <summary>Interleaves padded names with the values after a marker, and returns the length of the result.</summary>
-    private static int Join(ReadOnlySpan<byte> names, ReadOnlySpan<byte> values, Span<byte> destination)
-    {
-        int length = 0;
-        SpanReader reader = new(values[1..]);
-        while (reader.Remaining > 0)
-        {
-            int nameBytes = 1 + names[0];
-            if (nameBytes <= StreamDictionary.Padding)
-                Vector128.Create(names).CopyTo(destination[length..]);
-            else
-                nameBytes = CopyLongName(names, destination[length..]);
-            names = names[nameBytes..];
-            length += nameBytes;
-            int tag = reader.ReadVarInt();
-            if (tag >= FirstTextTag)
-            {
-                length = WriteText(destination, length, reader.Read(tag - FirstTextTag));
-                continue;
-            }
-
-            int digits = Numerals.Decode(reader.Read(tag), destination[(length + 1)..]).Length;
-            destination[length] = (byte)digits;
-            length += 1 + digits;
-        }
-
-        return length;
-    }
-
-    private static int CopyLongName(ReadOnlySpan<byte> names, Span<byte> destination) =>
-        BufferFields.WriteBytes(destination, 0, new SpanReader(names).ReadBytes());
-
     /// <summary>Returns the padded names that a stored value refers to, or nothing if it has its own.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ReadOnlySpan<byte> NamesOf(scoped ReadOnlySpan<byte> value) =>
         value is [>= FirstListMarker, ..] ? Dictionary.NamesOf(value[0] - FirstListMarker) : default;
 
-    /// <summary>Separates an entry's names and values. Returns false if they could not be joined to the same bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool TrySplit(ReadOnlySpan<byte> fields)
     {
-        // A tag can be one byte longer than a length, but each name takes at least one byte.
-        Span<byte> names = Reserve(ref _names, fields.Length);
-        Span<byte> values = Reserve(ref _value, 1 + fields.Length);
-        int namesLength = 0;
-        int valuesLength = 1;
-        while (!fields.IsEmpty)
-        {
-            if (!TryReadField(ref fields, out ReadOnlySpan<byte> name) || !TryReadField(ref fields, out ReadOnlySpan<byte> text))
-                return false;
-            namesLength = WriteText(names, namesLength, name);
-            if (!text.IsEmpty && Numerals.TryEncode(text, values[(valuesLength + 1)..]))
-            {
-                values[valuesLength] = (byte)Numerals.WidthOf(text.Length);
-                valuesLength += 1 + Numerals.WidthOf(text.Length);
-            }
-            else
-            {
-                valuesLength = WriteText(values, valuesLength, text, lengthBias: FirstTextTag);
-            }
-        }
-
-        _namesLength = namesLength;
-        _valueLength = valuesLength;
-        return namesLength > 0;
-    }
-
-    /// <summary>Reads a name or a value. Returns false unless it is complete and its length is a shortest varint of 1 or 2 bytes.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static bool TryReadField(scoped ref ReadOnlySpan<byte> fields, out ReadOnlySpan<byte> text)
-    {
-        text = default;
-        (int start, int length) = fields switch
-        {
-            [< 0x80 and var low, ..] => (1, (int)low),
-            [var low, > 0 and < 0x80 and var high, ..] => (2, (low & 0x7F) | (high << 7)),
-            _ => (1, fields.Length),
-        };
-        if (start + length > fields.Length)
-            return false;
-        text = fields.Slice(start, length);
-        fields = fields[(start + length)..];
-        return true;
+        Span<byte> names = Reserve(ref _names, fields.Length + StreamFields.Padding);
+        Span<byte> values = Reserve(ref _value, 1 + fields.Length + StreamFields.Padding)[1..];
+        (_namesLength, int valuesLength) = StreamFields.Split(fields, names, values);
+        _valueLength = 1 + valuesLength;
+        return _namesLength > 0;
     }
 }

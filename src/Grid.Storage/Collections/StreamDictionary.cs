@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
+using Grid.Formats.Checksums;
 
 namespace Grid.Storage.Collections;
 
@@ -8,8 +10,9 @@ namespace Grid.Storage.Collections;
 /// tree handle in the stream's record, so snapshots and drafts have their own.
 /// </summary>
 /// <remarks>
-/// Layout: <c>[base time u64]</c>, then for each list <c>[latest time u64] [length u16] [number u8] [names]</c>. Each name has a varint
-/// length prefix. A list is unused when all remaining entries are newer than its latest time, so removals need not update anything.
+/// Layout: <c>[base time u64] [tag u8 for each list number]</c>, then for each list <c>[latest time u64] [length u16] [number u8]
+/// [names]</c>. A tag is a hash of the names, or 0 for an unused number. Each name has a varint length prefix. A list is unused when all
+/// remaining entries are newer than its latest time, so removals need not update anything.
 /// </remarks>
 internal sealed class StreamDictionary
 {
@@ -20,7 +23,8 @@ internal sealed class StreamDictionary
     public const int Padding = 16;
 
     private const int MaxBytes = 4096;
-    private const int FirstList = sizeof(ulong);
+    private const int TagsOffset = sizeof(ulong);
+    private const int FirstList = TagsOffset + MaxLists;
     private const int LengthOffset = sizeof(ulong);
     private const int NumberOffset = LengthOffset + sizeof(ushort);
     private const int NamesOffset = NumberOffset + 1;
@@ -31,11 +35,15 @@ internal sealed class StreamDictionary
 
     public ReadOnlySpan<byte> Stored => _bytes.AsSpan(0, _length);
 
+    /// <summary>An upper bound on the length of any list's names.</summary>
+    public int MaxNamesBytes => _length - FirstList;
+
     public ulong BaseMs => MemoryMarshal.Read<ulong>(_bytes);
 
     public void Create()
     {
         MemoryMarshal.Write(_bytes, NoBase);
+        _bytes.AsSpan(TagsOffset, MaxLists).Clear();
         _length = FirstList;
     }
 
@@ -59,9 +67,14 @@ internal sealed class StreamDictionary
     {
         for (int list = FirstList; list < _length; list = EndOf(list))
         {
-            ReadOnlySpan<byte> known = _bytes.AsSpan(list + NamesOffset, LengthOf(list));
-            if (known.Length != names.Length || known[^1] != names[^1] || !known.SequenceEqual(names))
+            // Most streams have one list. Others can have new names in every entry, which the tags reject without a search.
+            if (!_bytes.AsSpan(list + NamesOffset, LengthOf(list)).SequenceEqual(names))
+            {
+                if (list == FirstList && NumbersWith(TagOf(names)) == 0)
+                    break;
                 continue;
+            }
+
             MemoryMarshal.Write(_bytes.AsSpan(list), Math.Max(timeMs, LatestTimeOf(list)));
             return _bytes[list + NumberOffset];
         }
@@ -86,10 +99,7 @@ internal sealed class StreamDictionary
     /// <summary>Adds a list for an entry. Returns false if the dictionary is full.</summary>
     public bool TryAdd(ReadOnlySpan<byte> names, ulong timeMs)
     {
-        uint usedNumbers = 0;
-        for (int list = FirstList; list < _length; list = EndOf(list))
-            usedNumbers |= 1u << _bytes[list + NumberOffset];
-        int number = (int)uint.TrailingZeroCount(~usedNumbers);
+        int number = (int)uint.TrailingZeroCount(NumbersWith(tag: 0));
         int end = _length + NamesOffset + names.Length;
         if (number == MaxLists || end > MaxBytes)
             return false;
@@ -99,6 +109,7 @@ internal sealed class StreamDictionary
         MemoryMarshal.Write(added[LengthOffset..], (ushort)names.Length);
         added[NumberOffset] = (byte)number;
         names.CopyTo(added[NamesOffset..]);
+        _bytes[TagsOffset + number] = TagOf(names);
         _length = end;
         return true;
     }
@@ -116,12 +127,19 @@ internal sealed class StreamDictionary
                 continue;
             }
 
+            _bytes[TagsOffset + _bytes[list + NumberOffset]] = 0;
             _bytes.AsSpan(end.._length).CopyTo(_bytes.AsSpan(list));
             _length -= end - list;
         }
 
         return _length < oldLength;
     }
+
+    private static byte TagOf(ReadOnlySpan<byte> names) => Math.Max((byte)Xxh3.Hash(names), (byte)1);
+
+    /// <summary>Returns a bit for each list number that has a tag.</summary>
+    private uint NumbersWith(byte tag) =>
+        Vector256.Equals(Vector256.Create(_bytes, TagsOffset), Vector256.Create(tag)).ExtractMostSignificantBits();
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ulong LatestTimeOf(int list) => MemoryMarshal.Read<ulong>(_bytes.AsSpan(list));

@@ -78,7 +78,7 @@ internal static class ValueCoding
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool IsWorthMarking(ReadOnlySpan<byte> value) =>
-        value.Length is >= MinMarkedLength and < Numerals.MaxLength && value[0] <= Marker && Numerals.Fits(value);
+        value.Length is >= MinMarkedLength and < Numerals.MaxLength && Numerals.MayStartWith(value[0]) && Numerals.Fits(value);
 
     private static ReadOnlySpan<byte> Prefix(byte prefix, scoped ReadOnlySpan<byte> value, Span<byte> destination)
     {

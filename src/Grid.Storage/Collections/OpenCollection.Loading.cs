@@ -1,0 +1,101 @@
+using System.Runtime.CompilerServices;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
+
+namespace Grid.Storage.Collections;
+
+/// <content>Fills a collection with many items that are in order, which is faster than inserting each.</content>
+internal sealed partial class OpenCollection
+{
+    /// <summary>Fewer appends are applied as fast one by one.</summary>
+    private const int MinLoadedAppends = 8;
+
+    /// <summary>Limits the memory that one step needs at once. Further appends are applied one by one.</summary>
+    private const int MaxLoadedAppendBytes = 64 << 10;
+
+    /// <summary>Fills a new collection with the first piece of a snapshot.</summary>
+    /// <remarks>If it runs out of memory, the collection is valid but incomplete.</remarks>
+    public void Load(in CollectionPiece piece) => Load(piece.Items, mayFit: piece.IsLast && piece.TotalItems <= StoredCollection.MaxRows);
+
+    /// <summary>Returns items in the form that <see cref="Append"/> takes. It can change <see cref="TreeValueLength"/>.</summary>
+    public ReadOnlySpan<byte> PrepareAppend(ReadOnlySpan<byte> items) => IsStream ? EncodeStreamItems(items) : items;
+
+    /// <summary>Appends prepared items to a tree. If it runs out of memory, the tree is valid but incomplete.</summary>
+    public void Append(ReadOnlySpan<byte> prepared)
+    {
+        editor.Append(ref _tree, prepared);
+        _reader.Reset(_tree);
+        _encodedItems?.Clear();
+    }
+
+    /// <summary>Returns the number of leading edits that append to an empty collection, as far as they fit in the buffer.</summary>
+    private static int CountAppends(SpanReader edits)
+    {
+        int count = 0;
+        for (int start = edits.Position; edits.Remaining > 0; count++)
+        {
+            ItemEdit edit = ItemEdit.Read(ref edits);
+            if (edit.Kind != ItemEditKind.Insert || edit.Rank != count || edits.Position - start > MaxLoadedAppendBytes)
+                break;
+        }
+
+        return count;
+    }
+
+    /// <summary>Applies the leading edits to an empty collection if they are many appends, and returns their number or 0.</summary>
+    /// <remarks>If it runs out of memory, nothing changes.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private int TryLoadAppends(ref SpanReader edits)
+    {
+        int count = CountAppends(edits);
+        if (count < MinLoadedAppends)
+            return 0;
+        SpanReader rest = edits;
+        PooledBuffer items = PooledBuffer.Rent(Math.Min(edits.Remaining, MaxLoadedAppendBytes));
+        try
+        {
+            for (int i = 0; i < count; i++)
+                ItemEdit.Read(ref rest).Item.Write(items);
+            Load(items.Span, mayFit: count <= StoredCollection.MaxRows);
+        }
+        catch (OutOfMemoryException)
+        {
+            if (IsTree)
+                heap.Abandon(_tree);
+            Create(Type);
+            throw;
+        }
+        finally
+        {
+            items.Release();
+        }
+
+        edits = rest;
+        return count;
+    }
+
+    private void Load(ReadOnlySpan<byte> items, bool mayFit)
+    {
+        if (mayFit && TryLoadPacked(items))
+            return;
+        _packed.Create(Type);
+        CreateTree(items);
+    }
+
+    private bool TryLoadPacked(ReadOnlySpan<byte> items) => IsSortedSet ? SortedSet.TryLoad(items) : _packed.TryLoad(Type, items);
+
+    private void CreateTree(ReadOnlySpan<byte> items)
+    {
+        if (IsStream)
+            Stream.Dictionary.Create();
+        _tree = editor.Create(Type switch
+        {
+            EntryType.List or EntryType.Hash => ValueCoding.Choose(items),
+            EntryType.SortedSet => TreeCoding.SharedMembers,
+            _ => TreeCoding.None,
+        });
+        IsTree = true;
+        Append(PrepareAppend(items));
+    }
+}
