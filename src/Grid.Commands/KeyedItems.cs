@@ -6,6 +6,26 @@ namespace Grid.Commands;
 /// <summary>The operations that hashes and sets share, because their item keys are the user's fields or members.</summary>
 internal static class KeyedItems
 {
+    /// <summary>Inserts the items of a command that has many, up to the first key that exists or repeats. Returns their number.</summary>
+    /// <param name="context">The command's context.</param>
+    /// <param name="items">The collection.</param>
+    /// <param name="arguments">The keys, each followed by its value if there are values.</param>
+    /// <param name="hasValues">False if the values are empty.</param>
+    public static int InsertLeading(CommandContext context, Collection items, CommandArguments arguments, bool hasValues)
+    {
+        int stride = hasValues ? 2 : 1;
+        if (arguments.Count < stride * NewKeys.MinKeys)
+            return 0;
+        int count = Math.Min(arguments.Count / stride, NewKeys.MaxKeys);
+        NewKeys keys = context.Transaction.Scratch.NewKeys();
+        while (keys.Count < count && !items.Find(arguments[keys.Count * stride], out long rank))
+            keys.Add(rank);
+        int inserted = 0;
+        foreach (int key in keys.Sort(arguments, stride))
+            items.Insert(keys.RankOf(key) + inserted++, arguments[key * stride], hasValues ? arguments[(key * stride) + 1] : []);
+        return inserted;
+    }
+
     /// <summary>Removes the items with some keys, which can repeat, and returns how many there were.</summary>
     public static int Remove(CommandContext context, Collection? items, CommandArguments keys)
     {

@@ -118,6 +118,15 @@ internal struct Hash
             Write(slot, new Item(field, value));
     }
 
+    /// <summary>Does <see cref="KeyedItems.InsertLeading"/> for fields and values, unless fields can expire.</summary>
+    public int InsertLeading(CommandArguments pairs)
+    {
+        if (CanExpire || pairs.Count < 2 * NewKeys.MinKeys)
+            return 0;
+        Items ??= _entry.FindOrCreate(EntryType.Hash);
+        return KeyedItems.InsertLeading(_context, Items, pairs, hasValues: true);
+    }
+
     /// <summary>Changes the expiry of a field that exists. A past one removes the field.</summary>
     /// <remarks>The value is copied if the layout changes, because that invalidates the spans of items.</remarks>
     public void SetExpiry(FieldSlot slot, ReadOnlySpan<byte> field, long expiry)

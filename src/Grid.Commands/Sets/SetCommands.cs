@@ -26,7 +26,8 @@ internal static class SetCommands
     {
         Collection set = context.Open(arguments[1]).FindOrCreate(EntryType.Set);
         long before = set.Count;
-        for (int i = 2; i < arguments.Count; i++)
+        int inserted = KeyedItems.InsertLeading(context, set, arguments.From(2), hasValues: false);
+        for (int i = 2 + inserted; i < arguments.Count; i++)
             set.Put(arguments[i], []);
         context.Reply.Integer(set.Count - before);
     }

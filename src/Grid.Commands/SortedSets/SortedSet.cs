@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
@@ -86,6 +88,42 @@ internal readonly struct SortedSet(Collection? items, CommandContext context)
         items.Insert(memberRank, MemberKey(member), SortedSetLayout.WriteScore(stackalloc byte[SortedSetLayout.ScoreBytes], score));
     }
 
+    /// <summary>Adds the members of a command that has many, up to the first that exists or repeats. Returns their number.</summary>
+    /// <param name="pairs">Valid scores, each followed by its member.</param>
+    public int AddLeading(CommandArguments pairs)
+    {
+        if (pairs.Count < 2 * NewKeys.MinKeys)
+            return 0;
+        int count = Math.Min(pairs.Count / 2, NewKeys.MaxKeys);
+        CommandArguments members = pairs.From(1);
+        NewKeys keys = context.Transaction.Scratch.NewKeys();
+        while (keys.Count < count && !Find(members[2 * keys.Count], out long rank))
+            keys.Add(rank);
+        ReadOnlySpan<int> memberOrder = keys.Sort(members, stride: 2);
+        Span<NewScore> scores = MemoryMarshal.Cast<byte, NewScore>(
+            context.Transaction.Scratch.Filled(memberOrder.Length * Unsafe.SizeOf<NewScore>(), 0));
+        for (int position = 0; position < scores.Length; position++)
+        {
+            int index = 2 * memberOrder[position];
+            double score = pairs.Float(index);
+            items!.Find(ScoreKey(score, members[index]), out long rank);
+            scores[position] = new NewScore(score, position, rank);
+        }
+
+        int inserted = 0;
+        Span<byte> value = stackalloc byte[SortedSetLayout.ScoreBytes];
+        foreach (int key in memberOrder)
+        {
+            SortedSetLayout.WriteScore(value, scores[inserted].Score);
+            items!.Insert(keys.RankOf(key) + inserted++, MemberKey(members[2 * key]), value);
+        }
+
+        scores.Sort();
+        foreach (NewScore added in scores)
+            items!.Insert(added.Rank + inserted++, ScoreKey(added.Score, members[2 * memberOrder[added.Position]]), []);
+        return scores.Length;
+    }
+
     /// <summary>Gives the member at the rank that <see cref="Find"/> returned a different score.</summary>
     public void Update(long memberRank, ReadOnlySpan<byte> member, double oldScore, double score)
     {
@@ -153,4 +191,13 @@ internal readonly struct SortedSet(Collection? items, CommandContext context)
 
     private ReadOnlySpan<byte> ScoreKey(double score, scoped ReadOnlySpan<byte> member) =>
         SortedSetLayout.ScoreKey(context.Transaction.Scratch.Key(SortedSetLayout.ScorePrefixBytes + member.Length), score, member);
+
+    /// <summary>The score item of a new member.</summary>
+    /// <param name="Score">The score.</param>
+    /// <param name="Position">The member's index among the new ones in member order, which orders equal scores.</param>
+    /// <param name="Rank">The item's rank before any insertion.</param>
+    private readonly record struct NewScore(double Score, int Position, long Rank) : IComparable<NewScore>
+    {
+        public int CompareTo(NewScore other) => Score == other.Score ? Position - other.Position : Score < other.Score ? -1 : 1;
+    }
 }

@@ -62,8 +62,10 @@ internal static class SortedSetCommands
         Entry entry = context.Open(arguments[1]);
         Collection? items = options.Has(AddOptions.IfPresent) ? entry.Find(EntryType.SortedSet) : entry.FindOrCreate(EntryType.SortedSet);
         SortedSet set = new(items, context);
-        (int counted, AddResult result) = (0, AddResult.Skipped);
-        for (int i = first; i < arguments.Count; i += 2)
+        int inserted = options.Has(AddOptions.IfPresent) ? 0 : set.AddLeading(arguments.From(first));
+        int counted = inserted;
+        AddResult result = AddResult.Skipped;
+        for (int i = first + (2 * inserted); i < arguments.Count; i += 2)
         {
             score = i == first ? score : arguments.Float(i);
             result = Add(set, arguments[i + 1], options, ref score);

@@ -10,6 +10,7 @@ internal sealed class Scratch
     private readonly ReusableBuffer _bytes = new();
     private readonly ReusableBuffer _key = new();
     private List<long> _ranks = [];
+    private NewKeys? _newKeys;
 
     /// <summary>Returns an empty buffer.</summary>
     public PooledBuffer Buffer()
@@ -36,6 +37,14 @@ internal sealed class Scratch
         return _ranks;
     }
 
+    /// <summary>Returns an instance without keys.</summary>
+    public NewKeys NewKeys()
+    {
+        _newKeys ??= new NewKeys();
+        _newKeys.Clear();
+        return _newKeys;
+    }
+
     /// <summary>Releases memory that a large command used.</summary>
     public void Trim()
     {
@@ -43,5 +52,7 @@ internal sealed class Scratch
         _key.Clear();
         if (_ranks.Capacity > MaxRetainedRanks)
             _ranks = [];
+        if (_newKeys?.Capacity > MaxRetainedRanks)
+            _newKeys = null;
     }
 }
