@@ -12,6 +12,7 @@ Silo:HttpAddress: restart
 Silo:StopGraceSeconds: restart
 Silo:Reminders: restart
 Silo:CompactHeapWhenIdle: restart
+Silo:ReleaseUnusedCode: restart
 Security:Certificate: restart
 Security:Key: restart
 Security:Password: secret

@@ -73,4 +73,11 @@ internal sealed class SiloSettings
     /// </summary>
     [Setting]
     public bool CompactHeapWhenIdle { get; set; } = true;
+
+    /// <summary>
+    /// Whether an idle silo on Linux returns the unused pages of its program files to the operating system. The first request that needs
+    /// such a page reads it from disk again.
+    /// </summary>
+    [Setting]
+    public bool ReleaseUnusedCode { get; set; } = true;
 }

@@ -7,6 +7,7 @@ using Grid.Server.Web;
 using Grid.Silo;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
+using Grid.Silo.Time;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -104,6 +105,8 @@ internal static class SiloHost
         silo.Configure<DeploymentLoadPublisherOptions>(static load => load.DeploymentLoadPublisherRefreshTime = LoadPublishingPeriod);
         silo.Services.AddSingleton(Options.Create(settings.Security));
         silo.AddGrid(settings.ApplyTo);
+        if (settings.Silo.ReleaseUnusedCode && ProgramPages.IsSupported)
+            silo.Services.AddLoop<UnusedCodeRelease>();
         if (settings.Silo.Reminders)
             UseReminders(silo);
     }

@@ -43,7 +43,7 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     private const int ShortCollections = 2;
 
     /// <summary>The CPU time that an idle process uses at most in <see cref="IdleSeconds"/>: 15% of one CPU.</summary>
-    private static readonly TimeSpan MaxIdleCpuTime = TimeSpan.FromSeconds(IdleSeconds) * 0.15;
+    public static readonly TimeSpan MaxIdleCpuTime = TimeSpan.FromSeconds(IdleSeconds) * 0.15;
 
     /// <summary>
     /// A collection of the young generations that takes longer shows that the machine is short of CPU time. The process then only appears
@@ -61,8 +61,8 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     private long _idleSeconds;
     private bool _hasCollected;
 
-    /// <summary>The resident memory that does not hold data.</summary>
-    private long OverheadBytes => process.ResidentBytes - pages.Memory.UsedBytes;
+    /// <summary>The resident memory that holds neither data nor program files.</summary>
+    private long OverheadBytes => process.ResidentBytes - process.MappedFileBytes - pages.Memory.UsedBytes;
 
     /// <summary>Compacts the heap if that is due. Call this once a second.</summary>
     /// <param name="garbageBytes">The memory that the silo has left to the garbage collector since the previous call.</param>

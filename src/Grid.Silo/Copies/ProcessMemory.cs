@@ -1,6 +1,8 @@
+using System.Buffers.Text;
 using System.Diagnostics;
 using System.Runtime;
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace Grid.Silo.Copies;
 
@@ -9,6 +11,9 @@ internal interface IProcessMemory
 {
     /// <summary>The resident memory in bytes.</summary>
     long ResidentBytes { get; }
+
+    /// <summary>The part of <see cref="ResidentBytes"/> that is mapped from files, or 0 if the OS does not report it.</summary>
+    long MappedFileBytes { get; }
 
     /// <summary>The size of the managed objects in bytes, including garbage.</summary>
     long HeapBytes { get; }
@@ -43,6 +48,8 @@ internal sealed partial class ProcessMemory : IProcessMemory
     private bool _canTrimNativeHeap = OperatingSystem.IsLinux();
 
     public long ResidentBytes => Environment.WorkingSet;
+
+    public long MappedFileBytes => OperatingSystem.IsLinux() ? ReadStatusBytes("RssFile:"u8) : 0;
 
     public long HeapBytes => GC.GetTotalMemory(forceFullCollection: false);
 
@@ -82,6 +89,25 @@ internal sealed partial class ProcessMemory : IProcessMemory
             // Only glibc has the function.
             _canTrimNativeHeap = false;
         }
+    }
+
+    /// <summary>Returns a size from <c>proc_pid_status(5)</c>, or 0 if a sandbox hides it.</summary>
+    private static long ReadStatusBytes(ReadOnlySpan<byte> label)
+    {
+        Span<byte> status = stackalloc byte[4096];
+        try
+        {
+            using SafeFileHandle file = File.OpenHandle("/proc/self/status");
+            status = status[..RandomAccess.Read(file, status, fileOffset: 0)];
+        }
+        catch (Exception unavailable) when (unavailable is IOException or UnauthorizedAccessException)
+        {
+            return 0;
+        }
+
+        int start = status.IndexOf(label);
+        ReadOnlySpan<byte> value = start < 0 ? default : status[(start + label.Length)..].TrimStart(" \t"u8);
+        return Utf8Parser.TryParse(value, out long kibibytes, out _) ? kibibytes << 10 : 0;
     }
 
     private static TimeSpan Collect(int generation, GCCollectionMode mode)

@@ -96,6 +96,17 @@ public sealed class FreedMemoryTests : IDisposable
     }
 
     [Fact]
+    public void Growth_of_mapped_files_causes_no_compaction()
+    {
+        _options.CompactHeapWhenIdle = true;
+        Run(seconds: 60);
+        _process.ResidentBytes += 2 * IdleCompaction.MinGrowthBytes;
+        _process.MappedFileBytes += 2 * IdleCompaction.MinGrowthBytes;
+        Run(seconds: 60);
+        Assert.Equal(1, _process.Compactions);
+    }
+
+    [Fact]
     public void A_busy_process_is_not_paused()
     {
         _options.CompactHeapWhenIdle = true;
@@ -184,43 +195,6 @@ public sealed class FreedMemoryTests : IDisposable
             _time.Advance(TimeSpan.FromSeconds(1));
             _process.CpuTime += TimeSpan.FromMilliseconds(10 * cpuPercent);
             _memory.Tick();
-        }
-    }
-
-    private sealed class FakeProcess : IProcessMemory
-    {
-        public long ResidentBytes { get; set; } = 200 * MiB;
-
-        public long HeapBytes { get; set; } = 20 * MiB;
-
-        public long FreeHeapBytes { get; set; }
-
-        public TimeSpan CpuTime { get; set; }
-
-        public TimeSpan YoungPause { get; set; }
-
-        public int FullCollections { get; private set; }
-
-        public int YoungCollections { get; private set; }
-
-        public int Compactions { get; private set; }
-
-        public int NativeTrims { get; private set; }
-
-        public void TrimNativeHeap() => NativeTrims++;
-
-        public void CollectInBackground() => FullCollections++;
-
-        public TimeSpan CollectYoung()
-        {
-            YoungCollections++;
-            return YoungPause;
-        }
-
-        public TimeSpan Compact()
-        {
-            Compactions++;
-            return TimeSpan.Zero;
         }
     }
 }

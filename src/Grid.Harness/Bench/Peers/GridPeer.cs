@@ -67,6 +67,8 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
             ("Grid:DataDirectory", setup.OnDisk ? Path.Combine(folder, "data") : ""),
             ("Grid:ProcedureAssemblies", setup.HasCollections ? typeof(TransferProcedure).Assembly.Location : ""),
         ];
+        if (setup.KeepsUnusedCode)
+            settings = [.. settings, ("Silo:ReleaseUnusedCode", false)];
         ServedSilos silos = new(setup.Servers, folder, settings)
         {
             Keepers = setup.IsProduction ? setup.Servers : 1,
