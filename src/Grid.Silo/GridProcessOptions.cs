@@ -32,7 +32,10 @@ public sealed class GridProcessOptions
     /// </summary>
     public bool CompactHeapWhenIdle { get; set; }
 
-    /// <summary>Whether the silo asks Linux for transparent huge pages for the memory of its data. The default is true.</summary>
+    /// <summary>
+    /// Whether the silo asks Linux for transparent huge pages for the memory of its data. While it is busy, it also does so for the parts
+    /// of the managed heap that hold its shards and new objects. The default is true.
+    /// </summary>
     public bool UseHugePages { get; set; } = true;
 
     /// <summary>

@@ -13,17 +13,21 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
 {
     public const int PageBytes = 2 << 20;
 
-    public static HugePages OfSystem { get; } = new(FindSystemPageBytes(), static (address, length, advice) =>
-    {
-        if (OperatingSystem.IsLinux())
-            _ = Request(address, length, advice);
-    });
+    /// <summary>The size and alignment of the garbage collector's regions for small objects, unless its heap is small.</summary>
+    private const int RegionBytes = 4 << 20;
+
+    private const string ModeFile = "/sys/kernel/mm/transparent_hugepage/enabled";
+
+    public static HugePages OfSystem { get; } = CreateForSystem();
 
     /// <summary>
     /// Whether huge pages have <see cref="PageBytes"/>. A huge page replaces one page of 8-byte table entries, so with 16 or 64 KiB pages
     /// it has 32 or 512 MiB, which is more than a slab.
     /// </summary>
     private bool AreUsable => (long)systemPageBytes / sizeof(long) * systemPageBytes == PageBytes;
+
+    /// <summary>Returns the start of the region of the managed heap that holds an object now.</summary>
+    public static nint RegionOf(object target) => Unsafe.As<object, nint>(ref target) & -RegionBytes;
 
     /// <summary>Returns an instance that commits and releases memory, but never requests huge pages.</summary>
     public HugePages WithOrdinaryPages() => new(systemPageBytes, (address, length, advice) =>
@@ -74,6 +78,16 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
             Advise(first, end, allowed ? PageAdvice.HugePage : PageAdvice.NoHugePage);
     }
 
+    /// <summary>
+    /// Moves a region from <see cref="RegionOf"/> to huge pages, as far as the runtime has committed it. That never changes its contents,
+    /// so the runtime may have reused or freed the region since.
+    /// </summary>
+    public void CollapseRegion(nint region)
+    {
+        for (nint page = region; AreUsable && page < region + RegionBytes; page += PageBytes)
+            Advise(page, page + PageBytes, PageAdvice.Collapse);
+    }
+
     /// <summary>Releases the physical memory of a pinned array and discards its contents.</summary>
     public void Release(byte[] pinned)
     {
@@ -88,6 +102,29 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
     {
         (nint first, nint end) = WholePages(start, length);
         Advise(first, end, PageAdvice.DontNeed);
+    }
+
+    private static HugePages CreateForSystem()
+    {
+        HugePages pages = new(FindSystemPageBytes(), static (address, length, advice) =>
+        {
+            if (OperatingSystem.IsLinux())
+                _ = Request(address, length, advice);
+        });
+        return AreDisabled() ? pages.WithOrdinaryPages() : pages;
+    }
+
+    /// <summary>Returns whether an administrator has disabled huge pages. Linux would collapse pages in spite of that.</summary>
+    private static bool AreDisabled()
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() && File.ReadAllText(ModeFile).Contains("[never]", StringComparison.Ordinal);
+        }
+        catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 
     /// <summary>
