@@ -14,6 +14,18 @@ internal static class CacheHints
     public static unsafe void Prefetch(ReadOnlySpan<byte> bytes, int lines) =>
         Prefetch(Unsafe.AsPointer(ref MemoryMarshal.GetReference(bytes)), lines);
 
+    /// <summary>Prefetches cache lines from a variable.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static unsafe void Prefetch(ref byte start, int lines) => Prefetch(Unsafe.AsPointer(ref start), lines);
+
+    /// <summary>Prefetches cache lines from the start of an object, without reading it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static unsafe void PrefetchObject(object? target, int lines)
+    {
+        if (target is not null)
+            Prefetch((void*)Unsafe.As<object, nint>(ref target), lines);
+    }
+
     /// <summary>Prefetches cache lines from an address, which need not be valid.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static unsafe void Prefetch(void* start, int lines)

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Records;
@@ -14,7 +13,7 @@ namespace Grid.Node.Copies;
 /// <remarks>Thread-safe. Each copy is used under its lock, by the holder of its newest owner token.</remarks>
 internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
 {
-    private readonly ConcurrentDictionary<int, HostedCopy> _copies = new();
+    private readonly ShardMap<HostedCopy> _copies = new();
     private bool _keepsOnDisk;
     private long _lastAttach = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << 16;
 
@@ -28,24 +27,19 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     public IEntropy Entropy { get; init; } = SiloEntropy.Instance;
 
     /// <summary>All copies.</summary>
-    public IEnumerable<HostedCopy> All => _copies.Values;
+    public IEnumerable<HostedCopy> All => _copies.ToList();
 
     /// <summary>The size of the pages that the copies use for entries, as opposed to logs.</summary>
     public long PageBytes => Math.Max(pages.RentedBytes - pages.Memory.LogBytes, 0);
 
-    /// <summary>Adds the copies to a list without taking the dictionary's locks.</summary>
-    public void CopyTo(List<HostedCopy> all)
-    {
-        foreach ((_, HostedCopy hosted) in _copies)
-            all.Add(hosted);
-    }
+    /// <summary>Adds the copies to a list.</summary>
+    public void CopyTo(List<HostedCopy> all) => _copies.CopyTo(all);
 
     /// <summary>Returns the silo's copy of a shard, or null if there is none.</summary>
-    public HostedCopy? Find(int shard) => _copies.TryGetValue(shard, out HostedCopy? found) ? found : null;
+    public HostedCopy? Find(int shard) => _copies.Find(shard);
 
     /// <summary>Returns the silo's copy of a shard, creating an empty one if necessary.</summary>
-    public HostedCopy GetOrCreate(int shard) =>
-        _copies.GetOrAdd(shard, static (shard, host) => new HostedCopy(host.MakeCopy(shard, host.Entropy.NextGuid())), this);
+    public HostedCopy GetOrCreate(int shard) => _copies.GetOrAdd(shard, () => new HostedCopy(MakeCopy(shard, Entropy.NextGuid())));
 
     /// <summary>Whether copies are written to disk and the disk is working.</summary>
     public bool KeepsOnDisk
@@ -58,7 +52,7 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     public ShardCopy MakeCopy(int shard, Guid copyId) => new(shard, new CopyName(Silo, copyId), pages) { Persisted = KeepsOnDisk ? 0 : -1 };
 
     /// <summary>Adds a copy restored from disk. Call this before the silo has any other copies.</summary>
-    public HostedCopy Restore(ShardCopy copy) => _copies.GetOrAdd(copy.Shard, static (_, copy) => new HostedCopy(copy), copy);
+    public HostedCopy Restore(ShardCopy copy) => _copies.GetOrAdd(copy.Shard, () => new HostedCopy(copy));
 
     /// <summary>Returns a number above every attach number that this silo has used.</summary>
     public long NextAttachBase() => Interlocked.Add(ref _lastAttach, 1 << 16);
@@ -66,7 +60,7 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     /// <summary>Removes and frees a copy if it is still the silo's copy of its shard.</summary>
     public bool Drop(HostedCopy copy)
     {
-        if (!_copies.TryRemove(KeyValuePair.Create(copy.Shard, copy)))
+        if (!_copies.Remove(copy.Shard, copy))
             return false;
         copy.Free();
         return true;
@@ -77,7 +71,7 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     /// </summary>
     public void Dispose()
     {
-        foreach (HostedCopy copy in _copies.Values)
+        foreach (HostedCopy copy in All)
             copy.Free();
     }
 }

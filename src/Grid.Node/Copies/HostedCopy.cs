@@ -9,7 +9,9 @@ namespace Grid.Node.Copies;
 internal sealed class HostedCopy(ShardCopy copy)
 {
     private ShardCopy _copy = copy;
-    private readonly Stack<ShardCopy> _installed = new();
+
+    /// <summary>The installed copies whose locks are held, or null if there are none.</summary>
+    private Stack<ShardCopy>? _installed;
     private bool _freed;
     private bool _pinned;
     private bool _awaitsDisk;
@@ -95,7 +97,7 @@ internal sealed class HostedCopy(ShardCopy copy)
             {
                 if (!ReferenceEquals(copy, _copy))
                     continue;
-                int before = _installed.Count;
+                int before = _installed?.Count ?? 0;
                 try
                 {
                     return use(copy, argument);
@@ -119,7 +121,7 @@ internal sealed class HostedCopy(ShardCopy copy)
         if (!old.Gate.IsHeldByCurrentThread)
             throw new InvalidOperationException($"A copy of shard {Shard} can be replaced only while its lock is held.");
         loaded.Gate.Enter();
-        _installed.Push(loaded);
+        (_installed ??= new Stack<ShardCopy>()).Push(loaded);
         Volatile.Write(ref _copy, loaded);
         old.Dispose();
     }
@@ -157,11 +159,13 @@ internal sealed class HostedCopy(ShardCopy copy)
     /// </summary>
     private void LeaveInstalled(int before)
     {
-        if (_installed.Count == before)
+        if (_installed is null || _installed.Count == before)
             return;
         ShardCopy[] left = new ShardCopy[_installed.Count - before];
         for (int i = 0; i < left.Length; i++)
             left[i] = _installed.Pop();
+        if (before == 0)
+            _installed = null;
         foreach (ShardCopy copy in left)
             copy.Gate.Exit();
     }

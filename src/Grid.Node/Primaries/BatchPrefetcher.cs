@@ -3,12 +3,13 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
+using Grid.Replication.Primary;
 using Grid.Storage;
 using Grid.Transport.Frames;
 
 namespace Grid.Node.Primaries;
 
-/// <summary>Runs ahead of the batches of one read and prefetches their entries across shards, so that the cache misses overlap.</summary>
+/// <summary>Runs ahead of the batches of one read and prefetches their entries and sessions, so that the cache misses overlap.</summary>
 /// <remarks>
 /// The batches are divided into windows. While one window executes, the records of the next and the index slots of the one after it are
 /// being loaded. One instance for each connection. It takes no locks and changes nothing.
@@ -26,6 +27,9 @@ internal sealed class BatchPrefetcher(LocalShards shards)
     private int _hashCount;
     private Run[] _runs = [];
     private int _runCount;
+
+    /// <summary>The batches of that window, each with its primary and its client.</summary>
+    private readonly List<(ShardPrimary Primary, ulong Client)> _clients = [];
 
     private string _keyspace = "";
     private ReadOnlySequence<byte> _ahead;
@@ -49,6 +53,8 @@ internal sealed class BatchPrefetcher(LocalShards shards)
         {
             foreach (Run run in _runs.AsSpan(0, _runCount))
                 run.Keyspace.PrefetchRecordsShared(_hashes.AsSpan(run.Start, run.Count));
+            foreach ((ShardPrimary primary, ulong client) in _clients)
+                primary.PrefetchClient(client);
             ClearWindow();
             (_executing, _withRecords, _withSlots) = (_withRecords, _withSlots, PrefetchSlots());
         }
@@ -66,6 +72,7 @@ internal sealed class BatchPrefetcher(LocalShards shards)
     private void ClearWindow()
     {
         _runs.AsSpan(0, _runCount).Clear();
+        _clients.Clear();
         _hashCount = _runCount = 0;
     }
 
@@ -98,8 +105,12 @@ internal sealed class BatchPrefetcher(LocalShards shards)
     private void PrefetchSlots(ReadOnlySpan<byte> batch)
     {
         int count = RequestHeader.ReadCount(batch);
-        if (count is < 1 or > MaxOperations || !RequestHeader.TryReadShard(batch, out int shard) || shards.Find(shard)?.Copy is not ShardCopy copy)
+        if (count is < 1 or > MaxOperations || !RequestHeader.TryReadShard(batch, out int shard) || shards.Find(shard) is not { } host)
             return;
+        ShardCopy copy = host.Copy;
+        ulong client = RequestHeader.ReadClient(batch);
+        host.Primary.PrefetchClientSlots(client);
+        _clients.Add((host.Primary, client));
         if (_hashes.Length == 0)
             (_hashes, _runs) = (new ulong[WindowOperations + MaxOperations], new Run[WindowOperations + MaxOperations]);
         OperationReader reader = new(batch, count);

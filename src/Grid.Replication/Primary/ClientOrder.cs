@@ -1,5 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Sessions;
 
 namespace Grid.Replication.Primary;
 
@@ -28,19 +29,20 @@ internal enum OrderVerdict
 /// </summary>
 internal sealed class ClientOrder(PrimaryOptions options)
 {
-    private readonly Dictionary<ulong, Client> _clients = [];
+    private readonly ClientTable<Client> _clients = new();
     private int _clientsWithHole;
     private long? _firstOfferAtMs;
 
     /// <summary>Classifies a batch. For <see cref="OrderVerdict.Keep"/>, retains the request until it is taken or rejected.</summary>
     public OrderVerdict Offer(in RequestHeader header, object token, PooledBuffer request, long nowMs)
     {
-        if (!_clients.TryGetValue(header.Client, out Client? client))
+        if (_clients.Find(header.Client) is not { } client)
         {
             _firstOfferAtMs ??= nowMs;
             if (_clients.Count >= options.ClientsMax && !TryForgetIdlest(nowMs))
                 return OrderVerdict.Crowded;
-            _clients.Add(header.Client, client = new Client { Next = 1 });
+            client = new Client { Next = 1 };
+            _clients.TryAdd(header.Client, client);
         }
 
         client.UsedAtMs = nowMs;
@@ -69,12 +71,18 @@ internal sealed class ClientOrder(PrimaryOptions options)
     }
 
     /// <summary>Returns whether a client may still retry an operation: it has not settled it, and has not been idle for long.</summary>
-    public bool MayRetry(ulong client, long operation, long nowMs) => _clients.TryGetValue(client, out Client? known)
+    public bool MayRetry(ulong client, long operation, long nowMs) => _clients.Find(client) is { } known
         ? operation >= known.SettledBelow && nowMs - known.UsedAtMs < options.ClientIdleMs
         : nowMs - (_firstOfferAtMs ?? nowMs) < options.ClientIdleMs;
 
     /// <summary>Returns the next batch number expected from a client.</summary>
-    public long NextOf(ulong client) => _clients.TryGetValue(client, out Client? known) ? known.Next : 1;
+    public long NextOf(ulong client) => _clients.Find(client)?.Next ?? 1;
+
+    /// <inheritdoc cref="ClientTable{T}.PrefetchSlot"/>
+    public void PrefetchSlot(ulong client) => _clients.PrefetchSlot(client);
+
+    /// <inheritdoc cref="ClientTable{T}.PrefetchState"/>
+    public void PrefetchState(ulong client) => _clients.PrefetchState(client, lines: 2);
 
     /// <summary>
     /// Takes the buffered batch that is now next in order, or that the client has abandoned (<paramref name="stale"/>). The caller owns the
@@ -84,7 +92,7 @@ internal sealed class ClientOrder(PrimaryOptions options)
     {
         batch = default;
         stale = false;
-        if (_clientsWithHole == 0 || !_clients.TryGetValue(id, out Client? client) || client.Kept.Count == 0)
+        if (_clientsWithHole == 0 || _clients.Find(id) is not { } client || client.Kept.Count == 0)
             return false;
         (long number, KeptBatch first) = client.Kept.First();
         if (number > client.Next)
@@ -102,18 +110,18 @@ internal sealed class ClientOrder(PrimaryOptions options)
     public bool HasHoles => _clientsWithHole > 0;
 
     /// <summary>The largest number of buffered batches of any client.</summary>
-    public int KeptMost => _clientsWithHole == 0 ? 0 : _clients.Values.Max(client => client.Kept.Count);
+    public int KeptMost => _clientsWithHole == 0 ? 0 : _clients.States.Max(client => client.Kept.Count);
 
     /// <summary>Returns the age of the oldest gap.</summary>
     public long OldestHoleMs(long nowMs) =>
-        _clientsWithHole == 0 ? 0 : nowMs - _clients.Values.Where(client => client.Kept.Count > 0).Min(client => client.HoleSinceMs);
+        _clientsWithHole == 0 ? 0 : nowMs - _clients.States.Where(client => client.Kept.Count > 0).Min(client => client.HoleSinceMs);
 
     /// <summary>Rejects the batches that have been buffered for too long.</summary>
     public void RefuseOverdue(long nowMs, Action<object, long> refuse)
     {
         if (_clientsWithHole == 0)
             return;
-        foreach (Client client in _clients.Values)
+        foreach (Client client in _clients.States)
         {
             if (client.Kept.Count > 0 && nowMs - client.HoleSinceMs >= options.HoleWaitMs)
                 Refuse(client, refuse);
@@ -123,7 +131,7 @@ internal sealed class ClientOrder(PrimaryOptions options)
     /// <summary>Rejects all buffered batches at the end of the term.</summary>
     public void RefuseAll(Action<object, long> refuse)
     {
-        foreach (Client client in _clients.Values)
+        foreach (Client client in _clients.States)
             Refuse(client, refuse);
         _clients.Clear();
     }
@@ -149,7 +157,10 @@ internal sealed class ClientOrder(PrimaryOptions options)
     private bool TryForgetIdlest(long nowMs)
     {
         // The result is null if every client has buffered batches.
-        (ulong id, Client idlest) = _clients.Where(pair => pair.Value.Kept.Count == 0).OrderBy(pair => pair.Value.UsedAtMs).FirstOrDefault();
+        (ulong id, Client idlest) = _clients
+            .Where(static entry => entry.State.Kept.Count == 0)
+            .OrderBy(static entry => entry.State.UsedAtMs)
+            .FirstOrDefault();
         bool isIdle = idlest is not null && nowMs - idlest.UsedAtMs >= options.ClientIdleMs;
         return isIdle && _clients.Remove(id);
     }

@@ -102,8 +102,7 @@ internal sealed partial class InSyncSet
     /// </summary>
     private bool IsWell(CopyName member, Instant now)
     {
-        if (!Alive.Contains(member.Silo))
-            return false;
+        // Only live silos have links.
         if (_links.TryFind(member.Silo, out PrimaryLink? link))
         {
             if (link.Phase is LinkPhase.Leaving || link.Copy != member)
@@ -111,6 +110,6 @@ internal sealed partial class InSyncSet
             return now.MonotonicMs - link.AcknowledgedAtMs < Options.ReplicaTimeoutMs;
         }
 
-        return now.MonotonicMs - LastAcknowledgedMs(member, now.MonotonicMs) < Options.ReplicaTimeoutMs;
+        return Alive.Contains(member.Silo) && now.MonotonicMs - LastAcknowledgedMs(member, now.MonotonicMs) < Options.ReplicaTimeoutMs;
     }
 }

@@ -50,6 +50,20 @@ public sealed partial class ShardPrimary
     /// <summary>Prefetches the records for all requests passed to <see cref="Expect"/>. Call this just before executing them.</summary>
     public void EndExpecting() => _executor.Prefetcher.EndExpecting();
 
+    /// <summary>Starts to prefetch what the shard knows of a client. It takes no lock, and any thread can call it.</summary>
+    internal void PrefetchClientSlots(ulong client)
+    {
+        _clients.PrefetchSlot(client);
+        _copy.Sessions.PrefetchSlot(client);
+    }
+
+    /// <summary>Continues <see cref="PrefetchClientSlots"/>, some time later.</summary>
+    internal void PrefetchClient(ulong client)
+    {
+        _clients.PrefetchState(client);
+        _copy.Sessions.PrefetchSession(client);
+    }
+
     /// <summary>Executes a batch of operations. The reply is sent through <see cref="IPrimaryOutput.Reply"/>, now or later.</summary>
     /// <param name="token">Identifies the request to the output.</param>
     /// <param name="request">The request buffer. The primary retains it if the request has to wait.</param>

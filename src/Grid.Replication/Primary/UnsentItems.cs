@@ -3,9 +3,12 @@ namespace Grid.Replication.Primary;
 /// <summary>Tracks the items of one link that its stream has not accepted yet. The stream accepts them in order. Not thread-safe.</summary>
 internal sealed class UnsentItems
 {
-    private readonly Queue<int> _sizes = new();
+    private int _oldestBytes;
 
-    public int Count => _sizes.Count;
+    /// <summary>The sizes of the items after the oldest. Most streams accept each item at once, and so never have any.</summary>
+    private Queue<int>? _laterSizes;
+
+    public int Count { get; private set; }
 
     public long Bytes { get; private set; }
 
@@ -16,10 +19,22 @@ internal sealed class UnsentItems
     /// <summary>Records an item passed to the stream.</summary>
     public void Add(int bytes)
     {
-        _sizes.Enqueue(bytes);
+        if (Count == 0)
+            _oldestBytes = bytes;
+        else
+            (_laterSizes ??= new Queue<int>()).Enqueue(bytes);
+        Count++;
         Bytes += bytes;
     }
 
     /// <summary>Records that the stream accepted the oldest item.</summary>
-    public void RemoveFirst() => Bytes -= _sizes.Dequeue();
+    /// <exception cref="InvalidOperationException">No item is unsent.</exception>
+    public void RemoveFirst()
+    {
+        if (Count == 0)
+            throw new InvalidOperationException("The stream accepted an item that the link had not sent.");
+        Bytes -= _oldestBytes;
+        Count--;
+        _oldestBytes = Count == 0 ? 0 : _laterSizes!.Dequeue();
+    }
 }

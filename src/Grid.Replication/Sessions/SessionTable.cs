@@ -26,7 +26,7 @@ public sealed class SessionTable
     /// <summary>The maximum session id.</summary>
     internal const int IdMax = 1 << 20;
 
-    private readonly Dictionary<ulong, ClientSession> _byClient = [];
+    private readonly ClientTable<ClientSession> _byClient = new();
     private readonly List<ClientSession?> _byId = [];
     private int _idToTry;
 
@@ -112,7 +112,13 @@ public sealed class SessionTable
         }
     }
 
-    internal ClientSession? Find(ulong client) => _byClient.TryGetValue(client, out ClientSession? found) ? found : null;
+    internal ClientSession? Find(ulong client) => _byClient.Find(client);
+
+    /// <inheritdoc cref="ClientTable{T}.PrefetchSlot"/>
+    internal void PrefetchSlot(ulong client) => _byClient.PrefetchSlot(client);
+
+    /// <summary>Prefetches a client's session, and its operations, which usually follow it in memory.</summary>
+    internal void PrefetchSession(ulong client) => _byClient.PrefetchState(client, lines: 4);
 
     internal ClientSession? At(int id) => (uint)id < (uint)_byId.Count ? _byId[id] : null;
 

@@ -1,8 +1,8 @@
-using System.Collections.Concurrent;
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Node.Pairs;
 using Grid.Replication.Primary;
+using Grid.Replication.Records;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
@@ -31,7 +31,8 @@ internal sealed class ReplicaStreams(
     CommandSubscribers subscribers,
     Action<string, long, string> refused)
 {
-    private readonly ConcurrentDictionary<string, Replica> _ofSilo = new(StringComparer.Ordinal);
+    /// <summary>Replaced as a whole. Every item searches it, and a shard has too few replicas for hashing their names to pay off.</summary>
+    private volatile Replica[] _replicas = [];
 
     /// <summary>Records a replica's attach.</summary>
     /// <param name="silo">The replica's silo.</param>
@@ -63,7 +64,7 @@ internal sealed class ReplicaStreams(
 
     /// <summary>Returns a link that uses pair calls, on which items can be sent outside a turn. Call under the copy's lock.</summary>
     public CommandLink? FindPairLink(string silo, long attach) =>
-        _ofSilo.TryGetValue(silo, out Replica? replica) && replica.Attach == attach && !subscribers.RequireStreams ? replica.Link : null;
+        Find(silo) is { } replica && replica.Attach == attach && !subscribers.RequireStreams ? replica.Link : null;
 
     /// <summary>
     /// The flush control for pair calls. Notify it of turns, and flush it after each turn that may have sent items, outside the copy's
@@ -91,14 +92,14 @@ internal sealed class ReplicaStreams(
     /// Returns the size of a member's next snapshot piece, so that writes to its silo do not wait behind it. Callable from any thread.
     /// </summary>
     public int NextPieceBytes(SnapshotMember member, int chunkBytes) =>
-        _ofSilo.TryGetValue(member.Silo, out Replica? replica) && replica.Link is { } link ? link.Line.NextPieceBytes(chunkBytes) : chunkBytes;
+        Find(member.Silo)?.Link?.Line.NextPieceBytes(chunkBytes) ?? chunkBytes;
 
     /// <summary>Discards the items queued for a replica whose link has ended.</summary>
     public void Abandon(string silo)
     {
         control.Abandon(StreamId.Create(GridConstants.CommandStreams, KeyOf(silo)));
         control.Abandon(StreamId.Create(GridConstants.SnapshotStreams, KeyOf(silo)));
-        if (_ofSilo.TryGetValue(silo, out Replica? replica) && replica.Link is { } link)
+        if (Find(silo) is { Link: { } link } replica)
         {
             pairs.Close(link);
             replica.Link = null;
@@ -123,22 +124,37 @@ internal sealed class ReplicaStreams(
 
     private string KeyOf(string silo) => SiloBoundKey.ForReplica(shard, silo);
 
+    private Replica? Find(string silo)
+    {
+        foreach (Replica replica in _replicas)
+        {
+            if (replica.Silo == silo)
+                return replica;
+        }
+
+        return null;
+    }
+
     private Replica Of(string silo)
     {
-        if (!_ofSilo.TryGetValue(silo, out Replica? replica))
+        if (Find(silo) is not { } replica)
         {
             replica = new Replica(
+                SiloNames.Share(silo),
                 provider.GetStream<PooledBuffer>(StreamId.Create(GridConstants.CommandStreams, KeyOf(silo))),
                 provider.GetStream<PooledBuffer>(StreamId.Create(GridConstants.SnapshotStreams, KeyOf(silo))));
-            _ofSilo[silo] = replica;
+            // The latest first, because the silos of earlier replicas may be gone.
+            _replicas = [replica, .. _replicas];
         }
 
         return replica;
     }
 
     /// <summary>The channels to the replica on one silo.</summary>
-    private sealed class Replica(IAsyncStream<PooledBuffer> commands, IAsyncStream<PooledBuffer> snapshots)
+    private sealed class Replica(string silo, IAsyncStream<PooledBuffer> commands, IAsyncStream<PooledBuffer> snapshots)
     {
+        public string Silo => silo;
+
         public IAsyncStream<PooledBuffer> Commands => commands;
 
         public IAsyncStream<PooledBuffer> Snapshots => snapshots;

@@ -1,0 +1,68 @@
+namespace Grid.Node.Copies;
+
+/// <summary>Maps shard numbers to objects. A lookup takes no lock and reads only one array. Thread-safe.</summary>
+/// <typeparam name="T">The object of a shard.</typeparam>
+internal sealed class ShardMap<T>
+    where T : class
+{
+    private readonly Lock _lock = new();
+    private T?[] _items = new T?[64];
+
+    /// <summary>Returns the object of a shard, or null if it has none.</summary>
+    public T? Find(int shard)
+    {
+        T?[] items = Volatile.Read(ref _items);
+        return (uint)shard < (uint)items.Length ? items[shard] : null;
+    }
+
+    /// <summary>Adds all objects to a list, in the order of their shards.</summary>
+    public void CopyTo(List<T> all)
+    {
+        foreach (T? item in Volatile.Read(ref _items))
+        {
+            if (item is not null)
+                all.Add(item);
+        }
+    }
+
+    /// <summary>Returns all objects, in the order of their shards.</summary>
+    public List<T> ToList()
+    {
+        List<T> all = [];
+        CopyTo(all);
+        return all;
+    }
+
+    /// <summary>Returns the object of a shard. If it has none, adds one that is created under the map's lock.</summary>
+    public T GetOrAdd(int shard, Func<T> create)
+    {
+        lock (_lock)
+            return Find(shard) ?? Set(shard, create());
+    }
+
+    /// <summary>Adds or replaces the object of a shard, and returns it.</summary>
+    public T Set(int shard, T item)
+    {
+        lock (_lock)
+        {
+            T?[] items = _items;
+            if (shard >= items.Length)
+                Array.Resize(ref items, Math.Max(shard + 1, 2 * items.Length));
+            Volatile.Write(ref items[shard], item);
+            Volatile.Write(ref _items, items);
+            return item;
+        }
+    }
+
+    /// <summary>Removes the object of a shard, or returns false if another one has replaced it.</summary>
+    public bool Remove(int shard, T item)
+    {
+        lock (_lock)
+        {
+            if (Find(shard) != item)
+                return false;
+            Volatile.Write(ref _items[shard], null);
+            return true;
+        }
+    }
+}
