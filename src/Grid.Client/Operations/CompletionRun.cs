@@ -46,6 +46,9 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
     /// <summary>The sends that wait until the last caller is resumed, or null.</summary>
     private ShortWork? _held;
 
+    /// <summary>The run for another work queue that starts together with this one, or null.</summary>
+    private CompletionRun? _other;
+
     /// <summary>Gets whether this thread is resuming one of several callers, which are likely to start further operations.</summary>
     public static bool IsResumingSeveral => _isResumingSeveral;
 
@@ -56,6 +59,23 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
         if (run is null && !Pool.TryDequeue(out run))
             run = new();
         run._queue = queue;
+        return run;
+    }
+
+    /// <summary>Returns the run for a work queue among the continuations of a read, and adds one if there is none.</summary>
+    /// <remarks>The application and the Redis port share connections, but the port's queue must not run the application's code.</remarks>
+    public static CompletionRun In(ref IContinuations? continuations, IWorkQueue queue)
+    {
+        CompletionRun? first = (CompletionRun?)continuations;
+        for (CompletionRun? known = first; known is not null; known = known._other)
+        {
+            if (known._queue == queue)
+                return known;
+        }
+
+        CompletionRun run = Rent(queue);
+        run._other = first;
+        continuations = run;
         return run;
     }
 
@@ -163,6 +183,8 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
     /// </summary>
     private void Prepare()
     {
+        _other?.StartElsewhere();
+        _other = null;
         _threads = 1;
         _next = 0;
         bool areSilosBusy = _othersOutstanding * MaxCallersPerOutstanding >= _count;

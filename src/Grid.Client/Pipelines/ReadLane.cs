@@ -66,7 +66,7 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] p
             {
                 // An older frame that is still here has failed, and the connection is about to report it.
                 ReturnSent(before: frame);
-                Settle(frame, reply, (CompletionRun)(continuations ??= CompletionRun.Rent(dispatcher.Work)));
+                Settle(frame, reply, CompletionRun.In(ref continuations, dispatcher.Work));
             }
 
             Recycle(frame);

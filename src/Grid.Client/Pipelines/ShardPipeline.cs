@@ -238,7 +238,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         QueuePumpIf(pump);
         if (!hasResults)
             return;
-        ResultDelivery.Deliver(_dispatcher, this, batch, reply, (CompletionRun)(continuations ??= CompletionRun.Rent(_dispatcher.Work)));
+        ResultDelivery.Deliver(_dispatcher, this, batch, reply, CompletionRun.In(ref continuations, _dispatcher.Work));
         if (isLastUser && _state.Pool.TryReleaseLast(batch))
             return;
         lock (_lock)

@@ -124,7 +124,7 @@ internal sealed class DirectQuery
         public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations)
         {
             if (call.Accept(index, shard, new OperationResult { HasValue = true, Value = reply }))
-                ((CompletionRun)(continuations ??= CompletionRun.Rent(work))).Add(call);
+                CompletionRun.In(ref continuations, work).Add(call);
         }
 
         public void OnFault(Exception fault, bool wasSent) => Decline();

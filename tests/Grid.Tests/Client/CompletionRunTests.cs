@@ -100,6 +100,23 @@ public sealed class CompletionRunTests
         Assert.Equal("unblocked", _steps[^1]);
     }
 
+    [Fact]
+    public void The_callers_of_one_read_resume_on_the_queues_of_their_own_clients()
+    {
+        StepQueue port = new();
+        IContinuations? continuations = null;
+        CompletionRun.In(ref continuations, port).Add(new FinishedCall(1, () => _steps.Add("port 1")));
+        CompletionRun.In(ref continuations, _work).Add(new FinishedCall(1, () => _steps.Add("application")));
+        CompletionRun.In(ref continuations, port).Add(new FinishedCall(1, () => _steps.Add("port 2")));
+
+        continuations!.StartElsewhere();
+
+        port.RunAll();
+        Assert.Equal(["port 1", "port 2"], _steps);
+        _work.RunAll();
+        Assert.Equal(["port 1", "port 2", "application"], _steps);
+    }
+
     private void Resume(int calls, int operationsEach, OperationKind kind = OperationKind.Set, int outstanding = 0, Action? afterEach = null)
     {
         CompletionRun run = CompletionRun.Rent(_work);
