@@ -9,11 +9,12 @@ using Grid.Transport.Telemetry;
 namespace Grid.Client.Pipelines;
 
 /// <summary>One transport call that sends a batch. Holds a reference to the request buffer until the reply arrives.</summary>
-internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
+internal sealed class Attempt : IReplyReceiver
 {
     /// <summary>The maximum number of call spans that a batch's span links to.</summary>
     private const int LinksMax = 32;
 
+    private ShardPipeline _pipeline = null!;
     private int _operations;
     private bool _isAgain;
     private bool _mayRunLong;
@@ -30,8 +31,9 @@ internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
     public Activity? Span { get; private set; }
 
     /// <summary>Prepares to send <paramref name="batch"/>. Nothing may be reading its buffer yet.</summary>
-    public void Prepare(Batch batch, int shard, long epoch)
+    public void Prepare(ShardPipeline pipeline, Batch batch, int shard, long epoch)
     {
+        _pipeline = pipeline;
         Batch = batch;
         Epoch = epoch;
         _operations = batch.Count;
@@ -57,15 +59,16 @@ internal sealed class Attempt(ShardPipeline pipeline) : IReplyReceiver
         return router.Send(shard, Request, this, inline ? SendMode.Inline : _mayRunLong ? SendMode.LongRunning : SendMode.Queued);
     }
 
-    public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => pipeline.OnReply(this, reply, ref continuations);
+    public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => _pipeline.OnReply(this, reply, ref continuations);
 
-    public void OnFault(Exception fault, bool wasSent) => pipeline.OnFault(this, fault, wasSent);
+    public void OnFault(Exception fault, bool wasSent) => _pipeline.OnFault(this, fault, wasSent);
 
     /// <summary>Ends the span and clears all references.</summary>
     /// <param name="error">The span's error type, or null on success.</param>
     public void Clear(string? error)
     {
         GridSpans.Stop(Span, error);
+        _pipeline = null!;
         Span = null;
         Batch = null!;
         Request = null!;

@@ -75,6 +75,9 @@ internal sealed class Batch
     /// <summary>Whether the batch must be sent or resent.</summary>
     public bool NeedsSend { get; set; }
 
+    /// <summary>An attempt that has ended, for reuse. It stays with the batch in the pool.</summary>
+    public Attempt? SpareAttempt { get; set; }
+
     /// <summary>The number of attempts in flight.</summary>
     public int AttemptsOut { get; set; }
 

@@ -8,7 +8,6 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
     private readonly SendWindow _window = state.Window;
     private readonly RetryState _retry = state.Retry;
     private readonly ShardEpoch _epoch = state.Epoch;
-    private readonly Stack<Attempt> _freeAttempts = new();
 
     /// <summary>Whether <see cref="NextAttempt"/> is likely to return an attempt.</summary>
     public bool HasWork => (_retry.HasResends || MaySendNew()) && !IsHeld;
@@ -56,7 +55,7 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
         }
 
         attempt.Clear(error);
-        _freeAttempts.Push(attempt);
+        batch.SpareAttempt = attempt;
         return isCurrent;
     }
 
@@ -124,9 +123,9 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
         batch.Users++;
         batch.Sends++;
         batch.LastSentMs = now;
-        if (!_freeAttempts.TryPop(out Attempt? attempt))
-            attempt = new(pipeline);
-        attempt.Prepare(batch, state.Shard, _epoch.Current);
+        Attempt attempt = batch.SpareAttempt ?? new Attempt();
+        batch.SpareAttempt = null;
+        attempt.Prepare(pipeline, batch, state.Shard, _epoch.Current);
         return attempt;
     }
 }

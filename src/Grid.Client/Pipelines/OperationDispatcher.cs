@@ -63,6 +63,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
 
     public StartOrder Order { get; } = new();
 
+    public FreeBatches FreeBatches { get; } = new();
+
     /// <summary>The get-or-add factory calls in progress.</summary>
     public PendingFactoryCalls FactoryCalls { get; } = new();
 

@@ -239,8 +239,12 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         if (!hasResults)
             return;
         ResultDelivery.Deliver(_dispatcher, this, batch, reply, CompletionRun.In(ref continuations, _dispatcher.Work));
-        if (isLastUser && _state.Pool.TryReleaseLast(batch))
+        if (isLastUser)
+        {
+            _state.Pool.ReleaseLast(batch);
             return;
+        }
+
         lock (_lock)
             _state.Pool.Release(batch);
     }
