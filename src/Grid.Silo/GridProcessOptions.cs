@@ -39,6 +39,22 @@ public sealed class GridProcessOptions
     public bool UseHugePages { get; set; } = true;
 
     /// <summary>
+    /// The longest time for which a busy silo on Linux polls its sockets before it sleeps, from 0 to 1 ms. A longer time lowers the latency
+    /// of writes, but keeps a CPU busy at a lower load. The default is 50 µs, and that of <c>grid serve</c> is 200 µs.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is out of range.</exception>
+    public TimeSpan MaxSpinTime
+    {
+        get;
+        set
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(value, TimeSpan.Zero, nameof(MaxSpinTime));
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(value, TimeSpan.FromMilliseconds(1), nameof(MaxSpinTime));
+            field = value;
+        }
+    } = TimeSpan.FromMicroseconds(50);
+
+    /// <summary>
     /// Whether the silo prepares its first full sync, when it joins a cluster with data or another silo joins. It commits memory and runs
     /// the code of a sync once, which delays its start by at most 1.5 s. The default is true.
     /// </summary>

@@ -13,6 +13,7 @@ Silo:StopGraceSeconds: restart
 Silo:Reminders: restart
 Silo:CompactHeapWhenIdle: restart
 Silo:ReleaseUnusedCode: restart
+Silo:MaxSpinMicroseconds: restart
 Security:Certificate: restart
 Security:Key: restart
 Security:Password: secret

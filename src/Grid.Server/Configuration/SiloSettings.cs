@@ -80,4 +80,12 @@ internal sealed class SiloSettings
     /// </summary>
     [Setting]
     public bool ReleaseUnusedCode { get; set; } = true;
+
+    /// <summary>
+    /// The longest time in microseconds for which a busy silo on Linux polls its sockets before it sleeps. The default lowers the latency
+    /// of writes, but keeps a CPU busy from some thousand requests per second. Use 50 under a CPU limit, or if CPU usage drives
+    /// autoscaling.
+    /// </summary>
+    [Setting(Least = 0, Most = 1000)]
+    public int MaxSpinMicroseconds { get; set; } = 200;
 }

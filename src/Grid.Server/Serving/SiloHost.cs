@@ -100,6 +100,7 @@ internal static class SiloHost
         {
             process.PauseTieredCompilation = true;
             process.CompactHeapWhenIdle = settings.Silo.CompactHeapWhenIdle;
+            process.MaxSpinTime = TimeSpan.FromMicroseconds(settings.Silo.MaxSpinMicroseconds);
         });
         silo.Configure<GrainDirectoryOptions>(static directory => directory.CacheSize = DirectoryCacheSize);
         silo.Configure<DeploymentLoadPublisherOptions>(static load => load.DeploymentLoadPublisherRefreshTime = LoadPublishingPeriod);

@@ -32,7 +32,8 @@ internal sealed partial class DirectSockets(SocketConnectionOptions options, Soc
         services.AddSingleton(static provider =>
         {
             ILogger logger = provider.GetRequiredService<ILogger<DirectSockets>>();
-            return new SocketLoops(Environment.ProcessorCount, fault => LogFlushFailed(logger, fault));
+            TimeSpan maxSpin = provider.GetRequiredService<IOptions<GridProcessOptions>>().Value.MaxSpinTime;
+            return new SocketLoops(Environment.ProcessorCount, fault => LogFlushFailed(logger, fault)) { MaxSpin = maxSpin };
         });
         for (int i = 0; i < services.Count; i++)
         {

@@ -14,9 +14,6 @@ public sealed class SocketLoop : IDisposable
     /// <summary>Shorter than the default slice, so that a request doesn't wait behind the JIT compiler or background work on a busy CPU.</summary>
     internal static readonly TimeSpan Slice = TimeSpan.FromMicroseconds(400);
 
-    /// <summary>How long the loop polls before it sleeps, if its last pause was shorter than this. Waking a thread takes about as long.</summary>
-    private static readonly TimeSpan MaxSpin = TimeSpan.FromMicroseconds(50);
-
     [ThreadStatic]
     private static bool _isCurrentThread;
 
@@ -24,16 +21,18 @@ public sealed class SocketLoop : IDisposable
     private readonly Epoll _epoll = new();
     private readonly Lock _lock = new();
     private readonly LoopLoad _load = new();
+    private readonly SpinPace _spin;
     private readonly Action _onMeasured;
     private readonly Action<Exception> _onFault;
-    private bool _spins;
     private volatile bool _isDisposed;
 
     /// <summary>Starts the thread.</summary>
+    /// <param name="maxSpin">The longest time for which the loop polls before it sleeps.</param>
     /// <param name="onMeasured">Called on the thread, between reads, when <see cref="Load"/> has a new value.</param>
     /// <param name="onFault">Reports an exception from a deferred write. The loop continues.</param>
-    public SocketLoop(Action onMeasured, Action<Exception> onFault)
+    public SocketLoop(TimeSpan maxSpin, Action onMeasured, Action<Exception> onFault)
     {
+        _spin = new SpinPace(maxSpin);
         _onMeasured = onMeasured;
         _onFault = onFault;
         new Thread(Run) { IsBackground = true, Name = "Grid sockets" }.UnsafeStart();
@@ -90,7 +89,9 @@ public sealed class SocketLoop : IDisposable
         {
             long began = Stopwatch.GetTimestamp();
             int events = Wait(began);
-            bool isMeasured = _load.NoteWait(began, Stopwatch.GetTimestamp());
+            long ended = Stopwatch.GetTimestamp();
+            _spin.NotePause(Stopwatch.GetElapsedTime(began, ended));
+            bool isMeasured = _load.NoteWait(began, ended);
 
             // After a failure, the next scope performs the writes that the failed one left behind.
             while (!TryHandle(events))
@@ -105,14 +106,11 @@ public sealed class SocketLoop : IDisposable
 
     private int Wait(long began)
     {
+        TimeSpan spin = _spin.Next;
         int events = 0;
-        while (_spins && (events = _epoll.Wait(timeoutMs: 0)) == 0 && Stopwatch.GetElapsedTime(began) < MaxSpin)
+        while (spin > TimeSpan.Zero && (events = _epoll.Wait(timeoutMs: 0)) == 0 && Stopwatch.GetElapsedTime(began) < spin)
             Thread.Yield();
-        if (events > 0)
-            return events;
-        events = _epoll.Wait(Timeout.Infinite);
-        _spins = Stopwatch.GetElapsedTime(began) < MaxSpin;
-        return events;
+        return events > 0 ? events : _epoll.Wait(Timeout.Infinite);
     }
 
     private void ReportLoad()

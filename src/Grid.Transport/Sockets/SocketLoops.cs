@@ -21,6 +21,9 @@ public sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISock
     private long _lastId;
     private bool _isDisposed;
 
+    /// <summary>Gets the longest time for which a loop polls before it sleeps. By default, loops never poll.</summary>
+    public TimeSpan MaxSpin { get; init; }
+
     /// <summary>Assigns a connected socket to the loop with the fewest sockets.</summary>
     /// <remarks>If there is no loop, as on every system but Linux, the reader uses the asynchronous I/O of .NET.</remarks>
     public void Watch(Socket socket, SocketReader reader)
@@ -109,7 +112,7 @@ public sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISock
         try
         {
             while (_loops.Count < count)
-                _loops.Add(new SocketLoop(OnMeasured, onFault));
+                _loops.Add(new SocketLoop(MaxSpin, OnMeasured, onFault));
         }
         catch (Exception shortage) when (shortage is Win32Exception or OutOfMemoryException)
         {

@@ -19,7 +19,7 @@ public sealed class SocketLoopTests : IAsyncLifetime
 
     public SocketLoopTests()
     {
-        _loops = new SocketLoops(maxLoops: 1, fault => _faults.Writer.TryWrite(fault));
+        _loops = new SocketLoops(maxLoops: 1, fault => _faults.Writer.TryWrite(fault)) { MaxSpin = SpinPace.ShortSpin };
         _listener = AcceptGuardTests.Listen(_loops);
     }
 

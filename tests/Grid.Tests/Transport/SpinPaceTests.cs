@@ -1,0 +1,39 @@
+using Grid.Transport.Sockets;
+using Xunit;
+
+namespace Grid.Tests.Transport;
+
+/// <summary>Tests how long a socket loop polls after a sequence of pauses. All times are in microseconds.</summary>
+public sealed class SpinPaceTests
+{
+    [Theory]
+    [InlineData(200, new[] { 150 }, 200)]
+    [InlineData(200, new[] { 150, 150, 150, 150, 150, 900 }, 200)]
+    [InlineData(200, new[] { 150, 150, 900 }, 0)]
+    [InlineData(200, new[] { 900, 20 }, 50)]
+    [InlineData(50, new[] { 150 }, 0)]
+    [InlineData(30, new[] { 900, 20 }, 30)]
+    [InlineData(0, new[] { 0 }, 0)]
+    public void A_loop_polls_for_long_only_while_most_pauses_are_short(int maxSpin, int[] repeatedPauses, int expected)
+    {
+        SpinPace pace = new(TimeSpan.FromMicroseconds(maxSpin));
+
+        for (int i = 0; i < 20; i++)
+            Array.ForEach(repeatedPauses, pause => pace.NotePause(TimeSpan.FromMicroseconds(pause)));
+
+        Assert.Equal(TimeSpan.FromMicroseconds(expected), pace.Next);
+    }
+
+    [Fact]
+    public void A_loop_stops_polling_soon_after_a_long_load()
+    {
+        SpinPace pace = new(TimeSpan.FromMicroseconds(200));
+        for (int i = 0; i < 10_000; i++)
+            pace.NotePause(TimeSpan.Zero);
+
+        for (int i = 0; i < 10; i++)
+            pace.NotePause(TimeSpan.FromMilliseconds(1));
+
+        Assert.Equal(TimeSpan.Zero, pace.Next);
+    }
+}
