@@ -13,20 +13,32 @@ namespace Grid.Client.Local;
 /// <param name="shards">The primaries.</param>
 /// <param name="work">Runs the work item.</param>
 /// <param name="lanes">The number of channels that the shards are divided among, and so of threads that can execute batches at once.</param>
-internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lanes = 1) : IThreadPoolWorkItem
+/// <param name="tryPost">
+/// Passes work to the socket loop that replicates the silo's writes, or returns false if there is none. Batches then share their items with
+/// those of other silos' clients, and the state of a shard stays in the cache of one thread. Null if the client already runs on the loops.
+/// </param>
+internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lanes = 1, Func<Action, bool>? tryPost = null)
+    : IThreadPoolWorkItem
 {
     private readonly Lock _lock = new();
     private readonly LocalChannel[] _otherLanes = [.. Enumerable.Range(1, lanes - 1).Select(_ => new LocalChannel(shards, work))];
-    private readonly LocalReplies _replies = new(work);
+    private readonly LocalReplies _replies = new(work, waitsForScope: tryPost is not null);
     private List<LocalBatch> _waiting = [];
 
     // Used only by the thread that runs the work item.
     private readonly List<(IReplyReceiver Receiver, PooledBuffer Reply)> _answered = [];
     private List<LocalBatch> _running = [];
+    private Action? _executeWaiting;
 
     private bool _isScheduled;
 
     public ILocalShards Shards => shards;
+
+    /// <summary>
+    /// Takes the replies that a socket loop has read from other silos, or is null if the loop delivers them itself. The thread that resumes
+    /// the callers then also runs their deserializers, and has the state of their pipelines in its cache.
+    /// </summary>
+    public LocalReplies? LoopReplies => tryPost is null ? null : _replies;
 
     /// <summary>Returns the channel that queues the batches of a shard.</summary>
     public LocalChannel LaneOf(int shard) => shard % (_otherLanes.Length + 1) is > 0 and var lane ? _otherLanes[lane - 1] : this;
@@ -58,27 +70,41 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
 
     void IThreadPoolWorkItem.Execute()
     {
+        if (tryPost?.Invoke(_executeWaiting ??= ExecuteWaiting) is not true)
+            ExecuteWaiting();
+    }
+
+    private void ExecuteWaiting()
+    {
         lock (_lock)
             (_running, _waiting) = (_waiting, _running);
-        using (FlushScope.Begin())
+        try
         {
-            long startedAt = Stopwatch.GetTimestamp();
-            foreach (LocalBatch batch in _running)
-            {
-                if (Submit(batch, startedAt) is { } reply)
-                    _answered.Add((batch.Receiver, reply));
-            }
+            SubmitRunning();
+            _replies.Add(CollectionsMarshal.AsSpan(_answered));
         }
+        finally
+        {
+            // A loop survives an exception. The pipelines then resend the batches that were lost.
+            _answered.Clear();
+            _running.Clear();
+            bool hasMore;
+            lock (_lock)
+                hasMore = _isScheduled = _waiting.Count > 0;
+            if (hasMore)
+                work.QueueShort(this);
+        }
+    }
 
-        _replies.Add(CollectionsMarshal.AsSpan(_answered));
-        _answered.Clear();
-        _running.Clear();
-
-        bool hasMore;
-        lock (_lock)
-            hasMore = _isScheduled = _waiting.Count > 0;
-        if (hasMore)
-            work.QueueShort(this);
+    private void SubmitRunning()
+    {
+        using FlushScope scope = FlushScope.Begin();
+        long startedAt = Stopwatch.GetTimestamp();
+        foreach (LocalBatch batch in _running)
+        {
+            if (Submit(batch, startedAt) is { } reply)
+                _answered.Add((batch.Receiver, reply));
+        }
     }
 
     private PooledBuffer? Submit(in LocalBatch batch, long sentAt) =>

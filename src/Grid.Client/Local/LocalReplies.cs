@@ -3,10 +3,11 @@ using Grid.Transport;
 
 namespace Grid.Client.Local;
 
-/// <summary>Delivers the replies of the primaries in this process, and resumes their callers together. Thread-safe.</summary>
+/// <summary>Delivers the replies to a client inside a silo, and resumes their callers together. Thread-safe.</summary>
 /// <remarks>Replies arrive under a shard's lock or on a socket thread, where the application's code must not run.</remarks>
 /// <param name="work">Runs the work item.</param>
-internal sealed class LocalReplies(IWorkQueue work) : ILocalReplies, IThreadPoolWorkItem
+/// <param name="waitsForScope">Whether the delivery waits for the <see cref="FlushScope"/> of the thread that adds replies.</param>
+internal sealed class LocalReplies(IWorkQueue work, bool waitsForScope) : ILocalReplies, IThreadPoolWorkItem, IFlushable
 {
     private readonly Lock _lock = new();
     private List<(IReplyReceiver Receiver, PooledBuffer Reply)> _waiting = [];
@@ -24,6 +25,14 @@ internal sealed class LocalReplies(IWorkQueue work) : ILocalReplies, IThreadPool
 
     public void Add(IReplyReceiver receiver, PooledBuffer reply) => Add([(receiver, reply)]);
 
+    /// <summary>Queues a copy of a reply for delivery.</summary>
+    public void AddCopy(IReplyReceiver receiver, ReadOnlySpan<byte> reply)
+    {
+        PooledBuffer copy = PooledBuffer.RentReceived(reply.Length);
+        reply.CopyTo(copy.WritableSpan);
+        Add(receiver, copy);
+    }
+
     /// <summary>Queues replies for delivery.</summary>
     public void Add(ReadOnlySpan<(IReplyReceiver Receiver, PooledBuffer Reply)> replies)
     {
@@ -35,8 +44,11 @@ internal sealed class LocalReplies(IWorkQueue work) : ILocalReplies, IThreadPool
             _isScheduled = true;
         }
 
-        work.Queue(this);
+        if (!waitsForScope || !FlushScope.TryDefer(this))
+            work.Queue(this);
     }
+
+    void IFlushable.Flush() => work.Queue(this);
 
     void IThreadPoolWorkItem.Execute()
     {

@@ -1,9 +1,11 @@
 using System.Diagnostics;
+using Grid.Client.Local;
 using Grid.Client.Routes;
 using Grid.Client.Telemetry;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Transport;
+using Grid.Transport.Sockets;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Pipelines;
@@ -15,6 +17,7 @@ internal sealed class Attempt : IReplyReceiver
     private const int LinksMax = 32;
 
     private ShardPipeline _pipeline = null!;
+    private LocalReplies? _later;
     private int _operations;
     private bool _isAgain;
     private bool _mayRunLong;
@@ -55,11 +58,18 @@ internal sealed class Attempt : IReplyReceiver
     /// <param name="inline">True when running inline on the thread that started the batch's only operation.</param>
     public IContinuations? Start(ShardRouter router, ClientMeter meter, int shard, bool inline)
     {
+        _later = router.LoopReplies;
         meter.OnSent(_operations, _isAgain);
         return router.Send(shard, Request, this, inline ? SendMode.Inline : _mayRunLong ? SendMode.LongRunning : SendMode.Queued);
     }
 
-    public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => _pipeline.OnReply(this, reply, ref continuations);
+    public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations)
+    {
+        if (_later is not null && SocketLoop.IsCurrentThread)
+            _later.AddCopy(this, reply);
+        else
+            _pipeline.OnReply(this, reply, ref continuations);
+    }
 
     public void OnFault(Exception fault, bool wasSent) => _pipeline.OnFault(this, fault, wasSent);
 

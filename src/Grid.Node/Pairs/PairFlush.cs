@@ -17,6 +17,9 @@ internal sealed class PairFlush(TimeProvider time) : IFlushable
     private int _turns;
     private long _heldSince;
 
+    /// <summary>Whether any primary of this silo has a link to a replica.</summary>
+    public bool HasLinks => Volatile.Read(ref _lines).Length > 0;
+
     bool IFlushable.FeedsOthers => true;
 
     /// <summary>Updates the set of active lines after a link opens or closes.</summary>

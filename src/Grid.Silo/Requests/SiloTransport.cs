@@ -3,10 +3,12 @@ using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Local;
 using Grid.Client.Routes;
+using Grid.Node.Pairs;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 using Grid.Silo.Services;
 using Grid.Transport;
+using Grid.Transport.Sockets;
 using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Requests;
@@ -32,14 +34,17 @@ internal sealed class SiloTransport : IGridTransport
         IGrainFactory grains,
         SiloMembership membership,
         IOptions<GridClientOptions> options,
-        TimeProvider time)
+        TimeProvider time,
+        PairFlush replication,
+        SocketLoops loops)
     {
         _shards = shards;
         _grains = new GrainCalls(grains, new SuspensionWatch(membership));
         int maxBundles = options.Value.BundlesInFlightMax;
         _own = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, maxBundles));
         _relayed = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, MaxRelayedBundles));
-        Router = CreateRouter(Work);
+        LocalChannel local = new(shards, Work, tryPost: work => replication.HasLinks && loops.TryPost(work));
+        Router = new ShardRouter(_grains, _own.Table, local);
         Relay = new ShardRouter(_grains, _relayed.Table);
 
         SiloRoute CreateRoute(string silo, int maxInFlight)
@@ -62,7 +67,7 @@ internal sealed class SiloTransport : IGridTransport
     public IShardTransport Plain => _grains;
 
     /// <summary>Creates a router that executes the batches of local primaries on up to <paramref name="lanes"/> threads of a queue.</summary>
-    public ShardRouter CreateRouter(IWorkQueue work, int lanes = 1) => new(_grains, _own.Table, new LocalChannel(_shards, work, lanes));
+    public ShardRouter CreateRouter(IWorkQueue work, int lanes) => new(_grains, _own.Table, new LocalChannel(_shards, work, lanes));
 
     public ValueTask<ClusterInfo> GetAsync() => _grains.GetAsync();
 

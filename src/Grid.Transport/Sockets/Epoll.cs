@@ -11,6 +11,9 @@ namespace Grid.Transport.Sockets;
 /// </remarks>
 internal sealed partial class Epoll : IDisposable
 {
+    /// <summary>The id of the event that <see cref="Interrupt"/> causes.</summary>
+    public const long InterruptId = 0;
+
     /// <summary>The maximum number of events that one wait returns.</summary>
     private const int MaxEvents = 64;
 
@@ -29,7 +32,7 @@ internal sealed partial class Epoll : IDisposable
     {
         _handle = new SafeFileHandle(Check(EpollCreate(CloseOnExec)), ownsHandle: true);
         _interrupt = new SafeFileHandle(Check(EventFd(0, CloseOnExec)), ownsHandle: true);
-        if (!TryAdd(_interrupt, id: 0))
+        if (!TryAdd(_interrupt, InterruptId))
             throw new Win32Exception(Marshal.GetLastPInvokeError());
     }
 
@@ -82,7 +85,7 @@ internal sealed partial class Epoll : IDisposable
         return error == Interrupted ? 0 : throw new Win32Exception(error);
     }
 
-    /// <summary>Ends the current or the next wait, with an event whose id is 0.</summary>
+    /// <summary>Ends the current or the next wait with an event.</summary>
     public void Interrupt() => Check(EventFdWrite(_interrupt, 1));
 
     public void Dispose()

@@ -18,6 +18,7 @@ public sealed class SocketLoop : IDisposable
     private static bool _isCurrentThread;
 
     private readonly ConcurrentDictionary<long, SocketReader> _sockets = new();
+    private readonly ConcurrentQueue<Action> _posted = new();
     private readonly Epoll _epoll = new();
     private readonly Lock _lock = new();
     private readonly LoopLoad _load = new();
@@ -29,7 +30,7 @@ public sealed class SocketLoop : IDisposable
     /// <summary>Starts the thread.</summary>
     /// <param name="maxSpin">The longest time for which the loop polls before it sleeps.</param>
     /// <param name="onMeasured">Called on the thread, between reads, when <see cref="Load"/> has a new value.</param>
-    /// <param name="onFault">Reports an exception from a deferred write. The loop continues.</param>
+    /// <param name="onFault">Reports an exception from a deferred write or from posted work. The loop continues.</param>
     public SocketLoop(TimeSpan maxSpin, Action onMeasured, Action<Exception> onFault)
     {
         _spin = new SpinPace(maxSpin);
@@ -69,6 +70,21 @@ public sealed class SocketLoop : IDisposable
             _epoll.Remove(watched.Socket.SafeHandle);
     }
 
+    /// <summary>Runs work on the loop's thread, in the same scope as the readers that are ready. The work must not block.</summary>
+    /// <remarks>Each caller limits its own work. Work that is waiting when the loop stops runs on the thread pool.</remarks>
+    /// <returns>False if the loop has stopped.</returns>
+    public bool TryPost(Action work)
+    {
+        lock (_lock)
+        {
+            if (_isDisposed)
+                return false;
+            _posted.Enqueue(work);
+            _epoll.Interrupt();
+            return true;
+        }
+    }
+
     /// <summary>Stops the thread.</summary>
     public void Dispose()
     {
@@ -102,6 +118,8 @@ public sealed class SocketLoop : IDisposable
 
         lock (_lock)
             _epoll.Dispose();
+        while (_posted.TryDequeue(out Action? work))
+            ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
     }
 
     private int Wait(long began)
@@ -150,7 +168,26 @@ public sealed class SocketLoop : IDisposable
 
     private void Handle((long Id, bool HasEnded) ready)
     {
-        if (_sockets.TryGetValue(ready.Id, out SocketReader? reader))
+        if (ready.Id == Epoll.InterruptId)
+            RunPosted();
+        else if (_sockets.TryGetValue(ready.Id, out SocketReader? reader))
             reader.OnReadable(ready.HasEnded);
+    }
+
+    /// <summary>Leaves the work that is posted in the meantime to the next round, so that the sockets are not starved.</summary>
+    private void RunPosted()
+    {
+        for (int left = _posted.Count; left > 0 && _posted.TryDequeue(out Action? work); left--)
+        {
+            try
+            {
+                work();
+            }
+            catch (Exception fault)
+            {
+                // The other events of this round would not be reported again.
+                _onFault(fault);
+            }
+        }
     }
 }

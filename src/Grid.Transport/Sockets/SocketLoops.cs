@@ -17,6 +17,7 @@ public sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISock
 
     /// <summary>The number of loops, from the start of the list, that have sockets.</summary>
     private int _used;
+    private volatile SocketLoop? _first;
     private long _resizedAt;
     private long _lastId;
     private bool _isDisposed;
@@ -43,6 +44,10 @@ public sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISock
         }
     }
 
+    /// <summary>Runs work on the first loop, which is always in use; see <see cref="SocketLoop.TryPost"/>.</summary>
+    /// <returns>False if no loop is running.</returns>
+    public bool TryPost(Action work) => _first?.TryPost(work) is true;
+
     /// <summary>Spreads the sockets evenly over a number of loops, or over fewer if no more can be started.</summary>
     public void Resize(int count)
     {
@@ -51,6 +56,7 @@ public sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISock
             if (_isDisposed)
                 return;
             StartLoops(count);
+            _first = _loops.FirstOrDefault();
             _used = Math.Min(count, _loops.Count);
             _resizedAt = Stopwatch.GetTimestamp();
             int next = 0;

@@ -16,6 +16,7 @@ using Grid.Silo.Telemetry;
 using Grid.Tests.Silo;
 using Grid.Tests.Transport;
 using Grid.Transport;
+using Grid.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
@@ -152,6 +153,52 @@ public sealed class LocalPrimaryTests
         Assert.Equal((null, null, TaskScheduler.Default), seen);
     }
 
+    [Fact]
+    public async Task Queued_batches_execute_on_the_loop_that_takes_them()
+    {
+        Queue<Action> posted = new();
+        await using Rig rig = new(isApplication: true) { Loop = posted };
+        int batches = 0;
+        rig.Shard.Executing = () => batches++;
+
+        // The set is not the only operation, so it is queued.
+        rig.Dispatcher.Capacity.Add(1, 0);
+        Task<SetResult> set = rig.Set("new");
+        rig.RunAll();
+        Assert.Equal(0, batches);
+
+        Assert.Single(posted)();
+        Assert.Equal(1, batches);
+        Assert.False(set.IsCompleted);
+        rig.RunAll();
+        Assert.True(set.IsCompletedSuccessfully);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_loop_leaves_a_reply_from_another_silo_to_the_queue_of_an_application(bool isApplication)
+    {
+        Assert.SkipUnless(Epoll.IsSupported, "Socket loops exist only on Linux.");
+        await using Rig rig = new(isApplication: isApplication);
+        rig.Hosts.Remove(rig.Shard.Host);
+        Task<SetResult> set = rig.Set("new");
+        TaskCompletionSource sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using SocketLoop loop = new(TimeSpan.Zero, static () => { }, sent.SetException);
+
+        loop.TryPost(() =>
+        {
+            rig.Work.RunShort();
+            sent.SetResult();
+        });
+        await sent.Task.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+
+        Assert.Equal(1, rig.GrainCalls);
+        Assert.Equal(isApplication ? 1 : 0, rig.Dispatcher.Capacity.Used.Operations);
+        rig.RunAll();
+        Assert.True(set.IsCompletedSuccessfully);
+    }
+
     private static T Done<T>(Task<T> call)
     {
         Assert.True(call.IsCompleted);
@@ -165,7 +212,7 @@ public sealed class LocalPrimaryTests
     {
         private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
 
-        public Rig(int replicas = 0)
+        public Rig(int replicas = 0, bool isApplication = false)
         {
             Shard = new HostRig(replicas: replicas);
             Hosts.Add(Shard.Host);
@@ -175,7 +222,8 @@ public sealed class LocalPrimaryTests
                 RoutingExtensions.ShardOf,
                 new OperationMeter(_services.GetRequiredService<IMeterFactory>()),
                 () => new Instant(Shard.NowMs, 1_700_000_000_000 + Shard.NowMs));
-            ShardRouter router = new(this, local: new LocalChannel(new InProcessShards(Hosts, reads), this));
+            LocalChannel local = new(new InProcessShards(Hosts, reads), this, tryPost: isApplication ? TryPost : null);
+            ShardRouter router = new(this, local: local);
             Dispatcher = new OperationDispatcher(new GridClientOptions(), router, this, new VirtualTime(), this, new Random(1));
             Keyspace = new GridClient(Dispatcher, new SimulatedCluster.FailingSerializer()).GetKeyspace("k");
             Task<SetResult> set = Set("old");
@@ -200,6 +248,9 @@ public sealed class LocalPrimaryTests
 
         public bool IsYielding { get; set; }
 
+        /// <summary>Takes the work for a socket loop, or is null if the silo has none.</summary>
+        public Queue<Action>? Loop { get; init; }
+
         public Task<SetResult> Set(string value) => Keyspace.SetAsync("a"u8, Encoding.UTF8.GetBytes(value)).AsTask();
 
         public Task<byte[]?> Get() => Keyspace.GetAsync("a"u8).AsTask();
@@ -209,6 +260,12 @@ public sealed class LocalPrimaryTests
             Work.RunAll();
             Shard.Turns.RunAll();
             Work.RunAll();
+        }
+
+        public bool TryPost(Action work)
+        {
+            Loop?.Enqueue(work);
+            return Loop is not null;
         }
 
         public async ValueTask DisposeAsync()

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Local;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
+using Grid.Node.Pairs;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Silo;
@@ -16,6 +17,7 @@ using Grid.Silo.Requests;
 using Grid.Silo.Shards;
 using Grid.Silo.Time;
 using Grid.Tests.Simulation;
+using Grid.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -222,6 +224,7 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns
         services.AddSingleton(new EventRing(Silo.Name, time));
         services.AddSingleton(SilenceLimits.Of(_cluster.Options, new ClusterMembershipOptions()));
         services.AddSingleton(NamedCalls.Of<ILocalShards>(NotSimulated)).AddSingleton(NamedCalls.Of<ISiloConnections>(NotSimulated));
+        services.AddSingleton(new PairFlush(time)).AddSingleton(static _ => new SocketLoops(maxLoops: 0, static _ => { }));
         services.AddSingleton<ISiloReports>(static provider => provider.GetRequiredService<SiloFactsCache>());
         services.AddSingleton(_ => new DiskRecording(Get<CopyHost>(), writer: null!, Get<CopyDisk>(), time));
         services.AddSingleton<IMembershipTable>(_ => new LiveVoteFilter(

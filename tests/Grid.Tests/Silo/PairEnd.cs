@@ -47,7 +47,9 @@ internal sealed class PairEnd : IDisposable
             null!,
             membership,
             Options.Create(new GridClientOptions()),
-            time);
+            time,
+            new PairFlush(time),
+            loops: null!);
         Control = new ControlCalls(Connections, ControlTime);
         Responder = new ControlResponder(Copies, membership, Control, ControlTime) { CountPendingWork = () => PendingWork };
         Listener = new PairListener(

@@ -58,6 +58,36 @@ public sealed class SocketLoopTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Posted_work_runs_on_the_loop_even_after_other_work_has_failed()
+    {
+        Assert.False(_loops.TryPost(static () => { }));
+        await ConnectAsync();
+        TaskCompletionSource<bool> isOnLoop = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        Assert.True(_loops.TryPost(static () => throw new InvalidOperationException("posted")));
+        Assert.True(_loops.TryPost(() => isOnLoop.SetResult(SocketLoop.IsCurrentThread)));
+
+        Assert.True(await isOnLoop.Task.WaitAsync(_deadline.Token));
+        Assert.Equal("posted", (await _faults.Reader.ReadAsync(_deadline.Token)).Message);
+    }
+
+    [Fact]
+    public async Task Work_that_was_posted_before_the_loop_stopped_still_runs()
+    {
+        await ConnectAsync();
+        TaskCompletionSource ran = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        _loops.TryPost(() =>
+        {
+            _loops.TryPost(ran.SetResult);
+            _loops.Dispose();
+        });
+
+        await ran.Task.WaitAsync(_deadline.Token);
+        Assert.False(_loops.TryPost(static () => { }));
+    }
+
+    [Fact]
     public async Task A_loop_has_a_short_time_slice_that_its_new_threads_do_not_inherit()
     {
         Assert.SkipWhen(Environment.OSVersion.Version < new Version(6, 12) || ReadSlice() is null, "Time slices can be set since Linux 6.12.");
