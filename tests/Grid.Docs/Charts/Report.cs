@@ -18,7 +18,7 @@ internal sealed record Report(IReadOnlyList<Row> Rows, IReadOnlyDictionary<strin
     public static Report Read(string path, string[]? rowNames)
     {
         Report? report = JsonSerializer.Deserialize<Report>(File.ReadAllText(path), Json);
-        Row[] rates = [.. report?.Rows.Where(static row => row.Unit == "operations/s") ?? []];
+        Row[] rates = [.. report?.Rows.Where(static row => row.Unit == "operations/s").Select(NameClient) ?? []];
         if (report is null || rates.Length == 0)
             throw new InvalidDataException($"{path} has no throughput rows. Pass the output of 'grid bench peers --json'.");
         if (report.Failed > 0)
@@ -55,4 +55,9 @@ internal sealed record Report(IReadOnlyList<Row> Rows, IReadOnlyDictionary<strin
 
     /// <summary>Returns the text with its first letter in upper case.</summary>
     public static string Capitalize(string text) => char.ToUpperInvariant(text[0]) + text[1..];
+
+    /// <summary>Lists the result of BullMQ with those of the other Redis clients. The report names it after the server alone.</summary>
+    private static Row NameClient(Row row) => row.Name == "production-bullmq"
+        ? row with { Servers = [.. row.Servers.Select(static r => r.Server == "grid" ? r with { Server = "grid-resp" } : r)] }
+        : row;
 }
