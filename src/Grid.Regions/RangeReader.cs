@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Grid.Formats.Buffers;
 using Grid.Formats.Vcs;
 using Grid.Node.Copies;
@@ -18,7 +17,6 @@ internal sealed class RangeReader(CopyHost host, int shard, INodeSettings settin
 {
     private const int PieceBytes = 2 << 20;
 
-    private static readonly TimeSpan SliceTime = TimeSpan.FromMicroseconds(250);
     private static readonly TimeSpan RatePeriod = TimeSpan.FromSeconds(1);
 
     private readonly ReusableBuffer _changes = new();
@@ -39,14 +37,14 @@ internal sealed class RangeReader(CopyHost host, int shard, INodeSettings settin
     public async Task<ulong[]> DigestRangesAsync(PageCall page)
     {
         ulong[] digests = new ulong[page.ToPage().Count];
-        await RunAsync(Reading, _reader!.Digest(page.ToPage(), digests).GetEnumerator(), static () => false);
+        await Reading.RunAsync(_reader!.Digest(page.ToPage(), digests).GetEnumerator().MoveNext);
         return digests;
     }
 
     public async Task<(byte[] Key, ulong Version, ulong Fingerprint)[]> ListRangesAsync(PageCall page, bool[] selected)
     {
         List<EntryPrint> entries = [];
-        await RunAsync(Reading, _reader!.List(page.ToPage(), selected, entries).GetEnumerator(), static () => false);
+        await Reading.RunAsync(_reader!.List(page.ToPage(), selected, entries).GetEnumerator().MoveNext);
         return [.. entries.Select(static entry => (entry.Key, entry.Version, entry.Fingerprint))];
     }
 
@@ -63,7 +61,12 @@ internal sealed class RangeReader(CopyHost host, int shard, INodeSettings settin
     {
         (IEnumerator<bool> steps, HashSet<ulong> unmatched) =
             _sending ?? throw new InvalidOperationException($"No ranges of shard {shard} are being sent.");
-        bool isDone = await RunAsync(Reading, steps, () => _changes.Buffer.Length >= PieceBytes);
+        bool isDone = false;
+        await Reading.RunAsync(() =>
+        {
+            isDone = !steps.MoveNext();
+            return !isDone && _changes.Buffer.Length < PieceBytes;
+        });
         byte[] packed = _changes.Buffer.Length == 0 ? [] : await syncs.Threads.RunAsync(() => Task.FromResult(Pack()));
         await syncs.RateLimiter.WaitAsync(packed.Length, RatePeriod, static () => { }, default);
         return new ContentPiece(packed, isDone ? [.. unmatched] : null);
@@ -77,30 +80,6 @@ internal sealed class RangeReader(CopyHost host, int shard, INodeSettings settin
         _reading?.Dispose();
         _packer?.Dispose();
         _changes.Clear(isReused: false);
-    }
-
-    /// <summary>Runs steps in short slices under the copy's lock, and returns whether they have ended.</summary>
-    private static async Task<bool> RunAsync(CopyReading reading, IEnumerator<bool> steps, Func<bool> isFull)
-    {
-        while (!isFull())
-        {
-            if (!await Task.Run(() => reading.Use(_ => RunSlice(steps, isFull))))
-                return true;
-        }
-
-        return false;
-    }
-
-    private static bool RunSlice(IEnumerator<bool> steps, Func<bool> isFull)
-    {
-        long began = Stopwatch.GetTimestamp();
-        while (steps.MoveNext())
-        {
-            if (isFull() || Stopwatch.GetElapsedTime(began) >= SliceTime)
-                return true;
-        }
-
-        return false;
     }
 
     private OpenedSnapshot Open(ShardCopy copy, string[] keyspaces, ulong salt)

@@ -55,7 +55,7 @@ internal sealed class RegionSession(IFollowTarget target, RegionConnector connec
     public async Task<FollowComparison> VerifyAsync(CancellationToken cancellation)
     {
         (RegionPair pair, ChangeStream stream, _) = await _started.Task.WaitAsync(cancellation);
-        return await new RegionVerifier(pair, stream).RunAsync(cancellation);
+        return await new RegionVerifier(pair, stream, time).RunAsync(cancellation);
     }
 
     public async Task<string[]> DrainAsync(PromoteRequest request, CancellationToken cancellation) =>

@@ -1,6 +1,5 @@
 using Grid.Client;
-using Grid.Client.Contracts.Operator;
-using Grid.Commands.Transactions;
+using Grid.Following.Links;
 using Grid.Formats.Commands;
 
 namespace Grid.Following.Psync;
@@ -15,31 +14,30 @@ internal sealed record KeyPage(int Primary, int Database, byte[][] Keys, SourceK
         Keys.GroupBy(key => isInCluster ? ClusterSlots.Of(key) : 0).SelectMany(static slot => slot.Chunk(MaxTransactionKeys));
 }
 
-/// <summary>Compares all keys of the source and of Grid while both change. A key that seems to differ is read again. Single use.</summary>
+/// <summary>Verifies a link to Redis or Valkey, one key at a time.</summary>
+/// <remarks>The source cannot hash ranges of keys. It can only dump them, so each key gets an <see cref="EntryDigest"/>.</remarks>
 /// <param name="layout">The source.</param>
 /// <param name="grid">This cluster.</param>
 /// <param name="time">The clock.</param>
 /// <param name="reread">Reads keys on both sides in a way that removes the effect of the lag.</param>
 /// <param name="isExact">Whether that also works for keys that keep changing.</param>
-internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProvider time, Func<KeyPage, Task<List<KeyPair>>> reread, bool isExact)
+internal sealed class SourceComparison(
+    SourceLayout layout, IGrid grid, TimeProvider time, Func<KeyPage, Task<List<KeyPair>>> reread, bool isExact)
+    : LinkVerifier<KeyPair>(PausesMs, time)
 {
-    private const int MaxDetails = 100;
-
-    /// <summary>The pauses between rereads. The two sides can disagree on an expiry for as long as their clocks differ.</summary>
+    /// <summary>Not a backoff: the pauses outlast the usual lag, and then the difference between the two sides' clocks.</summary>
     private static readonly int[] PausesMs = [0, 20, 200, 1000];
 
-    private readonly List<string> _details = [];
-    private long _compared;
-    private long _different;
+    protected override bool ReportsChangingKeys => true;
 
-    public async Task<FollowComparison> RunAsync(CancellationToken cancellation)
+    protected override async Task CompareAsync(CancellationToken cancellation)
     {
         List<SourceKeys> sources = [];
         try
         {
             foreach (SourcePrimary primary in layout.Primaries)
             {
-                sources.Add(new SourceKeys(await layout.ConnectAsync(primary, cancellation).ConfigureAwait(false), layout.Version, time));
+                sources.Add(new SourceKeys(await layout.ConnectAsync(primary, cancellation).ConfigureAwait(false), layout.Version, Time));
                 await CompareSourceKeysAsync(sources.Count - 1, sources[^1], cancellation).ConfigureAwait(false);
                 if (primary.HasFunctions && layout.Settings.IsWholeServer)
                     await CompareFunctionsAsync(sources[^1].Connection, cancellation).ConfigureAwait(false);
@@ -52,9 +50,19 @@ internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProv
         {
             sources.ForEach(static source => source.Dispose());
         }
-
-        return new FollowComparison(_compared, _different, [.. _details]);
     }
+
+    protected override byte[] KeyOf(KeyPair pair) => pair.Key;
+
+    protected override string? Describe(KeyPair pair) => pair.Describe(comparesTimes: !isExact || layout.Version.Major >= 7);
+
+    protected override string? FindObstacle(KeyPair pair) =>
+        pair is { Source.Exists: true, Local.Exists: true } && (pair.Source.IsUnreadable || pair.Local.IsUnreadable)
+            ? EntryDigest.UnreadableText
+            : null;
+
+    protected override bool HasChanged(KeyPair earlier, KeyPair later) =>
+        !isExact && earlier.Source.Describe(later.Source, comparesTimes: true) is not null;
 
     private async Task CompareSourceKeysAsync(int primary, SourceKeys source, CancellationToken cancellation)
     {
@@ -64,9 +72,9 @@ internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProv
             LocalKeys local = LocalOf(database);
             EntryDigest[] digests = await source.DigestAsync(keys, cancellation).ConfigureAwait(false);
             List<KeyPair> pairs = await local.PairAsync(keys, digests, cancellation).ConfigureAwait(false);
-            _compared += keys.Length;
-            byte[][] suspects = [.. pairs.Where(pair => Describe(pair) is not null).Select(static pair => pair.Key)];
-            await SettleAsync(new KeyPage(primary, database, suspects, source, local), cancellation).ConfigureAwait(false);
+            CountCompared(keys.Length);
+            await SettleAsync(local.Name, pairs, suspects => reread(new KeyPage(primary, database, suspects, source, local)), cancellation)
+                .ConfigureAwait(false);
         }
     }
 
@@ -79,8 +87,12 @@ internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProv
             {
                 SourceKeys source = owned.Key >= 0 ? sources[owned.Key] : throw new IOException("The source has slots without a primary.");
                 await source.SelectAsync(database, cancellation).ConfigureAwait(false);
-                byte[][] suspects = await source.FindMissingAsync([.. owned], cancellation).ConfigureAwait(false);
-                await SettleAsync(new KeyPage(owned.Key, database, suspects, source, local), cancellation).ConfigureAwait(false);
+                byte[][] missing = await source.FindMissingAsync([.. owned], cancellation).ConfigureAwait(false);
+                await SettleAsync(
+                    local.Name,
+                    missing.Select(static key => new KeyPair(key, Source: default, EntryDigest.Unreadable, ReadAtMs: 0)),
+                    suspects => reread(new KeyPage(owned.Key, database, suspects, source, local)),
+                    cancellation).ConfigureAwait(false);
             }
         }
     }
@@ -89,71 +101,14 @@ internal sealed class SourceComparison(SourceLayout layout, IGrid grid, TimeProv
     {
         foreach (int pauseMs in PausesMs)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time, cancellation).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), Time, cancellation).ConfigureAwait(false);
             FunctionLibraries source = await FunctionLibraries.ReadAsync(connection, layout.Version, cancellation).ConfigureAwait(false);
             if ((await FunctionLibraries.ReadAsync(grid, cancellation).ConfigureAwait(false)).Payload.AsSpan().SequenceEqual(source.Payload))
                 return;
         }
 
-        _different++;
-        AddDetail("The function libraries differ.");
+        ReportDifference("The function libraries differ.");
     }
 
-    /// <summary>Reads suspects again, and reports those that differ every time.</summary>
-    private async Task SettleAsync(KeyPage page, CancellationToken cancellation)
-    {
-        List<KeyPair> earlier = [], latest = [];
-        for (int attempt = 0; attempt < PausesMs.Length && page.Keys.Length > 0; attempt++)
-        {
-            // When the details are full, the sides are known to differ, and the pauses would only make the comparison slow.
-            if (_different < MaxDetails)
-                await Task.Delay(TimeSpan.FromMilliseconds(PausesMs[attempt]), time, cancellation).ConfigureAwait(false);
-            (earlier, latest) = (latest, KeepDifferent(await reread(page).ConfigureAwait(false), page.Local));
-            page = page with { Keys = [.. latest.Select(static pair => pair.Key)] };
-        }
-
-        foreach (KeyPair pair in latest)
-        {
-            if (!isExact && earlier.Find(other => other.Key == pair.Key).Source.Describe(pair.Source, comparesTimes: true) is not null)
-            {
-                Skip(pair, page.Local, "kept changing");
-                continue;
-            }
-
-            _different++;
-            AddDetail($"{Name(pair, page.Local)} {Describe(pair)}.");
-        }
-    }
-
-    private List<KeyPair> KeepDifferent(List<KeyPair> pairs, LocalKeys local)
-    {
-        List<KeyPair> different = [];
-        foreach (KeyPair pair in pairs)
-        {
-            if (pair is { Source.Exists: true, Local.Exists: true } && (pair.Source.IsUnreadable || pair.Local.IsUnreadable))
-                Skip(pair, local, EntryDigest.UnreadableText);
-            else if (Describe(pair) is not null)
-                different.Add(pair);
-        }
-
-        return different;
-    }
-
-    private string? Describe(KeyPair pair) => pair.Describe(comparesTimes: !isExact || layout.Version.Major >= 7);
-
-    private void Skip(KeyPair pair, LocalKeys local, string reason)
-    {
-        _compared = Math.Max(_compared - 1, 0);
-        AddDetail($"{Name(pair, local)} was not compared, because it {reason}.");
-    }
-
-    private static string Name(KeyPair pair, LocalKeys local) => $"Key '{CommandException.Quote(pair.Key)}' of keyspace '{local.Name}'";
-
-    private LocalKeys LocalOf(int database) => new(grid.GetKeyspace(layout.Settings.Databases[database]), time);
-
-    private void AddDetail(string sentence)
-    {
-        if (_details.Count < MaxDetails)
-            _details.Add(sentence);
-    }
+    private LocalKeys LocalOf(int database) => new(grid.GetKeyspace(layout.Settings.Databases[database]), Time);
 }

@@ -23,7 +23,7 @@ internal sealed partial class ReplicaHost
     {
         PooledBuffer? request = null;
         await Task.Factory.StartNew(
-            () => DeltaSlices.RunAllAsync(OnTurnAsync, RunSlice),
+            () => StepSlices.RunAllAsync(OnTurnAsync, RunSlice),
             CancellationToken.None,
             TaskCreationOptions.DenyChildAttach,
             services.Background).Unwrap();
@@ -34,7 +34,7 @@ internal sealed partial class ReplicaHost
         bool RunSlice()
         {
             bool more = false;
-            Run((replica, now) => more = DeltaSlices.Run(() => replica.ContinueDelta(attach, now, out request)));
+            Run((replica, now) => more = StepSlices.Run(() => replica.ContinueDelta(attach, now, out request)));
             return more;
         }
     }

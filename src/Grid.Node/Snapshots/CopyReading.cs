@@ -49,6 +49,15 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
         }
     }
 
+    /// <summary>Fixes the read point at once, so that it can include mutations that are not committed.</summary>
+    /// <exception cref="InvalidOperationException">There is no complete copy.</exception>
+    public T BeginUncommitted<T>(Func<ShardCopy, T> fix)
+        where T : class
+    {
+        _hosted = host.Find(shard) ?? throw Gone();
+        return _hosted.Use(copy => Fix(copy, fix, minOffset: 0)).What!;
+    }
+
     /// <summary>Starts a scan of the data. Call this only while fixing the read point.</summary>
     public ShardSnapshot Scan(ShardCopy copy) => _scan = copy.Store.BeginSnapshot(copy.Store.LastVersion);
 
@@ -76,6 +85,10 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
             throw TooMuchKept();
         return step(current);
     });
+
+    /// <summary>Runs steps until one returns false. It releases the copy's lock after each short slice of them.</summary>
+    /// <inheritdoc cref="Use"/>
+    public Task RunAsync(Func<bool> step) => StepSlices.RunAllAsync(slice => Task.Run(() => Use(_ => slice())), () => StepSlices.Run(step));
 
     /// <summary>Checks that a read that has started can continue.</summary>
     /// <inheritdoc cref="Use"/>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Replication.Comparison;
 using Grid.Storage.Snapshots;
 
 namespace Grid.Replication.Delta;
@@ -39,10 +40,12 @@ internal sealed class DeltaComparison : IDisposable
     /// <param name="loadState">Receives each part of the source's state, in order.</param>
     /// <param name="hasher">The source's hash functions.</param>
     /// <param name="options">The settings.</param>
-    public DeltaComparison(RandomAccessSnapshot snapshot, Action<ReadOnlyMemory<byte>> loadState, DeltaHasher hasher, DeltaOptions options)
+    public DeltaComparison(RandomAccessSnapshot snapshot, Action<ReadOnlyMemory<byte>> loadState, EntryHasher hasher, DeltaOptions options)
     {
-        (Snapshot, _loadState, Hasher, _options) = (snapshot, loadState, hasher, options);
-        Digests = new RangeDigests(hasher);
+        Snapshot = snapshot;
+        Hasher = hasher;
+        _loadState = loadState;
+        _options = options;
         Patch = new DeltaPatch(hasher);
         Questions.Ask(QuestionKind.Manifest, static _ => { }, OnManifest);
     }
@@ -60,9 +63,7 @@ internal sealed class DeltaComparison : IDisposable
 
     internal RandomAccessSnapshot Snapshot { get; }
 
-    internal DeltaHasher Hasher { get; }
-
-    internal RangeDigests Digests { get; }
+    internal EntryHasher Hasher { get; }
 
     internal QuestionQueue Questions { get; } = new();
 

@@ -1,9 +1,10 @@
+using Grid.Replication.Comparison;
 using Grid.Storage;
 
 namespace Grid.Replication.Delta;
 
 /// <summary>The changes that make an outdated store equal to a source. They are collected completely before the first one is applied.</summary>
-internal sealed class DeltaPatch(DeltaHasher hasher)
+internal sealed class DeltaPatch(EntryHasher hasher)
 {
     /// <summary>All keyspaces of the source.</summary>
     public List<KeyspacePatch> Keyspaces { get; } = [];

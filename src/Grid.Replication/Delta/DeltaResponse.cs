@@ -1,5 +1,6 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Replication.Comparison;
 using Grid.Storage;
 using Grid.Storage.Snapshots;
 
@@ -20,13 +21,12 @@ internal sealed class DeltaResponse : IDisposable
     private readonly PooledBuffer _response = PooledBuffer.Rent(StepBytes);
     private readonly PooledBuffer _answer = PooledBuffer.Rent(StepBytes);
     private readonly PooledBuffer _entries = PooledBuffer.Rent(StepBytes);
-    private readonly RangeDigests _digests;
     private int _stepsDone;
 
     public DeltaResponse(DeltaSource source, IReadOnlyList<byte[]> state, byte[] request)
     {
-        (_source, _state) = (source, state);
-        _digests = new RangeDigests(source.Hasher);
+        _source = source;
+        _state = state;
         _steps = AnswerAll(request).GetEnumerator();
     }
 
@@ -121,8 +121,7 @@ internal sealed class DeltaResponse : IDisposable
     private void WriteGroup(SnapshotKeyspace keyspace, HashRanges ranges, long first)
     {
         _entries.Truncate(0);
-        NewerEntries newer = new(_source.SharedVersion, _entries, _source.Options.MaxInlineBytes);
-        Span<ulong> digests = _digests.Compute(keyspace, ranges, first, newer);
+        ulong[] digests = ranges.Scan(_source.Hasher, keyspace, first, ranges.GroupAt(first), WriteIfNewer).Digests;
         _answer.WriteBytes(_entries.Span);
         ulong sum = 0;
         foreach (ulong digest in digests)
@@ -134,6 +133,12 @@ internal sealed class DeltaResponse : IDisposable
         _answer.WriteUInt64(sum);
     }
 
+    private void WriteIfNewer(ReadOnlySpan<byte> key, in EntryView entry, ulong fingerprint)
+    {
+        if (entry.Version > _source.SharedVersion)
+            DeltaEntry.Write(_entries, key, entry, _source.Options.MaxInlineBytes);
+    }
+
     /// <summary>Writes the older entries that the other side lacks, and then its fingerprints that match no older entry.</summary>
     private void WriteDifferences(SnapshotKeyspace keyspace, HashRanges ranges, long range, ReadOnlySpan<byte> fingerprints)
     {
@@ -141,9 +146,9 @@ internal sealed class DeltaResponse : IDisposable
         for (SpanReader reader = new(fingerprints); reader.Remaining > 0;)
             unmatched.Add(reader.ReadUInt32());
         _entries.Truncate(0);
-        RangeVisitor.Read(keyspace, ranges, range, (ReadOnlySpan<byte> key, in EntryView entry) =>
+        ranges.Scan(_source.Hasher, keyspace, range, count: 1, (key, in entry, fingerprint) =>
         {
-            if (entry.Version <= _source.SharedVersion && !unmatched.Remove((uint)_source.Hasher.FingerprintOf(key, entry)))
+            if (entry.Version <= _source.SharedVersion && !unmatched.Remove((uint)fingerprint))
                 DeltaEntry.Write(_entries, key, entry, _source.Options.MaxInlineBytes);
         });
         _answer.WriteBytes(_entries.Span);

@@ -1,3 +1,4 @@
+using Grid.Replication.Comparison;
 using Grid.Storage.Snapshots;
 
 namespace Grid.Replication.Delta;
@@ -13,7 +14,7 @@ namespace Grid.Replication.Delta;
 /// <param name="hasher">The hash functions, which the other side must also use.</param>
 /// <param name="options">The settings.</param>
 internal sealed class DeltaSource(
-    RandomAccessSnapshot snapshot, Func<IReadOnlyList<byte[]>> packState, ulong sharedVersion, DeltaHasher hasher, DeltaOptions options)
+    RandomAccessSnapshot snapshot, Func<IReadOnlyList<byte[]>> packState, ulong sharedVersion, EntryHasher hasher, DeltaOptions options)
 {
     private readonly Lazy<IReadOnlyList<byte[]>> _state = new(packState);
 
@@ -21,7 +22,7 @@ internal sealed class DeltaSource(
 
     public ulong SharedVersion => sharedVersion;
 
-    public DeltaHasher Hasher => hasher;
+    public EntryHasher Hasher => hasher;
 
     public DeltaOptions Options => options;
 

@@ -1,6 +1,7 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
+using Grid.Replication.Comparison;
 using Grid.Storage;
 using Grid.Storage.Collections;
 
@@ -10,7 +11,7 @@ namespace Grid.Replication.Delta;
 /// <param name="store">The store.</param>
 /// <param name="hasher">The hash functions.</param>
 /// <param name="deletedAt">The version for deletions.</param>
-internal sealed class EntryPatcher(ShardStore store, DeltaHasher hasher, ulong deletedAt)
+internal sealed class EntryPatcher(ShardStore store, EntryHasher hasher, ulong deletedAt)
 {
     private const int StepItems = 256;
 

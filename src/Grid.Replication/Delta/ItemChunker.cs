@@ -1,6 +1,7 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
+using Grid.Replication.Comparison;
 
 namespace Grid.Replication.Delta;
 
@@ -31,7 +32,7 @@ internal readonly record struct ItemChunk(int Items, ulong Hash)
 /// <param name="itemsPerChunk">The average size of a chunk, a power of two.</param>
 /// <param name="rank">The rank of the first item.</param>
 /// <param name="count">The number of items.</param>
-internal sealed class ItemChunker(DeltaHasher hasher, int itemsPerChunk, long rank, long count)
+internal sealed class ItemChunker(EntryHasher hasher, int itemsPerChunk, long rank, long count)
 {
     /// <summary>The largest average size of a chunk.</summary>
     public const int MaxItemsPerChunk = 256;
@@ -63,8 +64,8 @@ internal sealed class ItemChunker(DeltaHasher hasher, int itemsPerChunk, long ra
             Item item = items.At(_rank);
             ulong hash = hasher.HashOf(item);
             bytes += item.Key.Length + item.Value.Length;
-            _openDigest += DeltaHasher.Mix(hash + (ulong)_rank++);
-            _openHash = DeltaHasher.Mix(_openHash + hash);
+            _openDigest += EntryHasher.Mix(hash + (ulong)_rank++);
+            _openHash = EntryHasher.Mix(_openHash + hash);
             if (++_openItems < MaxStretch * itemsPerChunk && (hash & (uint)(itemsPerChunk - 1)) != 0 && !IsDone)
                 continue;
             Chunks.Add(new ItemChunk(_openItems, _openHash >> (64 - (8 * ItemChunk.HashBytes))));

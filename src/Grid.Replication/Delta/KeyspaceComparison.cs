@@ -1,5 +1,6 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Replication.Comparison;
 using Grid.Storage;
 using Grid.Storage.Snapshots;
 
@@ -46,8 +47,9 @@ internal sealed class KeyspaceComparison(DeltaComparison comparison, int index, 
     private ReadOnlyMemory<byte> CompareGroup(ReadOnlyMemory<byte> answer)
     {
         long first = _nextRange;
-        Span<ulong> digests = comparison.Digests.Compute(old, ranges, first);
-        comparison.Entries += comparison.Digests.Entries;
+        RangeScan scan = ranges.Scan(comparison.Hasher, old, first, ranges.GroupAt(first), visitor: null);
+        ulong[] digests = scan.Digests;
+        comparison.Entries += scan.Entries;
         foreach (ulong digest in digests)
             patch.AddOld(digest);
         ReadOnlyMemory<byte> newer = DeltaFormat.TakeBytes(ref answer);
@@ -137,9 +139,8 @@ internal sealed class KeyspaceComparison(DeltaComparison comparison, int index, 
     });
 
     private void VisitUnreplaced(long range, Action<ReadOnlySpan<byte>, ulong> visit) =>
-        RangeVisitor.Read(old, ranges, range, (ReadOnlySpan<byte> key, in EntryView entry) =>
+        ranges.Scan(comparison.Hasher, old, range, count: 1, (key, in _, fingerprint) =>
         {
-            ulong fingerprint = comparison.Hasher.FingerprintOf(key, entry);
             if (!_replaced.Contains(fingerprint))
                 visit(key, fingerprint);
         });

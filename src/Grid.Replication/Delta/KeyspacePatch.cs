@@ -1,4 +1,5 @@
 using Grid.Formats.Binary;
+using Grid.Replication.Comparison;
 using Grid.Storage;
 
 namespace Grid.Replication.Delta;

@@ -1,6 +1,7 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
+using Grid.Replication.Comparison;
 using Grid.Storage;
 using Grid.Storage.Snapshots;
 

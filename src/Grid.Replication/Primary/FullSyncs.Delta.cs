@@ -1,5 +1,6 @@
 using Grid.Formats.Mutations;
 using Grid.Formats.Vcs;
+using Grid.Replication.Comparison;
 using Grid.Replication.Delta;
 using Grid.Replication.Links;
 using Grid.Replication.Time;
@@ -27,7 +28,7 @@ internal sealed partial class FullSyncs
             new RandomAccessSnapshot(copy.Store, at.Version),
             copy.Sessions.Freeze().Pack,
             shared.Version,
-            new DeltaHasher((ulong)announcement.SnapshotId),
+            new EntryHasher((ulong)announcement.SnapshotId),
             Options.Delta ?? DeltaOptions.Default);
         _delta = (link, new OutgoingDelta(link.Attach, at.Epoch, announcement, source));
         BeginSync(link, announcement, isOnDisk: false, now);

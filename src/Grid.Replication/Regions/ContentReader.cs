@@ -1,9 +1,8 @@
-using System.IO.Hashing;
 using System.Text;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
-using Grid.Replication.Delta;
+using Grid.Replication.Comparison;
 using Grid.Storage;
 using Grid.Storage.Collections;
 using Grid.Storage.Snapshots;
@@ -27,30 +26,21 @@ internal readonly record struct EntryPrint(byte[] Key, ulong Version, ulong Fing
 /// <param name="salt">A random number that both sides use.</param>
 internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
 {
-    private const int ItemsPerStep = 1024;
     private const int MaxPieceBytes = 64 << 10;
-
-    /// <summary>Larger values, and trees, get steps of their own.</summary>
-    private const int MaxSmallBytes = 4 << 10;
-
-    private readonly DeltaHasher _hasher = new(salt);
 
     /// <summary>A longer string is sent in parts, because the longest one and a position do not fit in one call.</summary>
     public int MaxStringBytes { get; init; } = 8 << 20;
-
-    private delegate void Visitor(int range, ReadOnlySpan<byte> key, ulong version, ulong fingerprint);
 
     /// <summary>Creates a reader of a new snapshot. It omits the staging keyspace, which has the tokens of this cluster's own links.</summary>
     public static ContentReader Of(ShardStore store, ShardSnapshot scan, ulong salt) =>
         new(new RandomAccessSnapshot(store, scan.OmitStaging()), salt);
 
     /// <summary>Adds the fingerprints of each range to its digest.</summary>
-    public IEnumerable<bool> Digest(RangePage page, ulong[] digests) =>
-        Walk(page, selected: null, hashesContents: true, (range, _, _, fingerprint) => digests[range] += fingerprint);
+    public IEnumerable<bool> Digest(RangePage page, ulong[] digests) => Scan(page, digests, selected: null, visitor: null);
 
     /// <summary>Lists the entries of the selected ranges.</summary>
-    public IEnumerable<bool> List(RangePage page, bool[] selected, List<EntryPrint> entries) =>
-        Walk(page, selected, hashesContents: true, (_, key, version, fingerprint) => entries.Add(new(key.ToArray(), version, fingerprint)));
+    public IEnumerable<bool> List(RangePage page, bool[] selected, List<EntryPrint> entries) => Scan(
+        page, new ulong[page.Count], selected, (key, in entry, fingerprint) => entries.Add(new(key.ToArray(), entry.Version, fingerprint)));
 
     /// <summary>Writes the entries of the selected ranges that the other side lacks, as <see cref="NamedChange"/> records.</summary>
     /// <param name="page">The ranges.</param>
@@ -62,12 +52,12 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
         byte[] name = Encoding.UTF8.GetBytes(page.Keyspace);
         Queue<byte[]> lacking = new();
         SnapshotKeyspace? keyspace = Find(page);
-        Visitor compare = (_, key, _, fingerprint) =>
+        FingerprintVisitor compare = (key, in _, fingerprint) =>
         {
             if (!known.Remove(fingerprint))
                 lacking.Enqueue(key.ToArray());
         };
-        foreach (bool step in Walk(page, selected, hashesContents: known.Count > 0, compare))
+        foreach (bool step in Scan(page, new ulong[page.Count], selected, compare, hashesContents: known.Count > 0))
         {
             while (lacking.TryDequeue(out byte[]? key))
             {
@@ -75,7 +65,7 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
                 {
                     int before = changes.Length;
                     rank = WritePiece(keyspace!, name, key, rank, changes);
-                    if (changes.Length - before > MaxSmallBytes)
+                    if (changes.Length - before > RangeScan.MaxSmallBytes)
                         yield return step;
                 }
             }
@@ -86,53 +76,20 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
 
     private SnapshotKeyspace? Find(RangePage page) => snapshot.Keyspaces.FirstOrDefault(keyspace => keyspace.Name == page.Keyspace);
 
-    private IEnumerable<bool> Walk(RangePage page, bool[]? selected, bool hashesContents, Visitor visit)
+    private IEnumerable<bool> Scan(
+        RangePage page, ulong[] digests, bool[]? selected, FingerprintVisitor? visitor, bool hashesContents = true)
     {
-        if (Find(page) is not { } keyspace)
-            yield break;
-        Sink sink = new(this, page, selected, hashesContents, visit);
-        for (int first = 0; first < page.Count; first += HashRanges.GroupRanges)
+        RangeScan scan = new(new EntryHasher(salt), Find(page), page.Ranges, page.First, digests)
         {
-            int count = Math.Min(HashRanges.GroupRanges, page.Count - first);
-            if (selected is not null && Array.IndexOf(selected, true, first, count) < 0)
-                continue;
-            page.Ranges.Visit(keyspace, page.First + first, count, sink);
+            Contents = hashesContents ? snapshot.Collection : null,
+            Selected = selected,
+            Visitor = visitor,
+        };
+        for (bool hasMore = true; hasMore;)
+        {
+            hasMore = scan.Step();
             yield return true;
-            while (sink.Large.TryDequeue(out byte[]? key))
-            {
-                long rank = 0;
-                ulong contents = 0;
-                while (!TryVisitLarge(keyspace, page, key, ref rank, ref contents, visit))
-                    yield return true;
-                yield return true;
-            }
         }
-    }
-
-    private bool TryVisitLarge(SnapshotKeyspace keyspace, RangePage page, byte[] key, ref long rank, ref ulong contents, Visitor visit)
-    {
-        ulong hash = KeyHash.Compute(key);
-        keyspace.TryFind(key, hash, out EntryView entry);
-        if (!TryHash(entry, ItemsPerStep, ref rank, ref contents))
-            return false;
-        visit(page.IndexOf(hash), key, entry.Version, FingerprintOf(key, entry, contents));
-        return true;
-    }
-
-    /// <summary>Continues the hash of an entry's contents at a rank, and returns whether it is complete.</summary>
-    private bool TryHash(in EntryView entry, long maxItems, ref long rank, ref ulong contents)
-    {
-        EntryItems items = new(entry, snapshot.Collection);
-        long count = EntryHeader.Of(entry).Items;
-        for (long end = rank + Math.Min(maxItems, count - rank); rank < end; rank++)
-            contents = DeltaHasher.Mix(contents + _hasher.HashOf(items.At(rank)));
-        return rank == count;
-    }
-
-    private ulong FingerprintOf(ReadOnlySpan<byte> key, in EntryView entry, ulong contents)
-    {
-        ulong seed = DeltaHasher.Mix(DeltaHasher.Mix((salt ^ contents) + (ulong)entry.ExpiryUnixMs) + (ulong)entry.Type);
-        return XxHash3.HashToUInt64(key, (long)seed);
     }
 
     /// <summary>
@@ -148,7 +105,7 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
         OpenCollection collection = snapshot.Collection;
         collection.Open(entry);
         KeyChangeKind kind = rank == 0 ? KeyChangeKind.Create : KeyChangeKind.Edit;
-        PooledBuffer edits = PooledBuffer.Rent(MaxSmallBytes);
+        PooledBuffer edits = PooledBuffer.Rent(RangeScan.MaxSmallBytes);
         for (; rank < collection.Count && edits.Length < MaxPieceBytes; rank++)
             ItemEdit.Insert(rank, collection.At(rank)).Write(edits);
         new NamedChange(name, change with { Kind = kind, Body = edits.Span }).Write(changes);
@@ -172,28 +129,5 @@ internal sealed class ContentReader(RandomAccessSnapshot snapshot, ulong salt)
         }
 
         return offset + bytes.Length < value.Length ? offset + bytes.Length : -1;
-    }
-
-    private sealed class Sink(ContentReader reader, RangePage page, bool[]? selected, bool hashesContents, Visitor visit) : IRangeSink
-    {
-        public Queue<byte[]> Large { get; } = new();
-
-        public void OnEntry(ulong hash, ReadOnlySpan<byte> key, in EntryView entry)
-        {
-            int range = page.IndexOf(hash);
-            if (selected?[range] == false)
-                return;
-            bool isTree = entry.Type != EntryType.String && new StoredCollection(entry.Stored).IsTree;
-            if (hashesContents && (isTree || entry.Stored.Length > MaxSmallBytes))
-            {
-                Large.Enqueue(key.ToArray());
-                return;
-            }
-
-            long rank = 0;
-            ulong contents = 0;
-            reader.TryHash(entry, hashesContents ? long.MaxValue : 0, ref rank, ref contents);
-            visit(range, key, entry.Version, reader.FingerprintOf(key, entry, contents));
-        }
     }
 }

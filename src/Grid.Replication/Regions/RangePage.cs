@@ -1,4 +1,4 @@
-using Grid.Replication.Delta;
+using Grid.Replication.Comparison;
 
 namespace Grid.Replication.Regions;
 
@@ -23,7 +23,4 @@ internal readonly record struct RangePage(string Keyspace, int Bits, long First,
         for (long first = 0; first < ranges.Count; first += MaxCount)
             yield return new RangePage(keyspace, ranges.Bits, first, (int)Math.Min(MaxCount, ranges.Count));
     }
-
-    /// <summary>Returns the position in this page of the range that has a hash.</summary>
-    public int IndexOf(ulong hash) => (int)(Ranges.RangeOf(hash) - First);
 }

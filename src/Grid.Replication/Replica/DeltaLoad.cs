@@ -2,6 +2,7 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 using Grid.Formats.Mutations;
+using Grid.Replication.Comparison;
 using Grid.Replication.Copies;
 using Grid.Replication.Delta;
 using Grid.Replication.Links;
@@ -32,7 +33,7 @@ internal sealed class DeltaLoad : IDisposable
         _comparison = new DeltaComparison(
             new RandomAccessSnapshot(_store, _store.LastVersion),
             part => target.Sessions.Load(part.Span),
-            new DeltaHasher((ulong)announcement.SnapshotId),
+            new EntryHasher((ulong)announcement.SnapshotId),
             options.Delta ?? DeltaOptions.Default);
     }
 

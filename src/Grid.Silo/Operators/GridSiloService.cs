@@ -7,6 +7,7 @@ using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Pairs;
 using Grid.Node.Primaries;
+using Grid.Node.Snapshots;
 using Grid.Node.Telemetry;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
@@ -213,25 +214,20 @@ internal sealed class GridSiloService(
             return null;
         CopyDigest answer = new() { Shard = shard, Silo = host.Silo, IsPrimary = hosted.Primary is { IsDown: false } };
         ContentDigest digest = new();
-        (ShardCopy copy, ShardSnapshot? scan, long offset, FrozenSessions sessions) = hosted.Use(copy =>
-            (copy, copy.State == CopyState.Complete && !hosted.IsFreed ? copy.Store.BeginSnapshot(copy.Store.LastVersion) : null, copy.Applied, copy.Sessions.Freeze()));
-        if (scan is null)
-            return answer with { Problem = $"the copy is {copy.State}" };
+        using CopyReading reading = new(host, shard, () => settings.Current.SnapshotKeptBytesMax);
         try
         {
-            while (hosted.Use(current => current == copy && scan.Next(digest, DigestSliceEntries, DigestSliceBytes)))
-                await Task.Yield();
-            return hosted.Copy == copy
-                ? answer with { Offset = offset, Entries = digest.Entries, Digest = digest.ToString(), Sessions = sessions.Digest().ToString("x16", CultureInfo.InvariantCulture) }
-                : answer with { Problem = "the copy was replaced during the scan" };
+            // Copies are compared by their offsets, which must also work while the shard cannot commit.
+            (ShardSnapshot scan, long offset, FrozenSessions sessions) =
+                reading.BeginUncommitted(copy => Tuple.Create(reading.Scan(copy), copy.Applied, copy.Sessions.Freeze()));
+            await reading.RunAsync(() => scan.Next(digest, DigestSliceEntries, DigestSliceBytes));
+            string sessionsDigest = sessions.Digest().ToString("x16", CultureInfo.InvariantCulture);
+            return answer with { Offset = offset, Entries = digest.Entries, Digest = digest.ToString(), Sessions = sessionsDigest };
         }
-        finally
+        catch (InvalidOperationException ended)
         {
-            hosted.Use(_ =>
-            {
-                scan.Dispose();
-                return true;
-            });
+            CopyState state = hosted.Copy.State;
+            return answer with { Problem = state == CopyState.Complete ? ended.Message.TrimEnd('.') : $"the copy is {state}" };
         }
     }
 

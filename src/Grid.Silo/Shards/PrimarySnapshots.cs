@@ -120,7 +120,7 @@ internal sealed class PrimarySnapshots(
     private async Task<byte[]> ComputeAnswerAsync(OutgoingDelta delta, byte[] request)
     {
         using DeltaResponse response = delta.BeginResponse(request);
-        await DeltaSlices.RunAllAsync(scanTurns.RunAsync, () => DeltaSlices.Run(response.Step));
+        await StepSlices.RunAllAsync(scanTurns.RunAsync, () => StepSlices.Run(response.Step));
         PooledBuffer item = delta.ToItem(response);
         byte[] bytes = item.Span.ToArray();
         item.Release();

@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
+using Grid.Replication.Comparison;
 using Grid.Replication.Delta;
 using Grid.Storage;
 using Grid.Storage.Collections;
@@ -13,7 +14,7 @@ namespace Grid.Tests.Replication.Delta;
 /// <summary>A current store and an outdated one, and a comparison between them without a network.</summary>
 internal sealed class DeltaRig : IDisposable
 {
-    private readonly DeltaHasher _hasher = new(0x1234_5678_9ABC_DEF0);
+    private readonly EntryHasher _hasher = new(0x1234_5678_9ABC_DEF0);
     private ulong _sharedVersion;
 
     public DeltaRig()

@@ -2,16 +2,15 @@ using System.IO.Hashing;
 using Grid.Formats.Collections;
 using Grid.Storage;
 
-namespace Grid.Replication.Delta;
+namespace Grid.Replication.Comparison;
 
-/// <summary>The hash functions of one comparison. They are part of the protocol between copies.</summary>
+/// <summary>The hash functions of one comparison. They are part of the protocols between copies and between clusters.</summary>
 /// <remarks>
-/// Three other comparisons need fingerprints of their own. <see cref="ContentDigest"/> reads every value, to find corruption.
-/// <c>ContentReader</c> omits versions, which differ between clusters. <c>EntryDigest</c> has only the dumps of a Redis server, and
-/// tolerates its clock. Silos of different versions exchange all but the last, so their definitions cannot change.
+/// Copies of a shard share their versions, so their fingerprints need not read the values. Clusters do not, so theirs hash the contents.
+/// <see cref="ContentDigest"/> keeps its own hash, because it is public API and <c>grid digest</c> compares it with those of older silos.
 /// </remarks>
 /// <param name="salt">A random number, so that a collision neither repeats in the next comparison nor can be prepared by a client.</param>
-internal readonly struct DeltaHasher(ulong salt)
+internal readonly struct EntryHasher(ulong salt)
 {
     /// <summary>A bijective function whose every output bit depends on every input bit.</summary>
     public static ulong Mix(ulong value)
@@ -31,6 +30,13 @@ internal readonly struct DeltaHasher(ulong salt)
     }
 
     public ulong FingerprintOf(ReadOnlySpan<byte> key, in EntryView entry) => FingerprintOf(key, EntryHeader.Of(entry));
+
+    /// <summary>Returns an entry's fingerprint from the hash of its items, without its version.</summary>
+    public ulong ContentFingerprintOf(ReadOnlySpan<byte> key, in EntryView entry, ulong contents)
+    {
+        ulong seed = Mix(Mix((salt ^ contents) + (ulong)entry.ExpiryUnixMs) + (ulong)entry.Type);
+        return XxHash3.HashToUInt64(key, (long)seed);
+    }
 
     public ulong HashOf(in Item item) =>
         XxHash3.HashToUInt64(item.Value, (long)(item.Key.IsEmpty ? salt : XxHash3.HashToUInt64(item.Key, (long)salt)));

@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace Grid.Node.Snapshots;
 
-/// <summary>Groups the steps of a delta sync into slices, each of which holds the copy's lock once.</summary>
-internal static class DeltaSlices
+/// <summary>Groups the steps of a comparison into slices, each of which holds the copy's lock once.</summary>
+internal static class StepSlices
 {
     /// <summary>250 µs. A step takes about a tenth of that.</summary>
     private static readonly long SliceTicks = Stopwatch.Frequency / 4000;

@@ -1,8 +1,7 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
-using Grid.Storage.Snapshots;
 
-namespace Grid.Replication.Delta;
+namespace Grid.Replication.Comparison;
 
 /// <summary>
 /// Divides the hash space into 2^<paramref name="Bits"/> equal ranges, by which copies and regions compare their entries. A step reads one
@@ -31,7 +30,7 @@ internal readonly record struct HashRanges(int Bits)
     public void Write(PooledBuffer buffer, long range)
     {
         buffer.WriteByte((byte)Bits);
-        buffer.WriteVarLong(range);
+        buffer.Advance(BufferFields.WriteVarLong(buffer.GetSpan(BufferFields.VarLongBytesMax), range));
     }
 
     /// <summary>Returns the number of ranges in the group that starts at <paramref name="range"/>.</summary>
@@ -42,8 +41,4 @@ internal readonly record struct HashRanges(int Bits)
     public ulong FirstHash(long range) => (ulong)range << 1 << (63 - Bits);
 
     public ulong LastHash(long range) => FirstHash(range) | (ulong.MaxValue >> Bits);
-
-    /// <summary>Passes the entries of consecutive ranges to a sink. A missing keyspace has none.</summary>
-    public void Visit(SnapshotKeyspace? keyspace, long first, int count, IRangeSink sink) =>
-        keyspace?.Read(FirstHash(first), LastHash(first + count - 1), sink);
 }
