@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Text;
+using Grid.Client.Commands;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
@@ -16,7 +17,9 @@ internal sealed class ShardSync(RegionPair pair, ShardWriter writer, ShardHead s
 {
     /// <summary>The size of the changes in one mutation, which keeps the shard responsive for other keyspaces.</summary>
     private const int BatchBytes = 256 << 10;
+    private const int MaxBytesInFlight = 1 << 20;
 
+    private readonly LoadWindow<Task> _inFlight = new(static call => new ValueTask(call));
     private readonly ShardReader _theirs = pair.Source.ReaderOf(source);
     private readonly ShardReader _ours = pair.Local.ReaderOf(local);
     private readonly ulong _salt = (ulong)Random.Shared.NextInt64();
@@ -75,6 +78,8 @@ internal sealed class ShardSync(RegionPair pair, ShardWriter writer, ShardHead s
             IEnumerable<EntryPrint> deleted = own.Where(entry => unknown.Contains(entry.Fingerprint) && !replaced!.Contains(HashOf(entry.Key)));
             await ApplyAsync(EncodeDeletes(page.Keyspace, deleted), null, cancellation);
         }
+
+        await _inFlight.FlushAsync();
     }
 
     private static byte[] EncodeDeletes(string keyspace, IEnumerable<EntryPrint> entries)
@@ -87,9 +92,8 @@ internal sealed class ShardSync(RegionPair pair, ShardWriter writer, ShardHead s
         return changes;
     }
 
-    private Task ApplyAsync(byte[] changes, HashSet<ulong>? keys, CancellationToken cancellation)
+    private ValueTask ApplyAsync(byte[] changes, HashSet<ulong>? keys, CancellationToken cancellation)
     {
-        List<Task> batches = [];
         int start = 0;
         for (SpanReader reader = new(changes); reader.Remaining > 0;)
         {
@@ -97,11 +101,12 @@ internal sealed class ShardSync(RegionPair pair, ShardWriter writer, ShardHead s
             keys?.Add(HashOf(named.Change.Key));
             if (reader.Position - start < BatchBytes && reader.Remaining > 0)
                 continue;
-            batches.Add(writer.FillAsync(source.Shard, changes.AsMemory(start..reader.Position), cancellation));
+            ReadOnlyMemory<byte> batch = changes.AsMemory(start..reader.Position);
+            _inFlight.Add(writer.FillAsync(source.Shard, batch, cancellation), batch.Length);
             start = reader.Position;
         }
 
-        return Task.WhenAll(batches);
+        return _inFlight.DrainAsync(MaxBytesInFlight);
     }
 
     private ulong HashOf(ReadOnlySpan<byte> key) => XxHash3.HashToUInt64(key, (long)_salt);

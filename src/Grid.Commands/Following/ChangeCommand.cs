@@ -11,7 +11,9 @@ namespace Grid.Commands.Following;
 /// <c>GRID.CHANGE changes [changes ...]</c> applies the <see cref="NamedChange"/> records of another cluster. They edit collections by
 /// rank and are not validated, so only a link can run it.
 /// </summary>
-/// <remarks>A region's sync uses it in place of <c>GRID.LOAD</c>, because later edits by rank need the source's items unchanged.</remarks>
+/// <remarks>
+/// A region's sync uses it too, instead of <see cref="Transfer.EntryPieces"/>: a source of version 0.3.0 sends its entries only as changes.
+/// </remarks>
 internal static class ChangeCommand
 {
     public static CommandSpec[] All => [new("GRID.CHANGE", -2, KeyAccess.Write | KeyAccess.Delete, Run) { Keys = (0, 0, 1) }];

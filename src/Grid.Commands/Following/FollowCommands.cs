@@ -60,6 +60,7 @@ internal static class FollowCommands
     }
 
     /// <summary><c>GRID.FILL changes</c> adds strings of a snapshot. It is valid only in a batch.</summary>
+    /// <remarks>Unlike a piece, it opens no entry, which would cost several times as much as storing a small string.</remarks>
     private static void Fill(CommandContext context, CommandArguments arguments)
     {
         if (!context.Transaction.IsFollowing)

@@ -1,7 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using Grid.Commands.Transactions;
-using Grid.Formats.Binary;
+using Grid.Commands.Transfer;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
@@ -12,8 +12,8 @@ namespace Grid.Commands.Relocation;
 
 /// <summary>The commands that move the keys of a frozen keyspace between shards. See src/docs/internals/metadata.md.</summary>
 /// <remarks>
-/// They need no permission, because their first argument is the token of the run, which only silos know. Unlike <c>GRID.LOAD</c>, they can
-/// therefore store a piece's items and expiry exactly as the other shard had them, without validating or rebuilding anything.
+/// They need no permission, because their first argument is the token of the run, which only silos know. A client can send
+/// <c>GRID.PIECE</c> and <c>GRID.LOAD</c>, so those cannot reach a frozen keyspace or a key in the wrong shard.
 /// </remarks>
 /// <param name="shardOf">Returns the shard of a key under a placement.</param>
 internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
@@ -68,20 +68,10 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
         {
             CollectionPiece piece = CollectionPiece.ReadMoved(arguments[i]);
             Entry? staged = piece is { IsFirst: true, IsLast: true } ? null : transaction.OpenStaged(XxHash128.Hash(piece.Key));
-            if (staged is not null)
-            {
-                Store(staged, piece);
-                staged.SetExpiry(context.NowMs + Transaction.StagedLifetimeMs);
-            }
-
-            if (!piece.IsLast)
-                continue;
             Entry entry = transaction.OpenForRelocation(keyspace, piece.Key);
-            if (staged is null)
-                Store(entry, piece);
-            else
-                entry.TakeCollection(staged);
-            entry.SetExpiry(transaction.ToWall(piece.ExpiryUnixMs));
+            piece = piece with { ExpiryUnixMs = transaction.ToWall(piece.ExpiryUnixMs) };
+            if (!EntryPieces.TryLoad(context, piece, entry, staged, isTrusted: true))
+                throw new CommandException($"TRYAGAIN The earlier pieces of '{CommandException.Quote(piece.Key)}' have expired");
         }
 
         context.Reply.Ok();
@@ -104,24 +94,12 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
         marker.SetExpiry(context.NowMs + Transaction.StagedLifetimeMs);
     }
 
-    private static void Store(Entry entry, in CollectionPiece piece)
+    private static CollectionPiece ReadString(Entry entry)
     {
-        if (piece.Type == EntryType.String)
-        {
-            entry.SetString(piece.Items);
-            return;
-        }
-
-        if (piece.IsFirst)
-            entry.Delete();
-        Collection collection = entry.FindOrCreate(piece.Type);
-        if (collection.Count != piece.TotalItems - piece.CountItems())
-            throw new CommandException($"TRYAGAIN The earlier pieces of '{CommandException.Quote(piece.Key)}' have expired");
-        for (SpanReader items = new(piece.Items); items.Remaining > 0;)
-        {
-            Item item = Item.Read(ref items);
-            collection.Insert(collection.Count, item.Key, item.Value);
-        }
+        entry.TryGetString(out ReadOnlySpan<byte> value);
+        return value.Length <= MaxStringBytes
+            ? new() { Key = entry.Key, Type = EntryType.String, Version = entry.Version, IsFirst = true, IsLast = true, Items = value }
+            : throw CommandException.Limit($"the string '{CommandException.Quote(entry.Key)}' has more than {MaxStringBytes} bytes");
     }
 
     /// <summary>
@@ -172,46 +150,18 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
                 continue;
             }
 
-            PooledBuffer piece = context.Transaction.Scratch.Buffer();
-            bool isLast = WritePiece(entry, rank, piece);
-            reply.Bulk(piece.Span);
-            if (!isLast)
+            CollectionPiece piece = entry.Type == EntryType.String
+                ? ReadString(entry)
+                : EntryPieces.Read(context.Transaction, entry, rank, maxItems: int.MaxValue, ReadBytes);
+            PooledBuffer bytes = PooledBuffer.Rent(piece.Key.Length + piece.Items.Length + 64);
+            (piece with { ExpiryUnixMs = entry.StoredExpiry }).Write(bytes);
+            reply.Bulk(bytes.Span);
+            bytes.Release();
+            if (!piece.IsLast)
                 break;
         }
 
         reply.EndArray(array, count);
-    }
-
-    /// <returns>Whether the piece is the entry's last.</returns>
-    private bool WritePiece(Entry entry, long rank, PooledBuffer buffer)
-    {
-        CollectionPiece piece = new()
-        {
-            Key = entry.Key,
-            Type = entry.Type!.Value,
-            Version = entry.Version,
-            ExpiryUnixMs = entry.StoredExpiry,
-            IsFirst = rank == 0,
-        };
-        if (piece.Type == EntryType.String)
-        {
-            entry.TryGetString(out ReadOnlySpan<byte> value);
-            if (value.Length > MaxStringBytes)
-                throw CommandException.Limit($"the string '{CommandException.Quote(entry.Key)}' has more than {MaxStringBytes} bytes");
-            (piece with { Items = value, IsLast = true }).Write(buffer);
-            return true;
-        }
-
-        Collection collection = entry.Find(piece.Type)!;
-        long end = rank;
-        for (long bytes = 0; end < collection.Count && bytes < ReadBytes; end++)
-            bytes += collection[end].PackedLength;
-
-        // The items end the piece, so they can be appended to it.
-        (piece with { TotalItems = end, IsLast = end >= collection.Count }).Write(buffer);
-        for (; rank < end; rank++)
-            collection[rank].Write(buffer);
-        return end >= collection.Count;
     }
 
     private sealed class MisplacedKeys(Func<ReadOnlySpan<byte>, int> targetOf, int ownShard, RespWriter page) : IEntrySink

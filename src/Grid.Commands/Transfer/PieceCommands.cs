@@ -1,8 +1,6 @@
 using System.IO.Hashing;
 using System.Text;
 using Grid.Commands.Transactions;
-using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
@@ -32,21 +30,9 @@ internal static class PieceCommands
             return;
         }
 
-        PooledBuffer items = context.Transaction.Scratch.Buffer();
-        long end = first;
-        while (end < collection.Count && end - first < PieceBuilder.MaxItems && items.Length < PieceBuilder.MaxBytes)
-            collection[end++].Write(items);
-        context.Reply.Bulk(new CollectionPiece
-        {
-            Key = entry.Key,
-            Type = type,
-            ExpiryUnixMs = entry.ExpiresAtMs,
-            Version = entry.Version,
-            TotalItems = collection.Count,
-            IsFirst = first == 0,
-            IsLast = end == collection.Count,
-            Items = items.Span,
-        }.ToArray(wallAheadMs: context.NowMs - context.Transaction.FromWall(context.NowMs)));
+        CollectionPiece piece = EntryPieces.Read(context.Transaction, entry, first, PieceBuilder.MaxItems, PieceBuilder.MaxBytes);
+        long wallAheadMs = context.NowMs - context.Transaction.FromWall(context.NowMs);
+        context.Reply.Bulk((piece with { ExpiryUnixMs = entry.ExpiresAtMs, TotalItems = collection.Count }).ToArray(wallAheadMs));
     }
 
     /// <summary>
@@ -58,26 +44,21 @@ internal static class PieceCommands
         CollectionPiece piece = CollectionPiece.Read(arguments[2]);
         Entry entry = context.Transaction.OpenLocal(context.Keyspace, arguments[1]);
         context.Reply.Ok();
-        if (FindStaged(context, entry, piece) is not { } staged)
-        {
-            Add(context, entry, entry.Key, piece);
-            if (piece.IsLast && piece.ExpiryUnixMs != 0)
-                entry.SetExpiry(piece.ExpiryUnixMs);
-            return;
-        }
+        Entry? staged = FindStaged(context, entry, piece);
 
         // A string in place of the staged collection records that the load is complete.
-        if (piece.IsLast && staged.Type == EntryType.String)
+        if (piece.IsLast && staged?.Type == EntryType.String)
             return;
-        Add(context, staged, entry.Key, piece);
-        if (piece.IsLast)
+        if (!EntryPieces.TryLoad(context, piece, entry, staged, isTrusted: false))
         {
-            entry.TakeCollection(staged);
-            Transaction transaction = context.Transaction;
-            entry.SetExpiry(piece.ExpiryUnixMs != 0 ? piece.ExpiryUnixMs : transaction.ToWall(transaction.DefaultExpiry(entry.Keyspace)));
-            staged.SetString([]);
+            throw new CommandException(
+                $"ERR the load of the collection '{CommandException.Quote(entry.Key)}' was interrupted: its earlier pieces have expired, " +
+                "or were changed during an upgrade. Load it again");
         }
 
+        if (!piece.IsLast || staged is null)
+            return;
+        staged.SetString([]);
         staged.SetExpiry(context.NowMs + Transaction.StagedLifetimeMs);
     }
 
@@ -109,23 +90,5 @@ internal static class PieceCommands
         hash.Append(Encoding.UTF8.GetBytes($"{context.Principal} {entry.Keyspace} "));
         hash.Append(entry.Key);
         return context.Transaction.OpenStaged(hash.GetCurrentHash());
-    }
-
-    private static void Add(CommandContext context, Entry entry, ReadOnlySpan<byte> key, in CollectionPiece piece)
-    {
-        long added = 0;
-        for (SpanReader items = new(piece.Items); items.Remaining > 0;)
-            added += PieceBuilder.StoredItems(piece.Type, Item.Read(ref items));
-        Collection? collection = piece.IsFirst ? CollectionLoader.Create(entry, piece.Type) : entry.Find(piece.Type);
-        if (collection?.Count == piece.TotalItems - added)
-        {
-            CollectionLoader.Add(context, collection, piece.Type, piece.Items);
-        }
-        else if (piece.IsFirst || collection?.Count != piece.TotalItems)
-        {
-            throw new CommandException(
-                $"ERR the load of the collection '{CommandException.Quote(key)}' was interrupted: its earlier pieces have expired, or " +
-                "were changed during an upgrade. Load it again");
-        }
     }
 }

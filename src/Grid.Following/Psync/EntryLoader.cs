@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Grid.Client.Commands;
 using Grid.Commands.Transactions;
 using Grid.Following.Links;
 using Grid.Formats.Aof;
@@ -37,10 +38,9 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     /// <summary>The number of batches that each shard has been sent since the last flush.</summary>
     private readonly long[] _sent;
     private readonly Queue<FollowBatch> _full = new();
-    private readonly Queue<(Task Call, int Bytes)> _inFlight = new();
+    private readonly LoadWindow<Task> _inFlight = new(static call => new ValueTask(call));
     private readonly ReusableBuffer _command = new();
     private readonly PieceBuilder _pieces;
-    private long _bytesInFlight;
     private long _items;
     private string? _keyspace;
     private bool _isSet;
@@ -191,10 +191,8 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
     {
         while (_full.TryDequeue(out FollowBatch? batch))
         {
-            // An empty batch must be awaited too.
-            _inFlight.Enqueue((_target.ApplyAsync(batch, cancellation), batch.Bytes + 1));
-            _bytesInFlight += batch.Bytes + 1;
-            await WaitAsync(MaxBytesInFlight).ConfigureAwait(false);
+            _inFlight.Add(_target.ApplyAsync(batch, cancellation), batch.Bytes);
+            await _inFlight.DrainAsync(MaxBytesInFlight).ConfigureAwait(false);
         }
     }
 
@@ -208,21 +206,11 @@ internal sealed class EntryLoader : IRdbCollectionHandler, IRdbFunctionHandler
         }
 
         await SendAsync(cancellation).ConfigureAwait(false);
-        await WaitAsync(maxBytes: 0).ConfigureAwait(false);
+        await _inFlight.FlushAsync().ConfigureAwait(false);
     }
 
     /// <summary>Returns 0 for never, which an expiry in the past must not become.</summary>
     private static long ExpiryOf(long? expiryUnixMs) => expiryUnixMs is { } expiry ? Math.Max(expiry, 1) : 0;
-
-    private async ValueTask WaitAsync(long maxBytes)
-    {
-        while (_bytesInFlight > maxBytes)
-        {
-            (Task call, int bytes) = _inFlight.Dequeue();
-            await call.ConfigureAwait(false);
-            _bytesInFlight -= bytes;
-        }
-    }
 
     private bool Accepts(ReadOnlySpan<byte> key)
     {

@@ -92,6 +92,7 @@ internal sealed class KeyMover(IShardCaller shards, string token)
         while (cursor != 0);
     }
 
+    /// <summary>It needs no <see cref="LoadWindow{TWrite}"/>, because it waits for each read's pieces before it reads more.</summary>
     private async Task CopyAsync(int shard, List<MisplacedKey> keys, CancellationToken cancellation)
     {
         for (Position position = default; position.Index < keys.Count;)

@@ -86,8 +86,8 @@ internal sealed class RestoreRun(BackupDirectory directory, BackupManifest backu
         try
         {
             Restorer restorer = new(writer, report, settings, time);
-            await new ShardBackupReader(files).ReadAsync(shard, restorer, () => new ValueTask(writer.DrainAsync()), token);
-            await writer.DrainAsync(0, 0);
+            await new ShardBackupReader(files).ReadAsync(shard, restorer, writer.DrainAsync, token);
+            await writer.FlushAsync();
         }
         catch
         {

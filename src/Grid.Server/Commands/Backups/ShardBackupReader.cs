@@ -2,6 +2,7 @@ using Grid.Client;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
+using Grid.Formats.Queries;
 using Grid.Formats.Snapshots;
 using Grid.Server.Commands.Transfer;
 
@@ -140,7 +141,7 @@ internal sealed class ShardBackupReader(BackupFileReader files)
                 .GroupBy(static entry => entry.Changes.MovedFrom!.Value.Keyspace)
                 .ToDictionary(
                     static group => group.Key,
-                    static group => group.ToDictionary(static entry => entry.Changes.MovedFrom!.Value.Key, ByteKeys.Comparer));
+                    static group => group.ToDictionary(static entry => entry.Changes.MovedFrom!.Value.Key, ByteOrder.Instance));
             return _moved.Count > 0;
         }
 

@@ -2,7 +2,7 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
-using Grid.Server.Commands.Transfer;
+using Grid.Formats.Queries;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -148,7 +148,7 @@ internal sealed class ShardChanges
 
     private sealed class Keyspace
     {
-        private readonly Dictionary<byte[], EntryChanges> _changes = new(ByteKeys.Comparer);
+        private readonly Dictionary<byte[], EntryChanges> _changes = new(ByteOrder.Instance);
         private Dictionary<byte[], EntryChanges>.AlternateLookup<ReadOnlySpan<byte>> _byBytes;
 
         public Keyspace() => _byBytes = _changes.GetAlternateLookup<ReadOnlySpan<byte>>();

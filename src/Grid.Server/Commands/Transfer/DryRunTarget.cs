@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Collections;
+using Grid.Formats.Queries;
 using Microsoft.Win32.SafeHandles;
 
 namespace Grid.Server.Commands.Transfer;
@@ -68,7 +69,7 @@ internal sealed class DryRunTarget : IImportTarget, IDisposable
         if (_keyspaces.TryGetValue(name, out Dictionary<byte[], Stored>? entries))
             return entries;
         Checks.KeyspaceName(name);
-        return _keyspaces[name] = new Dictionary<byte[], Stored>(ByteKeys.Comparer);
+        return _keyspaces[name] = new Dictionary<byte[], Stored>(ByteOrder.Instance);
     }
 
     private Extent Append(ReadOnlySpan<byte> bytes)

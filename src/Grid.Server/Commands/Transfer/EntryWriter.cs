@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 
@@ -24,9 +25,7 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
 
     /// <summary>The collections of several pieces whose last piece has not been acknowledged, in order.</summary>
     private readonly List<(string Keyspace, byte[] Key)> _unfinished = [];
-    private readonly Queue<Pending> _pending = new();
     private readonly CancellationTokenSource _stop = new();
-    private long _pendingBytes;
 
     /// <summary>The write of the latest piece of a collection, including its retries.</summary>
     private Task _lastPiece = Task.CompletedTask;
@@ -38,6 +37,8 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
         Piece,
         LastPiece,
     }
+
+    private LoadWindow<Pending> Window => field ??= new LoadWindow<Pending>(CompleteAsync);
 
     /// <summary>Starts writing a string.</summary>
     public void Set(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long? expiryUnixMs)
@@ -65,8 +66,7 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
             FinishesLoad = piece is { IsFirst: false, IsLast: true },
         };
         _lastPiece = LoadAsync(write, piece.IsFirst ? Task.CompletedTask : _lastPiece);
-        _pending.Enqueue(write with { Task = new ValueTask(_lastPiece) });
-        _pendingBytes += bytes.Length;
+        Window.Add(write with { Task = new ValueTask(_lastPiece) }, bytes.Length);
     }
 
     /// <summary>
@@ -74,7 +74,7 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     /// </summary>
     public async Task DropUnfinishedAsync()
     {
-        await DrainAsync(0, 0);
+        await FlushAsync();
         foreach ((string keyspace, byte[] key) in _unfinished)
         {
             if (!await RetryAsync(() => target.UnloadAsync(keyspace, key, _load, _stop.Token)))
@@ -87,21 +87,21 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     /// <summary>Reads a string after all pending writes have completed.</summary>
     public async ValueTask<GridEntry<byte[]>> GetAsync(string keyspace, ReadOnlyMemory<byte> key)
     {
-        await DrainAsync(0, 0);
+        await FlushAsync();
         return await RetryAsync(() => target.GetAsync(keyspace, key.Span, _stop.Token));
     }
 
     /// <summary>Reads a piece of a collection after all pending writes have completed.</summary>
     public async ValueTask<byte[]?> ReadPieceAsync(string keyspace, ReadOnlyMemory<byte> key, long rank)
     {
-        await DrainAsync(0, 0);
+        await FlushAsync();
         return await RetryAsync(() => target.ReadPieceAsync(keyspace, key.Span, rank, _stop.Token));
     }
 
     /// <summary>Lists keys after all pending writes have completed.</summary>
     public async Task<List<byte[]>> FindKeysAsync(string keyspace, Func<ReadOnlyMemory<byte>, bool> isWanted)
     {
-        await DrainAsync(0, 0);
+        await FlushAsync();
         List<byte[]> found = [];
         await foreach (ReadOnlyMemory<byte> key in target.KeysAsync(keyspace, _stop.Token))
         {
@@ -113,23 +113,10 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     }
 
     /// <summary>Waits until the writes in flight are within the configured limits.</summary>
-    public Task DrainAsync() => DrainAsync(settings.Concurrency, settings.BytesOutstandingMax);
+    public ValueTask DrainAsync() => Window.DrainAsync(settings.BytesOutstandingMax, settings.Concurrency);
 
-    /// <summary>Waits until the writes in flight are within the given limits.</summary>
-    public async Task DrainAsync(int operationsMax, long bytesMax)
-    {
-        while (_pending.Count > operationsMax || (_pendingBytes > bytesMax && _pending.Count > 0))
-        {
-            Pending write = _pending.Dequeue();
-            await SettleAsync(write);
-            _pendingBytes -= write.Bytes.Length;
-            report.Bytes += write.Kind == WriteKind.Delete ? 0 : write.Bytes.Length;
-            report.Written += write.CompletesEntry ? 1 : 0;
-            if (write.FinishesLoad)
-                _unfinished.RemoveAt(0);
-            write.Bytes.Release();
-        }
-    }
+    /// <summary>Waits for all writes in flight.</summary>
+    public ValueTask FlushAsync() => Window.FlushAsync();
 
     /// <summary>Cancels all pending and future writes.</summary>
     public void Stop() => _stop.Cancel();
@@ -140,7 +127,7 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     public async Task AbandonAsync()
     {
         await _stop.CancelAsync();
-        while (_pending.TryDequeue(out Pending write))
+        foreach (Pending write in Window.Abandon())
         {
             try
             {
@@ -177,9 +164,8 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
         bytes.Write(value);
         Pending write = new(keyspace, bytes, key.Length, expiry, kind);
 #pragma warning disable CA2012 // The task is awaited exactly once, when it is dequeued.
-        _pending.Enqueue(write with { Task = Start(write) });
+        Window.Add(write with { Task = Start(write) }, bytes.Length);
 #pragma warning restore CA2012
-        _pendingBytes += bytes.Length;
     }
 
     private ValueTask Start(in Pending write)
@@ -200,7 +186,7 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
         await WriteAsync(write, firstAttempt: 1);
     }
 
-    private async Task SettleAsync(Pending write)
+    private async ValueTask CompleteAsync(Pending write)
     {
         try
         {
@@ -211,6 +197,12 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
             report.CountRepeated();
             await WriteAsync(write, firstAttempt: 2);
         }
+
+        report.Bytes += write.Kind == WriteKind.Delete ? 0 : write.Bytes.Length;
+        report.Written += write.CompletesEntry ? 1 : 0;
+        if (write.FinishesLoad)
+            _unfinished.RemoveAt(0);
+        write.Bytes.Release();
     }
 
     private async Task WriteAsync(Pending write, int firstAttempt) => await RetryAsync(

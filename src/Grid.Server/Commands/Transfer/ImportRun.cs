@@ -374,7 +374,7 @@ internal sealed class ImportRun : IRdbCollectionHandler, IDisposable
 
     private async Task FinishAsync()
     {
-        await _writer.DrainAsync(0, 0);
+        await _writer.FlushAsync();
         if (_replayer is not null)
             await _store!.FinishAsync();
     }

@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using Grid.Client;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
+using Grid.Formats.Queries;
 using Grid.Storage;
 
 namespace Grid.Server.Commands.Transfer;
@@ -129,7 +130,7 @@ internal sealed class ReplayStore(EntryWriter writer, Func<int, string> keyspace
                 await writer.DrainAsync();
             }
 
-            await writer.DrainAsync(0, 0);
+            await writer.FlushAsync();
             _databases.Remove(database);
         }
     }
@@ -139,7 +140,7 @@ internal sealed class ReplayStore(EntryWriter writer, Func<int, string> keyspace
     public async Task WriteRoundAsync(bool isLast = false)
     {
         // Direct writes of the same keys may still be in flight.
-        await writer.DrainAsync(0, 0);
+        await writer.FlushAsync();
         foreach ((int database, Database keys) in _databases)
         {
             foreach (byte[] key in isLast ? [.. keys.Used, .. keys.Kept.Keys] : keys.Used.ToArray())
@@ -152,7 +153,7 @@ internal sealed class ReplayStore(EntryWriter writer, Func<int, string> keyspace
         }
 
         (_bytes, _keys) = (0, 0);
-        await writer.DrainAsync(0, 0);
+        await writer.FlushAsync();
     }
 
     /// <summary>Writes the last round and computes the final entry counts.</summary>
@@ -263,10 +264,10 @@ internal sealed class ReplayStore(EntryWriter writer, Func<int, string> keyspace
     private sealed class Database
     {
         /// <summary>The keys of the next round. The engine has their current state.</summary>
-        public HashSet<byte[]> Used { get; } = new(ByteKeys.Comparer);
+        public HashSet<byte[]> Used { get; } = new(ByteOrder.Instance);
 
         /// <summary>The other keys that are in the engine: large collections, and expired entries with their sizes.</summary>
-        public Dictionary<byte[], long> Kept { get; } = new(ByteKeys.Comparer);
+        public Dictionary<byte[], long> Kept { get; } = new(ByteOrder.Instance);
 
         /// <summary>The hashes of the keys that belong to the import. Unless such a key is in the engine, its entry is in the cluster.</summary>
         public HashSet<ulong> Written { get; } = [];
