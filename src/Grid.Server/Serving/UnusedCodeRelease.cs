@@ -1,3 +1,4 @@
+using Grid.Formats;
 using Grid.Node.Time;
 using Grid.Silo.Copies;
 using Grid.Silo.Time;
@@ -14,17 +15,16 @@ internal sealed partial class UnusedCodeRelease(TimeProvider time, ILogger<Unuse
     /// <summary>The ticks between unmapping and eviction, in which the silo maps the code of its background work again.</summary>
     public const int TicksUntilEviction = 2;
 
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(IdleCompaction.IdleSeconds);
+
     /// <summary>
     /// The JIT compiler reads assemblies for minutes after the start, so the first releases are close together. The pause doubles up to an
     /// hour, so that occasional work does not keep reading its code from disk.
     /// </summary>
-    private const int FirstPauseTicks = 2;
-    private const int MaxPauseTicks = 3600 / IdleCompaction.IdleSeconds;
-
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(IdleCompaction.IdleSeconds);
+    private static readonly Backoff Pauses = new(2 * Period, TimeSpan.FromHours(1));
 
     private TimeSpan? _lastCpuTime;
-    private int _pauseTicks = FirstPauseTicks;
+    private int _releases;
     private int _ticksToWait;
     private bool _isUnmapped;
 
@@ -68,8 +68,7 @@ internal sealed partial class UnusedCodeRelease(TimeProvider time, ILogger<Unuse
     {
         Pages.Evict();
         _isUnmapped = false;
-        _ticksToWait = _pauseTicks;
-        _pauseTicks = Math.Min(2 * _pauseTicks, MaxPauseTicks);
+        _ticksToWait = (int)(Pauses.GetDelay(++_releases) / Period);
         long mappedBytes = Process.MappedFileBytes;
         LogReleased(mappedBytes);
     }
