@@ -15,7 +15,6 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
     private const int MarkBytes = 40;
     private const int MaxHeaderBytes = 1024;
 
-    private readonly List<byte> _header = [];
     private readonly VcsFrameReader _frame = new(VcsStreamKind.Snapshot);
     private readonly RdbReader _rdb = new(handler, new RdbReaderOptions
     {
@@ -26,6 +25,7 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
         AllowNewerVersions = true,
     });
 
+    private RespScanner _header;
     private ReadOnlyMemory<byte> _mark;
     private State _state;
 
@@ -57,22 +57,25 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
 
     public void Dispose()
     {
+        _header.Trim();
         _frame.Dispose();
         _rdb.Dispose();
     }
 
     private bool ReadHeader(ref ReadOnlyMemory<byte> input)
     {
-        int end = input.Span.IndexOf((byte)'\n');
-        _header.AddRange(end < 0 ? input.Span : input.Span[..end]);
-        input = end < 0 ? default : input[(end + 1)..];
-        if (_header.Count > MaxHeaderBytes)
+        if (input.IsEmpty)
+            return false;
+        ReadOnlySpan<byte> rest = input.Span;
+        RespToken token = _header.Read(ref rest, out ReadOnlySpan<byte> line);
+        input = input[^rest.Length..];
+        if (line.Length > MaxHeaderBytes)
             throw new IOException("The source's snapshot has no header.");
 
         // A primary sends empty lines while it writes the snapshot to its disk.
-        if (end < 0 || _header.Count == 0)
-            return end >= 0;
-        ReadOnlySpan<byte> line = _header.ToArray().AsSpan().TrimEnd((byte)'\r');
+        if (token != RespToken.Line || line.IsEmpty)
+            return token == RespToken.Line;
+        line = line.TrimEnd((byte)'\r');
         if (line.StartsWith("$EOF:"u8) && line.Length == "$EOF:"u8.Length + MarkBytes)
             _mark = line[^MarkBytes..].ToArray();
         else if (line.StartsWith((byte)'$') && NumberText.TryParse(line[1..], out long length) && length > 0)
@@ -111,7 +114,8 @@ internal sealed class SnapshotDecoder(IRdbHandler handler) : IDisposable
         int count = Math.Min(input.Length, _mark.Length);
         if (!input.Span[..count].SequenceEqual(_mark.Span[..count]))
             throw new IOException("The source's snapshot is not followed by its end mark.");
-        (input, _mark) = (input[count..], _mark[count..]);
+        input = input[count..];
+        _mark = _mark[count..];
         _state = _mark.IsEmpty ? State.Done : State.Mark;
         return false;
     }

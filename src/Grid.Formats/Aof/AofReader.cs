@@ -1,3 +1,5 @@
+using Grid.Formats.Commands;
+
 namespace Grid.Formats.Aof;
 
 /// <summary>
@@ -6,24 +8,24 @@ namespace Grid.Formats.Aof;
 /// </summary>
 /// <remarks>
 /// Memory grows only as data arrives. Arguments over the limits are counted but not stored. After an error, every call throws it again. Not
-/// thread-safe. It is separate from the Redis port's request parser, which would run a corrupt line as an inline command, refuses large
-/// arguments, and does not know the offset of an error.
+/// thread-safe.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AofReader
 {
-    private const long CountMax = int.MaxValue;
+    private const long MaxCount = int.MaxValue;
+    private const long MaxLength = long.MaxValue / 16;
 
     private readonly Func<string, PayloadException> _fail;
     private readonly int _argumentBytesMax;
     private readonly int _commandBytesMax;
     private PayloadException? _error;
-    private State _state;
-    private long _number;
-    private int _digits;
+    private RespScanner _scanner;
     private int _argumentsLeft;
-    private long _bytesLeft;
-    private bool _keep;
+    private bool _keepsArgument;
+
+    /// <summary>The offset of the last line.</summary>
+    private long _lineStart;
 
     /// <summary>Creates a reader for one file.</summary>
     /// <param name="argumentBytesMax">The maximum size of a stored argument, in bytes. Default: 64 MiB.</param>
@@ -41,18 +43,6 @@ public sealed class AofReader
         _fail = fail ?? (detail => new AofFormatException(PayloadFault.Corrupt, detail, BytesConsumed));
     }
 
-    private enum State
-    {
-        Begin,
-        Annotation,
-        Count,
-        Dollar,
-        Length,
-        Bytes,
-        Return,
-        LineFeed,
-    }
-
     /// <summary>The most recently read command.</summary>
     public LoggedCommand Command { get; } = new();
 
@@ -60,7 +50,7 @@ public sealed class AofReader
     public long BytesConsumed { get; private set; }
 
     /// <summary>Whether the reader is at a command boundary.</summary>
-    public bool IsBetweenCommands => _state == State.Begin;
+    public bool IsBetweenCommands => _argumentsLeft == 0 && _scanner.IsAtLineStart;
 
     /// <summary>Consumes bytes from <paramref name="input"/> until a command is complete.</summary>
     /// <returns>True if <see cref="Command"/> is ready; false if more input is needed.</returns>
@@ -69,118 +59,123 @@ public sealed class AofReader
     {
         if (_error is not null)
             throw _error;
-        while (input.Length > 0)
+        while (!input.IsEmpty)
         {
-            int taken = _state == State.Bytes ? TakeBytes(input) : 1;
-            bool whole = _state != State.Bytes && Take(input[0]);
-            if (_state == State.Bytes && _bytesLeft == 0)
-                _state = State.Return;
-            BytesConsumed += taken;
-            input = input[taken..];
-            if (whole)
+            if (_scanner.IsAtLineStart)
+            {
+                if (_argumentsLeft > 0 && TakeShortArguments(ref input))
+                    return true;
+                if (input.IsEmpty)
+                    break;
+                _lineStart = BytesConsumed;
+            }
+
+            int available = input.Length;
+            RespToken token = _scanner.Read(ref input, out ReadOnlySpan<byte> bytes);
+            BytesConsumed += available - input.Length;
+            if (Take(token, bytes))
+                return true;
+        }
+
+        _scanner.Trim();
+        return false;
+    }
+
+    /// <returns>Whether the arguments complete the command.</returns>
+    private bool TakeShortArguments(ref ReadOnlySpan<byte> input)
+    {
+        while (RespScanner.ReadShortString(input, out ReadOnlySpan<byte> argument) is > 0 and var size)
+        {
+            BeginArgument(argument.Length);
+            if (_keepsArgument)
+                Command.Append(argument);
+            input = input[size..];
+            BytesConsumed += size;
+            if (--_argumentsLeft == 0)
                 return true;
         }
 
         return false;
     }
 
-    private int TakeBytes(ReadOnlySpan<byte> input)
+    /// <returns>Whether the token completes a command.</returns>
+    private bool Take(RespToken token, ReadOnlySpan<byte> bytes)
     {
-        int taken = (int)Math.Min(_bytesLeft, input.Length);
-        if (_keep)
-            Command.Append(input[..taken]);
-        _bytesLeft -= taken;
-        return taken;
-    }
-
-    /// <summary>Consumes a framing byte.</summary>
-    /// <returns>Whether the byte completes a command.</returns>
-    private bool Take(byte value)
-    {
-        switch (_state)
+        switch (token)
         {
-            case State.Begin:
-                _state = value switch
-                {
-                    (byte)'*' => State.Count,
-                    (byte)'#' => State.Annotation,
-                    _ => throw Fail($"expected '*' at the start of a command, found 0x{value:x2}"),
-                };
-                return false;
-            case State.Annotation:
-                if (value == '\n')
-                    _state = State.Begin;
-                return false;
-            case State.Count:
-                if (!TakeDigit(value, CountMax))
-                    return false;
-                if (_argumentsLeft == 0)
-                    throw Fail("a command has no name");
-                Command.Begin(_argumentsLeft);
-                _state = State.Dollar;
-                return false;
-            case State.Dollar:
-                if (value != '$')
-                    throw Fail($"expected '$' at the start of an argument, found 0x{value:x2}");
-                _state = State.Length;
-                return false;
-            case State.Length:
-                if (TakeDigit(value, long.MaxValue / 16))
-                    BeginArgument();
-                return false;
-            case State.Return:
-                Expect(value, '\r');
-                _state = State.LineFeed;
-                return false;
+            case RespToken.PartialString or RespToken.StringEnd:
+                if (_keepsArgument)
+                    Command.Append(bytes);
+                return token == RespToken.StringEnd && --_argumentsLeft == 0;
+            case RespToken.MissingLineBreak:
+                throw Fail(BytesConsumed, "an argument is longer than its declared length");
             default:
-                Expect(value, '\n');
-                _state = --_argumentsLeft == 0 ? State.Begin : State.Dollar;
-                return _argumentsLeft == 0;
+                TakeLine(token, bytes);
+                return false;
         }
     }
 
-    /// <summary>Consumes one byte of a line that holds a number.</summary>
-    /// <returns>True at the end of the line.</returns>
-    private bool TakeDigit(byte value, long max)
+    /// <summary>Checks even a partial line, so that a corrupt end of a file is not mistaken for a truncated command.</summary>
+    private void TakeLine(RespToken token, ReadOnlySpan<byte> line)
     {
-        if (value is >= (byte)'0' and <= (byte)'9' && _digits >= 0)
+        bool isAnnotation = _argumentsLeft == 0 && line.StartsWith((byte)'#');
+        long number = isAnnotation ? 0 : ParseHeader(line, isComplete: token == RespToken.Line);
+        if (token == RespToken.LineTooLong)
+            throw Fail(_lineStart, $"a line has more than {RespScanner.MaxLineBytes} bytes");
+        if (isAnnotation || token == RespToken.PartialLine)
+            return;
+        if (_argumentsLeft > 0)
         {
-            _number = _number * 10 + value - '0';
-            _digits++;
-            if (_number > max)
-                throw Fail($"the number {_number} is out of range");
-            return false;
+            BeginArgument(number);
+            _scanner.BeginString(number);
+            return;
         }
 
-        if (value == '\r' && _digits > 0)
+        if (number == 0)
+            throw Fail(_lineStart + line.Length, "a command has no name");
+        _argumentsLeft = (int)number;
+        Command.Begin(_argumentsLeft);
+    }
+
+    /// <summary>Returns a count or a length. It reads each digit itself, because an error must name the first wrong byte.</summary>
+    private long ParseHeader(ReadOnlySpan<byte> line, bool isComplete)
+    {
+        bool isCount = _argumentsLeft == 0;
+        if (!line.StartsWith((byte)(isCount ? RespType.Array : RespType.Bulk)))
+            throw Unexpected(line, 0, isCount ? "'*' at the start of a command" : "'$' at the start of an argument");
+        long number = 0;
+        int end = 1;
+        for (; end < line.Length && char.IsAsciiDigit((char)line[end]); end++)
         {
-            _digits = -1;
-            return false;
+            number = (10 * number) + (line[end] - '0');
+            if (number > (isCount ? MaxCount : MaxLength))
+                throw Fail(_lineStart + end, $"the number {number} is out of range");
         }
 
-        if (value != '\n' || _digits != -1)
-            throw Fail($"expected a number and a line end, found 0x{value:x2}");
-        if (_state == State.Count)
-            _argumentsLeft = (int)_number;
-        else
-            _bytesLeft = _number;
-        _number = 0;
-        _digits = 0;
-        return true;
+        bool hasReturn = end > 1 && line[end..].StartsWith((byte)'\r');
+        int validBytes = hasReturn ? end + 1 : end;
+        if (validBytes < line.Length || (isComplete && !hasReturn))
+            throw Unexpected(line, validBytes, "a number and a line end");
+        return number;
     }
 
-    private void BeginArgument()
+    private void BeginArgument(long length)
     {
-        _keep = _bytesLeft <= _argumentBytesMax && _bytesLeft <= _commandBytesMax - Command.BytesKept && Command.Count - _argumentsLeft < LoggedCommand.ArgumentsKeptMax;
-        Command.BeginArgument(_bytesLeft, _keep);
-        _state = _bytesLeft == 0 ? State.Return : State.Bytes;
+        _keepsArgument = length <= _argumentBytesMax
+            && length <= _commandBytesMax - Command.BytesKept
+            && Command.Count - _argumentsLeft < LoggedCommand.ArgumentsKeptMax;
+        Command.BeginArgument(length, _keepsArgument);
     }
 
-    private void Expect(byte value, char expected)
+    private PayloadException Unexpected(ReadOnlySpan<byte> line, int index, string expected)
     {
-        if (value != expected)
-            throw Fail("an argument is longer than its declared length");
+        byte found = index < line.Length ? line[index] : (byte)'\n';
+        return Fail(_lineStart + index, $"expected {expected}, found 0x{found:x2}");
     }
 
-    private PayloadException Fail(string detail) => _error = _fail(detail);
+    private PayloadException Fail(long offset, string detail)
+    {
+        BytesConsumed = offset;
+        return _error = _fail(detail);
+    }
 }

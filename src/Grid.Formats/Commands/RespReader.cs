@@ -73,7 +73,10 @@ internal readonly ref struct RespValue(RespType type, ReadOnlySpan<byte> text, l
 }
 
 /// <summary>Reads a complete reply that <see cref="RespWriter"/> wrote. The elements of an aggregate follow it.</summary>
-/// <remarks>For replies that arrive in pieces, use <see cref="RespReplyCollector"/>.</remarks>
+/// <remarks>
+/// It does not use <see cref="RespScanner"/>, because its callers copy a reader to look ahead, and need each string as one span. For
+/// replies that arrive in pieces, use <see cref="RespReplyCollector"/>, which shares <see cref="RespValue.ParseLine"/>.
+/// </remarks>
 internal ref struct RespReader(ReadOnlySpan<byte> reply)
 {
     /// <summary>The bytes that have not been read.</summary>

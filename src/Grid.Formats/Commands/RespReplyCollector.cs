@@ -1,33 +1,31 @@
-using System.Buffers;
 using Grid.Formats.Binary;
 
 namespace Grid.Formats.Commands;
 
-/// <summary>Collects the replies of a connection, which may be split at any byte. <see cref="RespValue.ParseLine"/> parses them.</summary>
+/// <summary>Collects the replies of a connection, which may be split at any byte.</summary>
 /// <remarks>It skips empty lines, which a primary sends while it prepares a snapshot. Not thread-safe.</remarks>
 /// <param name="maxReplyBytes">The size up to which the strings of one reply are kept. The others are marked as oversized.</param>
 internal sealed class RespReplyCollector(int maxReplyBytes = RespWriter.MaxReplyBytes)
 {
-    private const int MaxLineBytes = 64 << 10;
     private const int MaxItems = 1 << 24;
     private const int MaxDepth = 16;
 
-    private readonly ArrayBufferWriter<byte> _line = new();
     private readonly Stack<(RespType Type, long Count, List<RespReply> Items)> _aggregates = new();
+    private RespScanner _scanner;
 
     /// <summary>The string whose bytes are arriving.</summary>
     private RespReply? _string;
-    private long _missingBytes;
+    private int _stringBytes;
     private int _keptBytes;
 
-    /// <summary>Consumes input up to the end of the next reply. The line break after a string is left to the next call.</summary>
+    /// <summary>Consumes input up to the end of the next reply.</summary>
     /// <returns>The reply, or null if all input is consumed and the reply is incomplete.</returns>
     /// <exception cref="MalformedException">The input is invalid. Do not use the collector afterward.</exception>
     public RespReply? Read(ref ReadOnlySpan<byte> input)
     {
         while (!input.IsEmpty)
         {
-            RespReply? value = _string is null ? ReadLine(ref input) : ReadString(_string, ref input);
+            RespReply? value = ReadToken(ref input);
             if (value is null || AddToAggregates(value) is not { } reply)
                 continue;
             _keptBytes = 0;
@@ -37,33 +35,42 @@ internal sealed class RespReplyCollector(int maxReplyBytes = RespWriter.MaxReply
         return null;
     }
 
-    /// <returns>The value that the line completes, or null.</returns>
-    private RespReply? ReadLine(ref ReadOnlySpan<byte> input)
+    /// <returns>The value that the token completes, or null.</returns>
+    private RespReply? ReadToken(ref ReadOnlySpan<byte> input)
     {
-        int end = input.IndexOf((byte)'\n');
-        ReadOnlySpan<byte> piece = end < 0 ? input : input[..(end + 1)];
-        if (piece.Length > MaxLineBytes - _line.WrittenCount)
-            throw new MalformedException($"A line of a reply has more than {MaxLineBytes} bytes.");
-        _line.Write(piece);
-        input = input[piece.Length..];
-        if (end < 0)
-            return null;
-        ReadOnlySpan<byte> line = _line.WrittenSpan.TrimEnd("\r\n"u8);
-        RespReply? value = line.IsEmpty ? null : Begin(RespValue.ParseLine(line));
-        _line.ResetWrittenCount();
-        return value;
+        switch (_scanner.Read(ref input, out ReadOnlySpan<byte> bytes))
+        {
+            case RespToken.Line:
+                ReadOnlySpan<byte> line = bytes.TrimEnd((byte)'\r');
+                return line.IsEmpty ? null : Begin(RespValue.ParseLine(line));
+            case RespToken.PartialString:
+                Append(_string!, bytes);
+                return null;
+            case RespToken.StringEnd:
+                RespReply complete = _string!;
+                Append(complete, bytes);
+                _string = null;
+                return complete;
+            case RespToken.LineTooLong:
+                throw new MalformedException($"A line of a reply has more than {RespScanner.MaxLineBytes} bytes.");
+            case RespToken.MissingLineBreak:
+                throw new MalformedException("A string of a reply is longer than its declared length.");
+            default:
+                return null;
+        }
     }
 
     /// <returns>The value, or null if its bytes or elements follow.</returns>
     private RespReply? Begin(RespValue value)
     {
-        if (value.Type == RespType.Integer || value.Number == 0)
+        if (value.Type == RespType.Integer || (value.Number == 0 && !value.IsString))
             return new RespReply(value.Type) { Bytes = value.Text.ToArray(), Number = value.Number };
         if (value.IsString)
         {
             bool isKept = value.Number <= maxReplyBytes - _keptBytes;
             _string = new RespReply(value.Type) { Bytes = isKept ? new byte[value.Number] : [], IsOversized = !isKept };
-            _missingBytes = value.Number;
+            _stringBytes = 0;
+            _scanner.BeginString(value.Number);
             _keptBytes += _string.Bytes.Length;
             return null;
         }
@@ -74,18 +81,12 @@ internal sealed class RespReplyCollector(int maxReplyBytes = RespWriter.MaxReply
         return null;
     }
 
-    /// <returns>The string if it is complete, or null.</returns>
-    private RespReply? ReadString(RespReply value, ref ReadOnlySpan<byte> input)
+    private void Append(RespReply value, ReadOnlySpan<byte> piece)
     {
-        int count = (int)Math.Min(_missingBytes, input.Length);
-        if (!value.IsOversized)
-            input[..count].CopyTo(value.Bytes.AsSpan(^(int)_missingBytes));
-        input = input[count..];
-        _missingBytes -= count;
-        if (_missingBytes > 0)
-            return null;
-        _string = null;
-        return value;
+        if (value.IsOversized)
+            return;
+        piece.CopyTo(value.Bytes.AsSpan(_stringBytes));
+        _stringBytes += piece.Length;
     }
 
     /// <returns>The reply if the value completes it, or null.</returns>

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Grid.Client;
 using Grid.Formats.Binary;
@@ -8,31 +7,22 @@ using Grid.Formats.Commands;
 namespace Grid.Resp.Protocol;
 
 /// <summary>Converts RESP requests and inline commands, split at any byte, to the encoding of <see cref="CommandWriter"/>.</summary>
-/// <remarks>
-/// Memory grows with the bytes received, never with a declared length. Not thread-safe. It does not use <see cref="RespReader"/>, because
-/// requests have another grammar, clients expect the error texts of Redis, and the port cannot afford an allocation for each argument.
-/// </remarks>
+/// <remarks>Memory grows with the bytes received, never with a declared length. Error texts are those of Redis. Not thread-safe.</remarks>
 internal sealed class RequestParser
 {
     public const int MaxArguments = 1 << 20;
     public const int MaxBulkBytes = GridLimits.ValueBytesMax;
     public const int MaxCommandBytes = MaxBulkBytes + (2 * GridLimits.KeyBytesMax);
-    public const int MaxLineBytes = 64 << 10;
+    public const int MaxLineBytes = RespScanner.MaxLineBytes;
     public const int MaxAnonymousArguments = 10;
     public const int MaxAnonymousBulkBytes = 16 << 10;
 
-    private const int LineBreakBytes = 2;
     private const int MaxRetainedArguments = 64;
-    private const int MaxShortLength = 999;
 
     private readonly ReusableBuffer _command = new();
-    private readonly ReusableBuffer _line = new();
+    private RespScanner _scanner;
     private List<(int Start, int Length)> _ranges = [];
     private int _argumentsLeft;
-
-    /// <summary>The missing bytes of the current argument, including its line break.</summary>
-    private int _bytesLeft;
-    private bool _hasPartialLine;
 
     /// <summary>The last command. Valid until the next call.</summary>
     public ReadOnlySpan<byte> Encoded => _command.Buffer.Span;
@@ -52,22 +42,14 @@ internal sealed class RequestParser
     {
         while (!input.IsEmpty)
         {
-            if (_bytesLeft > 0)
-            {
-                if (ReadBulk(ref input) && --_argumentsLeft == 0)
-                    return true;
-            }
-            else if (!_hasPartialLine && TryReadShortParts(ref input, isAnonymous))
+            if (_scanner.IsAtLineStart && TryReadShortParts(ref input, isAnonymous))
             {
                 if (_argumentsLeft == 0)
                     return true;
             }
-            else if (TryReadLine(ref input, out ReadOnlySpan<byte> line))
+            else if (ReadToken(ref input, isAnonymous))
             {
-                if (_argumentsLeft > 0)
-                    BeginBulk(ParseBulkLength(line), isAnonymous);
-                else if (BeginCommand(line, isAnonymous))
-                    return true;
+                return true;
             }
         }
 
@@ -77,8 +59,7 @@ internal sealed class RequestParser
     /// <summary>Gives back the memory that no incomplete command needs, so that an idle connection holds none.</summary>
     public void Trim()
     {
-        if (!_hasPartialLine)
-            _line.Clear(isReused: false);
+        _scanner.Trim();
         if (_argumentsLeft > 0)
             return;
         _command.Clear(isReused: false);
@@ -92,21 +73,6 @@ internal sealed class RequestParser
         return line[^1] == '\r' && NumberText.TryParse(line[1..^1], out length);
     }
 
-    /// <summary>Reads a line with a prefix and a number from 1 to <see cref="MaxShortLength"/> without searching for its end.</summary>
-    /// <returns>The size of the line, or 0 if the input starts with anything else.</returns>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int ReadShortLength(ReadOnlySpan<byte> input, char prefix, out int length)
-    {
-        const int MaxDigits = 3;
-        length = 0;
-        if (input.Length < 1 + MaxDigits + LineBreakBytes || input[0] != prefix || input[1] == '0')
-            return 0;
-        int end = 1;
-        for (; end <= MaxDigits && char.IsAsciiDigit((char)input[end]); end++)
-            length = (10 * length) + (input[end] - '0');
-        return end > 1 && input[end..] is [(byte)'\r', (byte)'\n', ..] ? end + LineBreakBytes : 0;
-    }
-
     private static int ParseBulkLength(ReadOnlySpan<byte> line)
     {
         if (line is not [(byte)'$', ..])
@@ -116,12 +82,12 @@ internal sealed class RequestParser
         return (int)length;
     }
 
-    /// <summary>Reads the usual parts of a command, each in one step: a small count, and short arguments that have arrived completely.</summary>
+    /// <summary>Reads the usual parts of a command, each in one step: a small count, and short arguments that are complete.</summary>
     /// <returns>Whether it has consumed anything.</returns>
     private bool TryReadShortParts(ref ReadOnlySpan<byte> input, bool isAnonymous)
     {
         ReadOnlySpan<byte> rest = input;
-        if (_argumentsLeft == 0 && ReadShortLength(rest, '*', out int count) is > 0 and var line)
+        if (_argumentsLeft == 0 && RespScanner.ReadShortLength(rest, RespType.Array, out int count) is > 0 and var line)
         {
             BeginArguments(count, isAnonymous);
             rest = rest[line..];
@@ -129,14 +95,12 @@ internal sealed class RequestParser
 
         PooledBuffer command = _command.Buffer;
         while (_argumentsLeft > 0
-            && command.Length <= MaxCommandBytes - MaxShortLength
-            && ReadShortLength(rest, '$', out int length) is > 0 and var start
-            && rest.Length >= start + length + LineBreakBytes
-            && rest[(start + length)..] is [(byte)'\r', (byte)'\n', ..])
+            && command.Length <= MaxCommandBytes - RespScanner.MaxShortLength
+            && RespScanner.ReadShortString(rest, out ReadOnlySpan<byte> argument) is > 0 and var size)
         {
-            command.WriteBytes(rest.Slice(start, length));
-            _ranges.Add((command.Length - length, length));
-            rest = rest[(start + length + LineBreakBytes)..];
+            command.WriteBytes(argument);
+            _ranges.Add((command.Length - argument.Length, argument.Length));
+            rest = rest[size..];
             _argumentsLeft--;
         }
 
@@ -145,26 +109,31 @@ internal sealed class RequestParser
         return hasRead;
     }
 
-    /// <summary>Reads up to the next line feed, which is not part of <paramref name="line"/>.</summary>
-    private bool TryReadLine(ref ReadOnlySpan<byte> input, out ReadOnlySpan<byte> line)
+    /// <returns>Whether the token completes a command.</returns>
+    private bool ReadToken(ref ReadOnlySpan<byte> input, bool isAnonymous)
     {
-        int end = input.IndexOf((byte)'\n');
-        line = end < 0 ? input : input[..end];
-        input = end < 0 ? default : input[(end + 1)..];
-        if (end >= 0 && !_hasPartialLine && line.Length <= MaxLineBytes)
-            return true;
-        if (!_hasPartialLine)
-            _line.Clear();
-        _line.Buffer.Write(line[..Math.Min(line.Length, MaxLineBytes + 1)]);
-        line = _line.Buffer.Span;
-        if (line.Length > MaxLineBytes)
+        switch (_scanner.Read(ref input, out ReadOnlySpan<byte> bytes))
         {
-            throw new ProtocolException(
-                _argumentsLeft > 0 ? "too big bulk count string" : line[0] == '*' ? "too big mbulk count string" : "too big inline request");
+            case RespToken.Line when _argumentsLeft == 0:
+                return BeginCommand(bytes, isAnonymous);
+            case RespToken.Line:
+                BeginBulk(ParseBulkLength(bytes), isAnonymous);
+                return false;
+            case RespToken.PartialString:
+                _command.Buffer.Write(bytes);
+                return false;
+            case RespToken.StringEnd:
+                _command.Buffer.Write(bytes);
+                return --_argumentsLeft == 0;
+            case RespToken.LineTooLong when _argumentsLeft > 0:
+                throw new ProtocolException("too big bulk count string");
+            case RespToken.LineTooLong:
+                throw new ProtocolException(bytes[0] == '*' ? "too big mbulk count string" : "too big inline request");
+            case RespToken.MissingLineBreak:
+                throw new ProtocolException("invalid CRLF in request");
+            default:
+                return false;
         }
-
-        _hasPartialLine = end < 0;
-        return !_hasPartialLine;
     }
 
     /// <returns>Whether the line is a complete inline command.</returns>
@@ -200,27 +169,6 @@ internal sealed class RequestParser
             throw new ProtocolException($"a command can have at most {MaxBulkBytes >> 20} MiB");
         command.Advance(BufferFields.WriteVarInt(command.GetSpan(BufferFields.VarIntBytesMax), length));
         _ranges.Add((command.Length, length));
-        _bytesLeft = length + LineBreakBytes;
-    }
-
-    /// <returns>Whether the argument is complete.</returns>
-    private bool ReadBulk(ref ReadOnlySpan<byte> input)
-    {
-        int content = Math.Min(_bytesLeft - LineBreakBytes, input.Length);
-        if (content > 0)
-        {
-            _command.Buffer.Write(input[..content]);
-            input = input[content..];
-            _bytesLeft -= content;
-        }
-
-        for (; _bytesLeft > 0 && !input.IsEmpty; _bytesLeft--)
-        {
-            if (input[0] != (_bytesLeft == LineBreakBytes ? '\r' : '\n'))
-                throw new ProtocolException("invalid CRLF in request");
-            input = input[1..];
-        }
-
-        return _bytesLeft == 0;
+        _scanner.BeginString(length);
     }
 }

@@ -41,6 +41,7 @@ public sealed class RespReplyCollectorTests
     [Theory]
     [InlineData("HTTP/1.1 400\r\n", 1)]
     [InlineData("$x\r\n", 1)]
+    [InlineData("$1\r\na+OK\r\n", 1)]
     [InlineData("*16777217\r\n", 1)]
     [InlineData("%9223372036854775807\r\n", 1)]
     [InlineData("*1\r\n", 17)]

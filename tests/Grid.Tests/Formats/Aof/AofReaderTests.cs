@@ -57,6 +57,8 @@ public sealed class AofReaderTests
     [InlineData("*1\r\n:3\r\n", 4, "expected '$' at the start of an argument, found 0x3a")]
     [InlineData("*0\r\n", 3, "a command has no name")]
     [InlineData("*x\r\n", 1, "expected a number and a line end, found 0x78")]
+    [InlineData("*1\r\n$4x", 6, "expected a number and a line end, found 0x78")]
+    [InlineData("*2\r\n$4\r\nECHO\r\n\n", 14, "expected '$' at the start of an argument, found 0x0a")]
     [InlineData("*1\n", 2, "expected a number and a line end, found 0x0a")]
     [InlineData("*99999999999\r\n", 10, "is out of range")]
     [InlineData("*1\r\n$3\r\nPING\r\n", 11, "an argument is longer than its declared length")]
@@ -67,6 +69,13 @@ public sealed class AofReaderTests
         Assert.Equal((PayloadFault.Corrupt, at + 1000), (e.Fault, e.Offset));
         Assert.Contains(expected, e.Message, StringComparison.Ordinal);
         Assert.Equal(e.Message, Assert.Throws<AofFormatException>(() => Read(log, 1, new AofReader(startsAt: 1000), out _)).Message);
+    }
+
+    [Fact]
+    public void A_line_without_an_end_is_rejected()
+    {
+        string log = $"*1\r\n$4\r\nPING\r\n#{new string('x', 70_000)}";
+        Assert.Equal(14, Assert.Throws<AofFormatException>(() => Read(log, 1000, new AofReader(), out _)).Offset);
     }
 
     [Theory]
