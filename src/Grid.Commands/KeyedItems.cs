@@ -16,12 +16,9 @@ internal static class KeyedItems
         int stride = hasValues ? 2 : 1;
         if (arguments.Count < stride * NewKeys.MinKeys)
             return 0;
-        int count = Math.Min(arguments.Count / stride, NewKeys.MaxKeys);
         NewKeys keys = context.Transaction.Scratch.NewKeys();
-        while (keys.Count < count && !items.Find(arguments[keys.Count * stride], out long rank))
-            keys.Add(rank);
         int inserted = 0;
-        foreach (int key in keys.Sort(arguments, stride))
+        foreach (int key in keys.Collect(new ItemSearch(items), arguments, arguments.Count / stride, stride))
             items.Insert(keys.RankOf(key) + inserted++, arguments[key * stride], hasValues ? arguments[(key * stride) + 1] : []);
         return inserted;
     }
@@ -56,5 +53,10 @@ internal static class KeyedItems
         long rank = context.NextRandom(items.Count);
         context.Reply.Bulk(items[rank].Key);
         return rank;
+    }
+
+    private readonly struct ItemSearch(Collection items) : IKeySearch
+    {
+        public bool Find(ReadOnlySpan<byte> key, out long rank) => items.Find(key, out rank);
     }
 }

@@ -26,7 +26,8 @@ internal readonly ref struct ScoredMember(ReadOnlySpan<byte> member, double scor
     public double Score { get; } = score;
 
     /// <summary>Starts an array of members. With scores, RESP3 has an array for each pair, and RESP2 has one flat array.</summary>
-    public static void BeginArray(RespWriter reply, long count, bool withScores) => reply.Array(withScores && !reply.IsResp3 ? 2 * count : count);
+    public static void BeginArray(RespWriter reply, long count, bool withScores) =>
+        reply.Array(withScores && !reply.IsResp3 ? 2 * count : count);
 
     /// <summary>Writes an element of the array that <see cref="BeginArray"/> started.</summary>
     public void WriteElement(RespWriter reply, bool withScores)
@@ -42,7 +43,7 @@ internal readonly ref struct ScoredMember(ReadOnlySpan<byte> member, double scor
 /// <summary>A collection in the <see cref="SortedSetLayout"/>, addressed by member and score. Each change reads before it writes.</summary>
 /// <param name="items">The collection, or null for a key that does not exist, which reads as empty.</param>
 /// <param name="context">Provides the memory in which item keys are built.</param>
-internal readonly struct SortedSet(Collection? items, CommandContext context)
+internal readonly struct SortedSet(Collection? items, CommandContext context) : IKeySearch
 {
     /// <summary>The cost of finding an item in a tree, in the steps of <see cref="Transaction.Spend"/>.</summary>
     public const int StepsPerSearch = 4;
@@ -51,7 +52,8 @@ internal readonly struct SortedSet(Collection? items, CommandContext context)
     public long Count => items is null ? 0 : items.Count / 2;
 
     /// <exception cref="CommandException">The key has another type.</exception>
-    public static SortedSet Open(CommandContext context, ReadOnlySpan<byte> key) => new(context.Open(key).Find(EntryType.SortedSet), context);
+    public static SortedSet Open(CommandContext context, ReadOnlySpan<byte> key) =>
+        new(context.Open(key).Find(EntryType.SortedSet), context);
 
     public ScoredMember At(SortedSetOrder order, long rank)
     {
@@ -94,12 +96,9 @@ internal readonly struct SortedSet(Collection? items, CommandContext context)
     {
         if (pairs.Count < 2 * NewKeys.MinKeys)
             return 0;
-        int count = Math.Min(pairs.Count / 2, NewKeys.MaxKeys);
         CommandArguments members = pairs.From(1);
         NewKeys keys = context.Transaction.Scratch.NewKeys();
-        while (keys.Count < count && !Find(members[2 * keys.Count], out long rank))
-            keys.Add(rank);
-        ReadOnlySpan<int> memberOrder = keys.Sort(members, stride: 2);
+        ReadOnlySpan<int> memberOrder = keys.Collect(this, members, pairs.Count / 2, stride: 2);
         Span<NewScore> scores = MemoryMarshal.Cast<byte, NewScore>(
             context.Transaction.Scratch.Filled(memberOrder.Length * Unsafe.SizeOf<NewScore>(), 0));
         for (int position = 0; position < scores.Length; position++)
@@ -166,7 +165,8 @@ internal readonly struct SortedSet(Collection? items, CommandContext context)
         for (long rank = range.First; rank < range.First + range.Count; rank++)
         {
             ScoredMember scored = At(range.Order, rank);
-            items!.Find(range.Order == SortedSetOrder.Score ? MemberKey(scored.Member) : ScoreKey(scored.Score, scored.Member), out long other);
+            bool isByScore = range.Order == SortedSetOrder.Score;
+            items!.Find(isByScore ? MemberKey(scored.Member) : ScoreKey(scored.Score, scored.Member), out long other);
             ranks.Add(other);
             ranks.Add(StartOf(range.Order) + rank);
         }
@@ -174,7 +174,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context)
         items!.RemoveAll(ranks);
     }
 
-    /// <summary>Appends one of a member's two items to a new set. The caller appends all in member order, and then all in score order.</summary>
+    /// <summary>Appends one of a member's two items to a new set. Append all in member order, and then all in score order.</summary>
     public void Append(SortedSetOrder order, ScoredMember scored)
     {
         Span<byte> value = stackalloc byte[SortedSetLayout.ScoreBytes];

@@ -1,7 +1,15 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands.Transactions;
+
+/// <summary>Finds the keys of a command in a collection.</summary>
+internal interface IKeySearch
+{
+    /// <summary>Returns whether a key exists, and the number of lower keys.</summary>
+    bool Find(ReadOnlySpan<byte> key, out long rank);
+}
 
 /// <summary>
 /// Sorts the keys that one command adds to a collection. If the command finds all their ranks first and inserts them in ascending order,
@@ -23,45 +31,54 @@ internal sealed class NewKeys
     private long[] _ranks = new long[MinKeys];
     private ulong[] _words = [];
     private int[] _order = [];
-
-    public int Count { get; private set; }
+    private int _count;
 
     public int Capacity => _ranks.Length;
 
-    public void Clear() => Count = 0;
-
-    /// <summary>Adds the next key, with the rank that a search for it returned.</summary>
-    public void Add(long rank)
-    {
-        if (Count == _ranks.Length)
-            Array.Resize(ref _ranks, 2 * Count);
-        _ranks[Count++] = rank;
-    }
-
     public long RankOf(int key) => _ranks[key];
 
-    /// <summary>Returns the keys in ascending order. It leaves out the first one that repeats an earlier one, and all after it.</summary>
+    /// <summary>Finds the ranks of the keys before the first one that exists or repeats. Returns those keys in ascending order.</summary>
+    /// <param name="search">The collection.</param>
     /// <param name="arguments">The arguments, starting with the first key.</param>
+    /// <param name="count">The number of keys in the arguments.</param>
     /// <param name="stride">The distance between two keys in the arguments.</param>
-    public ReadOnlySpan<int> Sort(CommandArguments arguments, int stride)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public ReadOnlySpan<int> Collect<TSearch>(TSearch search, CommandArguments arguments, int count, int stride)
+        where TSearch : struct, IKeySearch
     {
-        if (_order.Length < Count)
+        int maxCount = Math.Min(count, MaxKeys);
+        int key = 0;
+        for (; key < maxCount && !search.Find(arguments[key * stride], out long rank); key++)
+        {
+            if (key == _ranks.Length)
+                Array.Resize(ref _ranks, 2 * key);
+            _ranks[key] = rank;
+        }
+
+        _count = key;
+        return Sort(arguments, stride);
+    }
+
+    /// <summary>Returns the keys in ascending order. It leaves out the first one that repeats an earlier one, and all after it.</summary>
+    private ReadOnlySpan<int> Sort(CommandArguments arguments, int stride)
+    {
+        if (_order.Length < _count)
         {
             _words = new ulong[Capacity];
             _order = new int[Capacity];
         }
 
-        Span<int> order = _order.AsSpan(0, Count);
+        Span<int> order = _order.AsSpan(0, _count);
         for (int key = 0; key < order.Length; key++)
             order[key] = key;
-        if (Count > 1)
-            _runs.Push(new Run(0, Count, SharedBytes: 0));
+        if (_count > 1)
+            _runs.Push(new Run(0, _count, SharedBytes: 0));
         while (_runs.TryPop(out Run run))
             SortRun(run, arguments, stride);
         int kept = 0;
         foreach (int key in order)
         {
-            if (key < Count)
+            if (key < _count)
                 order[kept++] = key;
         }
 
@@ -94,7 +111,7 @@ internal sealed class NewKeys
 
             // These keys are equal.
             order[start..end].Sort();
-            Count = Math.Min(Count, order[start + 1]);
+            _count = Math.Min(_count, order[start + 1]);
         }
     }
 

@@ -37,13 +37,7 @@ internal sealed class Scratch
         return _ranks;
     }
 
-    /// <summary>Returns an instance without keys.</summary>
-    public NewKeys NewKeys()
-    {
-        _newKeys ??= new NewKeys();
-        _newKeys.Clear();
-        return _newKeys;
-    }
+    public NewKeys NewKeys() => _newKeys ??= new NewKeys();
 
     /// <summary>Releases memory that a large command used.</summary>
     public void Trim()
