@@ -108,6 +108,7 @@ internal static class StreamFields
         return high is > 0 and < 0x80 ? position + 2 + length : int.MaxValue;
     }
 
+    /// <summary>Writes one or two bytes without checks. <c>BufferFields.WriteVarLong</c> makes splitting 5 to 10% slower.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int WriteVarInt(Span<byte> destination, int position, int value)
     {
