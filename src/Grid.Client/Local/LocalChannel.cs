@@ -6,13 +6,13 @@ using Grid.Transport;
 
 namespace Grid.Client.Local;
 
-/// <summary>Carries batches to the primaries in this process, and their replies back. It takes the place of a connection. Thread-safe.</summary>
+/// <summary>Carries batches to the primaries in this process, and their replies back, in place of a connection. Thread-safe.</summary>
 /// <remarks>
 /// One short work item executes all batches that are ready, so that they share a message to each replica and a disk flush.
 /// </remarks>
 /// <param name="shards">The primaries.</param>
 /// <param name="work">Runs the work item.</param>
-/// <param name="lanes">The number of channels that the shards are divided among, and so of threads that can execute batches at once.</param>
+/// <param name="lanes">The number of channels among which the shards are divided. Each can execute on its own thread.</param>
 /// <param name="tryPost">
 /// Passes work to the socket loop that replicates the silo's writes, or returns false if there is none. Batches then share their items with
 /// those of other silos' clients, and the state of a shard stays in the cache of one thread. Null if the client already runs on the loops.
@@ -20,17 +20,13 @@ namespace Grid.Client.Local;
 internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lanes = 1, Func<Action, bool>? tryPost = null)
     : IThreadPoolWorkItem
 {
-    private readonly Lock _lock = new();
     private readonly LocalChannel[] _otherLanes = [.. Enumerable.Range(1, lanes - 1).Select(_ => new LocalChannel(shards, work))];
     private readonly LocalReplies _replies = new(work, waitsForScope: tryPost is not null);
-    private List<LocalBatch> _waiting = [];
+    private RoundQueue<LocalBatch> _batches = new();
 
     // Used only by the thread that runs the work item.
     private readonly List<(IReplyReceiver Receiver, PooledBuffer Reply)> _answered = [];
-    private List<LocalBatch> _running = [];
     private Action? _executeWaiting;
-
-    private bool _isScheduled;
 
     public ILocalShards Shards => shards;
 
@@ -57,15 +53,8 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
     /// <summary>Queues a batch. One that is not short executes on a turn of its shard, in parallel with the others.</summary>
     public void Enqueue(int shard, PooledBuffer request, IReplyReceiver receiver, bool isShort)
     {
-        lock (_lock)
-        {
-            _waiting.Add(new LocalBatch(shard, request, receiver, isShort));
-            if (_isScheduled)
-                return;
-            _isScheduled = true;
-        }
-
-        work.QueueShort(this);
+        if (_batches.Add(new LocalBatch(shard, request, receiver, isShort)))
+            work.QueueShort(this);
     }
 
     void IThreadPoolWorkItem.Execute()
@@ -76,31 +65,25 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
 
     private void ExecuteWaiting()
     {
-        lock (_lock)
-            (_running, _waiting) = (_waiting, _running);
         try
         {
-            SubmitRunning();
+            SubmitAll(_batches.BeginRound());
             _replies.Add(CollectionsMarshal.AsSpan(_answered));
         }
         finally
         {
             // A loop survives an exception. The pipelines then resend the batches that were lost.
             _answered.Clear();
-            _running.Clear();
-            bool hasMore;
-            lock (_lock)
-                hasMore = _isScheduled = _waiting.Count > 0;
-            if (hasMore)
+            if (_batches.EndRound())
                 work.QueueShort(this);
         }
     }
 
-    private void SubmitRunning()
+    private void SubmitAll(ReadOnlySpan<LocalBatch> batches)
     {
         using FlushScope scope = FlushScope.Begin();
         long startedAt = Stopwatch.GetTimestamp();
-        foreach (LocalBatch batch in _running)
+        foreach (LocalBatch batch in batches)
         {
             if (Submit(batch, startedAt) is { } reply)
                 _answered.Add((batch.Receiver, reply));
@@ -112,7 +95,8 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
             ? reply
             : ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, "The shard's primary has just left this silo.").HandOver();
 
-    private PooledBuffer? SubmitWithoutContext(LocalBatch batch) => AmbientContext.RunWithout(() => Submit(batch, Stopwatch.GetTimestamp()));
+    private PooledBuffer? SubmitWithoutContext(LocalBatch batch) =>
+        AmbientContext.RunWithout(() => Submit(batch, Stopwatch.GetTimestamp()));
 
     private readonly record struct LocalBatch(int Shard, PooledBuffer Request, IReplyReceiver Receiver, bool IsShort);
 }

@@ -9,12 +9,7 @@ namespace Grid.Client.Local;
 /// <param name="waitsForScope">Whether the delivery waits for the <see cref="FlushScope"/> of the thread that adds replies.</param>
 internal sealed class LocalReplies(IWorkQueue work, bool waitsForScope) : ILocalReplies, IThreadPoolWorkItem, IFlushable
 {
-    private readonly Lock _lock = new();
-    private List<(IReplyReceiver Receiver, PooledBuffer Reply)> _waiting = [];
-
-    /// <summary>Used only by the thread that runs the work item.</summary>
-    private List<(IReplyReceiver Receiver, PooledBuffer Reply)> _running = [];
-    private bool _isScheduled;
+    private RoundQueue<(IReplyReceiver Receiver, PooledBuffer Reply)> _replies = new();
 
     /// <summary>Passes a reply to its receiver on the calling thread, and releases it.</summary>
     public static void Deliver(IReplyReceiver receiver, PooledBuffer reply, ref IContinuations? continuations)
@@ -36,14 +31,8 @@ internal sealed class LocalReplies(IWorkQueue work, bool waitsForScope) : ILocal
     /// <summary>Queues replies for delivery.</summary>
     public void Add(ReadOnlySpan<(IReplyReceiver Receiver, PooledBuffer Reply)> replies)
     {
-        lock (_lock)
-        {
-            _waiting.AddRange(replies);
-            if (_isScheduled || replies.IsEmpty)
-                return;
-            _isScheduled = true;
-        }
-
+        if (!_replies.Add(replies))
+            return;
         if (!waitsForScope || !FlushScope.TryDefer(this))
             work.Queue(this);
     }
@@ -52,18 +41,12 @@ internal sealed class LocalReplies(IWorkQueue work, bool waitsForScope) : ILocal
 
     void IThreadPoolWorkItem.Execute()
     {
-        lock (_lock)
-            (_running, _waiting) = (_waiting, _running);
         IContinuations? continuations = null;
-        foreach ((IReplyReceiver receiver, PooledBuffer reply) in _running)
+        foreach ((IReplyReceiver receiver, PooledBuffer reply) in _replies.BeginRound())
             Deliver(receiver, reply, ref continuations);
-        _running.Clear();
 
         // The callers may block, so the next round must not depend on this thread.
-        bool hasMore;
-        lock (_lock)
-            hasMore = _isScheduled = _waiting.Count > 0;
-        if (hasMore)
+        if (_replies.EndRound())
             work.Queue(this);
         continuations?.Start();
     }
