@@ -26,8 +26,8 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     /// <summary>The source of the IDs and the jitter of the copies and their state machines.</summary>
     public IEntropy Entropy { get; init; } = SiloEntropy.Instance;
 
-    /// <summary>All copies.</summary>
-    public IEnumerable<HostedCopy> All => _copies.ToList();
+    /// <summary>A snapshot of all copies, in the order of their shards.</summary>
+    public IReadOnlyList<HostedCopy> All => _copies.ToList();
 
     /// <summary>The size of the pages that the copies use for entries, as opposed to logs.</summary>
     public long PageBytes => Math.Max(pages.RentedBytes - pages.Memory.LogBytes, 0);
@@ -39,7 +39,7 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     public HostedCopy? Find(int shard) => _copies.Find(shard);
 
     /// <summary>Returns the silo's copy of a shard, creating an empty one if necessary.</summary>
-    public HostedCopy GetOrCreate(int shard) => _copies.GetOrAdd(shard, () => new HostedCopy(MakeCopy(shard, Entropy.NextGuid())));
+    public HostedCopy GetOrCreate(int shard) => _copies.Find(shard) ?? Create(shard);
 
     /// <summary>Whether copies are written to disk and the disk is working.</summary>
     public bool KeepsOnDisk
@@ -74,4 +74,7 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
         foreach (HostedCopy copy in All)
             copy.Free();
     }
+
+    /// <summary>This is a separate method, because its closure is allocated on every call.</summary>
+    private HostedCopy Create(int shard) => _copies.GetOrAdd(shard, () => new HostedCopy(MakeCopy(shard, Entropy.NextGuid())));
 }

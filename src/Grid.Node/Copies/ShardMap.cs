@@ -5,6 +5,9 @@ namespace Grid.Node.Copies;
 internal sealed class ShardMap<T>
     where T : class
 {
+    /// <summary>The number of shards that the protocol allows. It keeps a corrupt shard number from allocating gigabytes.</summary>
+    public const int MaxShards = 65_536;
+
     private readonly Lock _lock = new();
     private T?[] _items = new T?[64];
 
@@ -36,6 +39,7 @@ internal sealed class ShardMap<T>
     /// <summary>Returns the object of a shard. If it has none, adds one that is created under the map's lock.</summary>
     public T GetOrAdd(int shard, Func<T> create)
     {
+        Check(shard);
         lock (_lock)
             return Find(shard) ?? Set(shard, create());
     }
@@ -43,11 +47,12 @@ internal sealed class ShardMap<T>
     /// <summary>Adds or replaces the object of a shard, and returns it.</summary>
     public T Set(int shard, T item)
     {
+        Check(shard);
         lock (_lock)
         {
             T?[] items = _items;
             if (shard >= items.Length)
-                Array.Resize(ref items, Math.Max(shard + 1, 2 * items.Length));
+                Array.Resize(ref items, Math.Clamp(2 * items.Length, shard + 1, MaxShards));
             Volatile.Write(ref items[shard], item);
             Volatile.Write(ref _items, items);
             return item;
@@ -64,5 +69,11 @@ internal sealed class ShardMap<T>
             Volatile.Write(ref _items[shard], null);
             return true;
         }
+    }
+
+    private static void Check(int shard)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(shard);
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(shard, MaxShards);
     }
 }

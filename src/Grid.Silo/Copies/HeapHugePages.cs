@@ -13,7 +13,8 @@ namespace Grid.Silo.Copies;
 /// as loading them. Most distributions give huge pages only on request, and the runtime requests none. The garbage collector moves objects
 /// and frees pages, so the requests are repeated.
 /// </remarks>
-internal sealed class HeapHugePages(CopyHost copies, OperationMeter operations, TimeProvider time, ILogger<HeapHugePages> logger) : SiloLoop
+internal sealed class HeapHugePages(CopyHost copies, OperationMeter operations, TimeProvider time, ILogger<HeapHugePages> logger)
+    : SiloLoop
 {
     /// <summary>The number of batches in a period from which the silo is busy.</summary>
     public const int BusyBatches = 500;
@@ -25,6 +26,9 @@ internal sealed class HeapHugePages(CopyHost copies, OperationMeter operations, 
 
     private long _batches;
     private int _ticks;
+
+    /// <summary>Returns the region of the heap that holds an object.</summary>
+    public Func<object, nint> RegionOf { get; init; } = HugePages.RegionOf;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -39,15 +43,14 @@ internal sealed class HeapHugePages(CopyHost copies, OperationMeter operations, 
             return;
 
         // New objects use a few regions in turn, so each period finds another one.
-        HashSet<nint> regions = [HugePages.RegionOf(new object())];
-        List<HostedCopy> all = [];
-        copies.CopyTo(all);
+        HashSet<nint> regions = [RegionOf(new object())];
+        IReadOnlyList<HostedCopy> all = copies.All;
         _ticks++;
         for (int i = 0; i < all.Count && regions.Count <= MaxRegionsPerTick - 2; i++)
         {
             HostedCopy hosted = all[(int)((uint)(_ticks + i) % all.Count)];
-            regions.Add(HugePages.RegionOf(hosted.Copy));
-            regions.Add(HugePages.RegionOf((object?)hosted.Primary ?? (object?)hosted.Replica ?? hosted));
+            regions.Add(RegionOf(hosted.Copy));
+            regions.Add(RegionOf((object?)hosted.Primary ?? (object?)hosted.Replica ?? hosted));
         }
 
         foreach (nint region in regions)

@@ -93,7 +93,7 @@ internal sealed partial class Drainer(
             return;
         using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(limitMs), time);
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _enough.Token, timeout.Token);
-        int copies = host.All.Count();
+        int copies = host.All.Count;
         LogLeaving(copies, limitMs);
         events.Add(EventKind.Drain, EventSeverity.Info, $"the silo is stopping and handing over its {copies} copies");
         rebalancer.Wake();

@@ -36,6 +36,20 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
             advise(address, length, advice);
     });
 
+    /// <summary>Returns <see cref="WithOrdinaryPages"/> if an administrator has disabled huge pages, and otherwise this instance.</summary>
+    /// <remarks>Linux would collapse pages in spite of that setting.</remarks>
+    public HugePages WithModeFrom(string modeFile)
+    {
+        try
+        {
+            return File.ReadAllText(modeFile).Contains("[never]", StringComparison.Ordinal) ? WithOrdinaryPages() : this;
+        }
+        catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException)
+        {
+            return this;
+        }
+    }
+
     /// <summary>Requests huge pages for a pinned array and commits it by touching each page.</summary>
     public void Back(byte[] pinned)
     {
@@ -111,20 +125,7 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
             if (OperatingSystem.IsLinux())
                 _ = Request(address, length, advice);
         });
-        return AreDisabled() ? pages.WithOrdinaryPages() : pages;
-    }
-
-    /// <summary>Returns whether an administrator has disabled huge pages. Linux would collapse pages in spite of that.</summary>
-    private static bool AreDisabled()
-    {
-        try
-        {
-            return OperatingSystem.IsLinux() && File.ReadAllText(ModeFile).Contains("[never]", StringComparison.Ordinal);
-        }
-        catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
+        return OperatingSystem.IsLinux() ? pages.WithModeFrom(ModeFile) : pages;
     }
 
     /// <summary>

@@ -303,7 +303,8 @@ public sealed class RebalanceTests(EvenSilos even) : IClassFixture<EvenSilos>
 
     private static IGridOperatorGrain OperatorOf(GridCluster cluster) => cluster.Client.GetGrain<IGridOperatorGrain>(0);
 
-    private static int Held(GridCluster cluster, InProcessSiloHandle silo) => cluster.ServicesOf(silo).GetRequiredService<CopyHost>().All.Count();
+    private static int Held(GridCluster cluster, InProcessSiloHandle silo) =>
+        cluster.ServicesOf(silo).GetRequiredService<CopyHost>().All.Count;
 
     private static async Task UntilEvenAsync(GridCluster cluster, IReadOnlyList<InProcessSiloHandle> silos, int copies, int primaries)
     {
