@@ -21,6 +21,7 @@ public sealed class ShopTests : IAsyncDisposable
     /// <summary>The limits of the waits add up to more than the test runner allows, which discards the servers' output.</summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(6);
 
+    /// <summary>A lost call would otherwise wait for two minutes, which is also how long servers look for new cookie keys.</summary>
     private static readonly TimeSpan MaxStatusTime = TimeSpan.FromSeconds(20);
 
     /// <summary>The processes live only for seconds, so tiered recompilation is not worthwhile.</summary>
@@ -53,9 +54,11 @@ public sealed class ShopTests : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach ((_, ChildProcess process) in _processes)
-            await process.DisposeAsync();
+        // A visit that has timed out is still running. This ends it at its next request.
         _visitor.Dispose();
+
+        // Kill all servers, even if one does not end.
+        await Task.WhenAll(_processes.ToArray().Select(static one => one.Process.DisposeAsync().AsTask()));
         _folder.Dispose();
     }
 
@@ -99,6 +102,7 @@ public sealed class ShopTests : IAsyncDisposable
         Report(" after the loss", await ChangeAsync([1, 2]));
 
         // The server that bootstrapped the cluster must rejoin it, not create a new one.
+        _step = "the wait for the killed server to end";
         await servers[0].ExitAsync(Until.Limit);
         await UntilListensAsync(0, Start(0));
         Assert.Equal("ada", await GetAsync(0, "me"));
@@ -144,7 +148,7 @@ public sealed class ShopTests : IAsyncDisposable
         {
             try
             {
-                ClusterStatus status = await connection.Operator.GetStatusAsync();
+                ClusterStatus status = await connection.Operator.GetStatusAsync().WaitAsync(MaxStatusTime, Token);
                 int? voters = status.Records?.Keepers.Count(static voter => voter.State == VoterStates.Votes);
                 return GridProcesses.IsWhole(status, Servers) && voters == Servers;
             }
