@@ -1,7 +1,6 @@
 using System.Net;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Hosting;
 using Grid.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -26,12 +25,15 @@ internal sealed class HarnessClient : IAsyncDisposable
 
     private readonly IHost _host;
 
-    private HarnessClient(IHost host) => _host = host;
+    private HarnessClient(IHost host, IGrainFactory grains)
+    {
+        _host = host;
+        Grains = grains;
+    }
 
     public IGrid Grid => _host.Services.GetRequiredService<IGrid>();
 
-    public IGrainFactory Grains =>
-        _host.Services.GetService<IGrainFactory>() ?? _host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>();
+    public IGrainFactory Grains { get; }
 
     /// <summary>The application's Orleans client, which the clients of <see cref="ConnectAsync"/> have.</summary>
     public IClusterClient Cluster => _host.Services.GetRequiredService<IClusterClient>();
@@ -40,7 +42,8 @@ internal sealed class HarnessClient : IAsyncDisposable
 
     /// <summary>Connects to a benchmark's cluster, with timeouts that are long enough for a saturated machine.</summary>
     /// <exception cref="CommandException">No silo responded in time.</exception>
-    public static Task<HarnessClient> ConnectToBenchAsync(IPEndPoint[] gateways, GridSecurityOptions security, CancellationToken cancellation) =>
+    public static Task<HarnessClient> ConnectToBenchAsync(
+        IPEndPoint[] gateways, GridSecurityOptions security, CancellationToken cancellation) =>
         ConnectAsync(BenchCluster, gateways, client =>
         {
             client.Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = BenchResponseTimeout);
@@ -57,7 +60,8 @@ internal sealed class HarnessClient : IAsyncDisposable
     public static async Task<HarnessClient> ConnectAsync(
         string clusterId, IPEndPoint[] gateways, Action<IClientBuilder> configure, CancellationToken cancellation)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "grid" });
+        HostApplicationBuilderSettings settings = new() { ApplicationName = "grid" };
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings);
         builder.Services.Configure<ConsoleLifetimeOptions>(static lifetime => lifetime.SuppressStatusMessages = true);
         builder.UseOrleansClient(client =>
         {
@@ -70,12 +74,16 @@ internal sealed class HarnessClient : IAsyncDisposable
             });
             configure(client);
         });
-        return await StartAsync(builder, cancellation);
+        return await StartAsync(builder, static services => services, cancellation);
     }
 
     /// <summary>Starts a host that has a Grid client, which connects to its cluster.</summary>
+    /// <param name="builder">Builds the host.</param>
+    /// <param name="findOrleans">Given the host's services, returns those of the Orleans client.</param>
+    /// <param name="cancellation">Cancels the attempt.</param>
     /// <exception cref="CommandException">No silo responded in time.</exception>
-    public static async Task<HarnessClient> StartAsync(HostApplicationBuilder builder, CancellationToken cancellation)
+    public static async Task<HarnessClient> StartAsync(
+        HostApplicationBuilder builder, Func<IServiceProvider, IServiceProvider> findOrleans, CancellationToken cancellation)
     {
         IHost host = builder.Build();
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -83,7 +91,7 @@ internal sealed class HarnessClient : IAsyncDisposable
         try
         {
             await host.StartAsync(deadline.Token);
-            return new HarnessClient(host);
+            return new HarnessClient(host, findOrleans(host.Services).GetRequiredService<IGrainFactory>());
         }
         catch (Exception failure)
             when (!cancellation.IsCancellationRequested && (failure is not OperationCanceledException || deadline.IsCancellationRequested))

@@ -1,5 +1,4 @@
 using Grid.Formats.Following;
-using Grid.Replication.Following;
 
 namespace Grid.Following.Links;
 

@@ -6,7 +6,6 @@ using Grid.Following.Links;
 using Grid.Formats.Aof;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
-using Grid.Replication.Following;
 
 namespace Grid.Following.Psync;
 

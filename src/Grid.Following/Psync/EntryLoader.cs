@@ -9,7 +9,6 @@ using Grid.Formats.Commands;
 using Grid.Formats.Following;
 using Grid.Formats.Mutations;
 using Grid.Formats.Rdb;
-using Grid.Replication.Following;
 
 namespace Grid.Following.Psync;
 

@@ -3,7 +3,6 @@ using System.Text;
 using Grid.Client;
 using Grid.Following.Links;
 using Grid.Formats.Following;
-using Grid.Replication.Following;
 
 namespace Grid.Following.Psync;
 

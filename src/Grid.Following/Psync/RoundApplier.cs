@@ -1,7 +1,6 @@
 using Grid.Commands;
 using Grid.Following.Links;
 using Grid.Formats.Commands;
-using Grid.Replication.Following;
 
 namespace Grid.Following.Psync;
 

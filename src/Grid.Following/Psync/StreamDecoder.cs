@@ -6,7 +6,6 @@ using Grid.Commands.Transactions;
 using Grid.Following.Links;
 using Grid.Formats.Aof;
 using Grid.Formats.Vcs;
-using Grid.Replication.Following;
 
 namespace Grid.Following.Psync;
 

@@ -5,7 +5,6 @@ using Grid.Cluster.Tests.Replication;
 using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
-using Grid.Replication.Following;
 using Grid.Silo.Keyspaces;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;

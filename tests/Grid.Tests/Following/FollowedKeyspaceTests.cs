@@ -1,8 +1,8 @@
 using System.Text;
+using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Following;
 using Grid.Formats.Operations;
-using Grid.Replication.Following;
 using Grid.Tests.Following.Simulated;
 using Grid.Tests.Replication.Rigs;
 using Xunit;

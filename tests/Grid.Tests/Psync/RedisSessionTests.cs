@@ -1,7 +1,6 @@
 using System.Text;
 using Grid.Following.Links;
 using Grid.Following.Psync;
-using Grid.Replication.Following;
 using Grid.Tests.Following;
 using Grid.Tests.Formats.Oracles;
 using Xunit;

@@ -2,7 +2,6 @@ using Grid.Following.Links;
 using Grid.Following.Psync;
 using Grid.Formats.Buffers;
 using Grid.Formats.Rdb;
-using Grid.Replication.Following;
 using Grid.Tests.Following;
 using Xunit;
 

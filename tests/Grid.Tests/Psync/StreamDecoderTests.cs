@@ -5,7 +5,6 @@ using Grid.Following.Psync;
 using Grid.Formats.Following;
 using Grid.Formats.Rdb;
 using Grid.Formats.Vcs;
-using Grid.Replication.Following;
 using Xunit;
 
 namespace Grid.Tests.Psync;

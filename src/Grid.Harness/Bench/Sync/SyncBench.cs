@@ -104,8 +104,10 @@ internal sealed class SyncBench
     private GridSecurityOptions Security()
     {
         GridSecurityOptions security = new();
-        new ConfigurationBuilder().AddInMemoryCollection(_options.Settings.Select(static setting => setting.Split('=', 2)).Select(static pair => KeyValuePair.Create(pair[0], (string?)pair[^1])))
-            .Build().GetSection(GridSecurityOptions.Section).Bind(security);
+        IEnumerable<KeyValuePair<string, string?>> settings = _options.Settings
+            .Select(static setting => setting.Split('=', 2))
+            .Select(static pair => KeyValuePair.Create(pair[0], (string?)pair[^1]));
+        new ConfigurationBuilder().AddInMemoryCollection(settings).Build().GetSection("Security").Bind(security);
         return security;
     }
 

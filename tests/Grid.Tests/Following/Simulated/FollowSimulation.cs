@@ -3,7 +3,6 @@ using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
 using Grid.Formats.Operations;
-using Grid.Replication.Following;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Simulation;
 using Xunit;

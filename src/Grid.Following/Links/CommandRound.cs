@@ -2,9 +2,11 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using Grid.Formats.Following;
 
-namespace Grid.Replication.Following;
+namespace Grid.Following.Links;
 
-/// <summary>Consecutive groups of a stream's commands. A group, such as a transaction, is applied atomically. Reusable and not thread-safe.</summary>
+/// <summary>
+/// Consecutive groups of a stream's commands. A group, such as a transaction, is applied atomically. Reusable and not thread-safe.
+/// </summary>
 internal sealed class CommandRound
 {
     /// <summary>The size after which a source should end the round at the next group.</summary>
@@ -70,5 +72,6 @@ internal sealed class CommandRound
             batch.Add(KeyspaceAt(index), CommandAt(index));
     }
 
-    private ReadOnlySpan<int> ShardsFrom(int group, int end) => CollectionsMarshal.AsSpan(_shards)[(group == 0 ? 0 : _groups[group - 1].Shards)..end];
+    private ReadOnlySpan<int> ShardsFrom(int group, int end) =>
+        CollectionsMarshal.AsSpan(_shards)[(group == 0 ? 0 : _groups[group - 1].Shards)..end];
 }

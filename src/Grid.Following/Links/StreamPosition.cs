@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace Grid.Replication.Following;
+namespace Grid.Following.Links;
 
 /// <summary>A position in a totally ordered stream of commands.</summary>
 /// <param name="Offset">The offset up to which the stream is applied.</param>

@@ -1,6 +1,6 @@
 using Grid.Formats.Following;
 
-namespace Grid.Replication.Following;
+namespace Grid.Following.Links;
 
 /// <summary>Splits the rounds of one stream into batches, and skips what a shard already has. Not thread-safe.</summary>
 /// <remarks>
@@ -20,7 +20,8 @@ internal sealed class StreamPlanner
     /// <param name="stored">The stored position of each shard. None is empty.</param>
     public StreamPlanner(string stream, IEnumerable<byte[]> stored)
     {
-        (_stream, _stored) = (stream, [.. stored]);
+        _stream = stream;
+        _stored = [.. stored];
         _offsets = [.. _stored.Select(static position => StreamPosition.Read(position).Offset)];
         _parents = new int[_offsets.Length];
     }
@@ -88,7 +89,10 @@ internal sealed class StreamPlanner
     public void OnApplied(FollowBatch batch)
     {
         foreach (PositionChange change in batch.Positions)
-            (_stored[change.Shard], _offsets[change.Shard]) = (change.Next, StreamPosition.Read(change.Next).Offset);
+        {
+            _stored[change.Shard] = change.Next;
+            _offsets[change.Shard] = StreamPosition.Read(change.Next).Offset;
+        }
     }
 
     private byte[] Encode(StreamPosition position, int revision = 0) => (position with { Gaps = Gaps, Revision = revision }).ToArray();
