@@ -15,7 +15,7 @@ internal sealed partial class UnusedCodeRelease(TimeProvider time, ILogger<Unuse
     /// <summary>The ticks between unmapping and eviction, in which the silo maps the code of its background work again.</summary>
     public const int TicksUntilEviction = 2;
 
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(IdleCompaction.IdleSeconds);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(IdleDetector.IdleSeconds);
 
     /// <summary>
     /// The JIT compiler reads assemblies for minutes after the start, so the first releases are close together. The pause doubles up to an
@@ -23,7 +23,7 @@ internal sealed partial class UnusedCodeRelease(TimeProvider time, ILogger<Unuse
     /// </summary>
     private static readonly Backoff Pauses = new(2 * Period, TimeSpan.FromHours(1));
 
-    private TimeSpan? _lastCpuTime;
+    private readonly IdleDetector _idle = new(secondsPerSample: IdleDetector.IdleSeconds);
     private int _releases;
     private int _ticksToWait;
     private bool _isUnmapped;
@@ -38,9 +38,7 @@ internal sealed partial class UnusedCodeRelease(TimeProvider time, ILogger<Unuse
     /// <summary>Does the work of one period.</summary>
     public void Tick()
     {
-        TimeSpan cpuTime = Process.CpuTime;
-        bool isIdle = cpuTime - _lastCpuTime <= IdleCompaction.MaxIdleCpuTime;
-        _lastCpuTime = cpuTime;
+        bool isIdle = _idle.Sample(Process.CpuTime);
         if (_ticksToWait > 0 && --_ticksToWait > 0)
             return;
         if (_isUnmapped)

@@ -10,10 +10,9 @@ namespace Grid.Silo.Copies;
 /// <remarks>Not thread-safe.</remarks>
 internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
 {
-    /// <summary>The number of seconds for which the process must have been idle.</summary>
-    public const int IdleSeconds = 5;
-
-    /// <summary>The pause grows with the objects that a compaction can move. Slabs are pinned, and the data's arrays count separately.</summary>
+    /// <summary>
+    /// The pause grows with the objects that a compaction can move. Slabs are pinned, and the data's arrays count separately.
+    /// </summary>
     public const long MaxMovableBytes = 64 << 20;
 
     /// <summary>
@@ -25,7 +24,9 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     /// <summary>This much removed data or idle buffers are worth a compaction.</summary>
     public const long MinGarbageBytes = 4 << 20;
 
-    /// <summary>This much growth is worth a compaction. It is more than the young generations of an idle process take back after one.</summary>
+    /// <summary>
+    /// This much growth is worth a compaction. It is more than the young generations of an idle process take back after one.
+    /// </summary>
     public const long MinGrowthBytes = 16 << 20;
 
     /// <summary>A load and its removal take several compactions. On average, at most one runs per minute.</summary>
@@ -33,7 +34,9 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
 
     private const int SecondsPerCompaction = 60;
 
-    /// <summary>Trimming the native heap does not pause the process, and the JIT compiler uses that heap for minutes after the start.</summary>
+    /// <summary>
+    /// Trimming the native heap does not pause the process, and the JIT compiler uses that heap for minutes after the start.
+    /// </summary>
     private const int SecondsPerNativeTrim = 10;
 
     /// <summary>Heartbeats allocate slowly, and would fill a budget that the garbage collector has sized for a busy process.</summary>
@@ -42,16 +45,13 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     /// <summary>This many short collections in a row must precede a compaction.</summary>
     private const int ShortCollections = 2;
 
-    /// <summary>The CPU time that an idle process uses at most in <see cref="IdleSeconds"/>: 15% of one CPU.</summary>
-    public static readonly TimeSpan MaxIdleCpuTime = TimeSpan.FromSeconds(IdleSeconds) * 0.15;
-
     /// <summary>
     /// A collection of the young generations that takes longer shows that the machine is short of CPU time. The process then only appears
     /// to be idle, and a compaction could pause it for seconds. The limit allows for a few time slices of other processes.
     /// </summary>
     private static readonly TimeSpan MaxYoungPause = TimeSpan.FromMilliseconds(15);
 
-    private readonly Queue<TimeSpan> _cpuTimes = new(IdleSeconds + 1);
+    private readonly IdleDetector _idle = new(secondsPerSample: 1);
     private int _creditSeconds = MaxBurst * SecondsPerCompaction;
     private int _secondsWithoutGarbage;
     private long _garbageBytes;
@@ -72,8 +72,8 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
         _creditSeconds = Math.Min(_creditSeconds + 1, MaxBurst * SecondsPerCompaction);
         _garbageBytes += garbageBytes;
         _hasCollected &= garbageBytes < MinGarbageBytes;
-        _secondsWithoutGarbage = garbageBytes >= MinGarbageBytes ? 0 : Math.Min(_secondsWithoutGarbage + 1, IdleSeconds);
-        if (!SampleIsIdle())
+        _secondsWithoutGarbage = garbageBytes >= MinGarbageBytes ? 0 : Math.Min(_secondsWithoutGarbage + 1, IdleDetector.IdleSeconds);
+        if (!_idle.Sample(process.CpuTime))
         {
             _shortCollections = 0;
             return null;
@@ -88,7 +88,7 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
         bool isWorthwhile = _garbageBytes >= MinGarbageBytes || overheadBytes - _leastOverheadBytes >= MinGrowthBytes;
 
         // Wait for the end of a removal, so that one compaction covers it.
-        bool isWanted = isWorthwhile && _secondsWithoutGarbage == IdleSeconds && _creditSeconds >= SecondsPerCompaction;
+        bool isWanted = isWorthwhile && _secondsWithoutGarbage == IdleDetector.IdleSeconds && _creditSeconds >= SecondsPerCompaction;
 
         // The compaction stays wanted while the heap is too large, because backlogs keep removed values for a while.
         long arrayBytes = Math.Clamp(pages.Memory.UsedBytes - pages.RentedBytes, 0, MaxArrayBytes);
@@ -118,13 +118,6 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
         return pause;
     }
 
-    private bool SampleIsIdle()
-    {
-        TimeSpan cpuTime = process.CpuTime;
-        _cpuTimes.Enqueue(cpuTime);
-        return _cpuTimes.Count > IdleSeconds && cpuTime - _cpuTimes.Dequeue() <= MaxIdleCpuTime;
-    }
-
     private void CollectYoung()
     {
         bool isShort = process.CollectYoung() <= MaxYoungPause;
@@ -133,6 +126,6 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
 
         // Start a new observation, which postpones the next collection.
         if (!isShort)
-            _cpuTimes.Clear();
+            _idle.Reset();
     }
 }

@@ -121,7 +121,7 @@ public sealed class FreedMemoryTests : IDisposable
         _process.YoungPause = TimeSpan.FromMilliseconds(20);
         Run(seconds: 600);
         Assert.Equal(0, _process.Compactions);
-        Assert.InRange(_process.YoungCollections, 1, 600 / IdleCompaction.IdleSeconds);
+        Assert.InRange(_process.YoungCollections, 1, 600 / IdleDetector.IdleSeconds);
 
         _process.YoungPause = TimeSpan.FromMilliseconds(1);
         Run(seconds: 10);
