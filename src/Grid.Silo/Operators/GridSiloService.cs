@@ -191,9 +191,16 @@ internal sealed class GridSiloService(
 
     public ValueTask<CopyPoll> MakeEmptyCopyAsync(int shard, long epochSeen)
     {
+        ArgumentOutOfRangeException.ThrowIfNegative(shard);
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(shard, settings.Current.ShardCount);
+
         // Never replace a complete copy with an empty one.
-        if (host.Find(shard) is { } there && there.Use(copy => there.Primary is { IsDown: false } || copy.State == CopyState.Complete || !host.Drop(there)))
+        if (host.Find(shard) is { } there
+            && there.Use(copy => there.Primary is { IsDown: false } || copy.State == CopyState.Complete || !host.Drop(there)))
+        {
             return default;
+        }
+
         HostedCopy made = host.GetOrCreate(shard);
         bool free = made.Use(copy =>
         {

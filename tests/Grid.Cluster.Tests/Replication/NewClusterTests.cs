@@ -2,9 +2,11 @@ using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Grid.Replication.Records;
 using Grid.Silo;
+using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;
+using Grid.Silo.Services;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.TestingHost;
@@ -132,6 +134,10 @@ public sealed class NewClusterTests
             "its record is missed, and its primary's silo is declared dead",
             async () => await grid.GetStatusAsync() is { Silos.Count: 1 } status && status.Shards[0].Problem?.Contains("the metadata store has lost the record of shard 0", StringComparison.Ordinal) == true);
         Assert.Null((await grid.GetStatusAsync()).Shards[0].Primary);
+
+        IGridSiloService silo = cluster.ServicesOf(survivor).GetRequiredService<IGridSiloServiceClient>().At(survivor.SiloAddress);
+        int shards = (await grid.GetStatusAsync()).Shards.Count;
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await silo.MakeEmptyCopyAsync(shards, epochSeen: 0));
 
         LossReport accepted = await grid.AcceptLossAsync(0);
         Assert.Equal((null, survivor.SiloAddress.ToParsableString(), false), (accepted.Obstacle, accepted.Silo, accepted.Empty));
