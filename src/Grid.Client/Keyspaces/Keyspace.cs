@@ -10,6 +10,8 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     /// <summary>Ends the search in a cycle of decorators, or in a mock that returns another mock for every member.</summary>
     private const int MaxDecorators = 64;
 
+    private const int MaxCountAttempts = 4;
+
     private static readonly ChangeForm<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ChangesAsBytes = new(static key => key, static value => value, static key => key.ToArray());
 
     public string Name => calls.Name;
@@ -143,9 +145,22 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     {
         try
         {
-            KeyspaceCounts[] shards =
-                await calls.OnAllShards(OperationKind.Statistics, Readers.Counts, options, cancellationToken).ConfigureAwait(false);
-            return shards.Aggregate(default(KeyspaceCounts), static (all, counts) => all + counts);
+            for (int attempt = 0; attempt < MaxCountAttempts; attempt++)
+            {
+                long version = calls.Dispatcher.Routing.Version;
+                KeyspaceCounts[] shards =
+                    await calls.OnAllShards(OperationKind.Statistics, Readers.Counts, options, cancellationToken).ConfigureAwait(false);
+
+                // If keys have moved between the shards' answers, the sum would miss them or include them twice.
+                KeyspaceRouting routing = calls.Dispatcher.Routing;
+                if (routing.Conversions == 0 || routing.Version == version)
+                    return shards.Aggregate(default(KeyspaceCounts), static (all, counts) => all + counts);
+            }
+
+            throw new GridUnavailableException($"Keyspace '{Name}' was not counted, because the routing keeps changing. Retry the operation.")
+            {
+                Keyspace = Name,
+            };
         }
         catch (GridManyException some) when (some.Failures[0].Error is GridAccessDeniedException denied)
         {

@@ -70,6 +70,11 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
                 : OperationStatus.RoutingChanged;
         }
 
+        // Other shards may have answered the same count before the keys moved.
+        bool mayHaveMoved = routing.Conversions > 0 && !routing.IsFrozen(keyspace) && routing.HasChangedSince(clientVersion, keyspace);
+        if (operation.Kind == OperationKind.Statistics && clientVersion != 0 && mayHaveMoved)
+            return OperationStatus.RoutingChanged;
+
         // These go to every shard under any routing.
         if (operation.Kind == OperationKind.Statistics || (clientVersion == 0 && operation.Key.IsEmpty))
             return OperationStatus.Ok;

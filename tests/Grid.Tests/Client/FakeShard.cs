@@ -55,6 +55,9 @@ internal sealed class FakeShard(int number, TimeProvider time)
     /// <summary>A keyspace whose routing has changed since the initial version.</summary>
     public string? ChangedKeyspace { get; set; }
 
+    /// <summary>Whether the shard rejects counts that state the first version of the routing.</summary>
+    public bool HasMovedKeys { get; set; }
+
     /// <summary>Returns the shard that executes a step of a command. By default, this one executes all steps.</summary>
     public Func<FakeStep, FakeShard>? OwnerOf { get; set; }
 
@@ -213,6 +216,8 @@ internal sealed class FakeShard(int number, TimeProvider time)
 
     private OperationResult ExecuteOnce(in RequestHeader header, in Operation operation)
     {
+        if (operation.Kind == OperationKind.Statistics && HasMovedKeys && header.RoutingVersion == KeyspaceRouting.InitialVersion)
+            return Status(OperationStatus.RoutingChanged);
         if (operation.Kind is OperationKind.Scan or OperationKind.Statistics)
             return Execute(operation);
         if (!_effects.TryGetValue(header.Client, out SortedDictionary<long, Effect>? effects))

@@ -73,6 +73,9 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     /// <summary>A keyspace that the cluster reports as confined to one shard, in the second version of its routing.</summary>
     public string? SingleShardKeyspace { get; set; }
 
+    /// <summary>The number of changes of the routing that have moved keys.</summary>
+    public int Conversions { get; set; }
+
     /// <summary>Whether the client has direct connections and sends inline. A reply may then arrive before its call is awaited.</summary>
     public bool IsDirect { get; set; }
 
@@ -87,8 +90,9 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     public ValueTask<ClusterInfo> GetAsync() => IsReachable
         ? new(new ClusterInfo(Shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake")
         {
-            SingleShardKeyspaces = SingleShardKeyspace is null ? null : [SingleShardKeyspace],
-            RoutingVersion = KeyspaceRouting.InitialVersion + (SingleShardKeyspace is null ? 0 : 1),
+            SingleShardKeyspaces = SingleShardKeyspace is null ? [] : [SingleShardKeyspace],
+            RoutingVersion = KeyspaceRouting.InitialVersion + (SingleShardKeyspace is null ? 0 : 1) + (2 * Conversions),
+            Conversions = Conversions,
         })
         : throw new TimeoutException("nobody there");
 

@@ -109,6 +109,21 @@ public sealed class ConversionTests
     }
 
     [Fact]
+    public async Task A_count_that_was_sent_before_the_keys_moved_is_rejected()
+    {
+        using ConversionRig rig = Fill(new ConversionRig());
+        Op count = new(OperationKind.Statistics, "");
+        long before = rig.Routing.Version;
+        await StartAsync(rig);
+        long frozen = rig.Routing.Version;
+        await rig.TryRunAsync();
+        Assert.Equal(OperationStatus.RoutingChanged, rig.Send(Home, count, before).Done.Only.Status);
+        Assert.Equal(OperationStatus.RoutingChanged, rig.Send(Home, count, frozen).Done.Only.Status);
+        Assert.Equal(OperationStatus.Ok, rig.Send(Home, count).Done.Only.Status);
+        Assert.Equal(OperationStatus.Ok, rig.Send(Home, count with { Keyspace = "other" }, before).Done.Only.Status);
+    }
+
+    [Fact]
     public async Task A_transaction_that_was_prepared_before_the_freeze_moves_too()
     {
         using ConversionRig rig = Fill(new ConversionRig());
