@@ -39,6 +39,8 @@ public sealed partial class ShardStore
         byName.Remove(keyspace.Name);
         Volatile.Write(ref _byId, byId);
         Volatile.Write(ref _byName, byName);
+        if (_first?.Name == keyspace.Name)
+            _first = null;
         if (!_formerIds.ContainsKey(keyspace.Name))
             _formerNames.Enqueue(keyspace.Name);
         _formerIds[keyspace.Name] = id;

@@ -25,6 +25,9 @@ public sealed partial class ShardStore : IDisposable
     private readonly List<Keyspace> _keyspaces = [];
     private Dictionary<int, Keyspace> _byId = [];
     private Dictionary<string, Keyspace> _byName = [];
+
+    /// <summary>One keyspace of <see cref="_byName"/>, or null. It is often the only one, and the table costs three cache misses.</summary>
+    private volatile Keyspace? _first;
     private int _expiryWalkAt;
     private bool _disposed;
 
@@ -101,7 +104,12 @@ public sealed partial class ShardStore : IDisposable
     public Keyspace? Find(int id) => Volatile.Read(ref _byId).TryGetValue(id, out Keyspace? found) ? found : null;
 
     /// <summary>Returns the keyspace with this name, or null. Callable from any thread.</summary>
-    public Keyspace? Find(string name) => Volatile.Read(ref _byName).TryGetValue(name, out Keyspace? found) ? found : null;
+    public Keyspace? Find(string name)
+    {
+        if (_first is { } first && first.Name == name)
+            return first;
+        return Volatile.Read(ref _byName).TryGetValue(name, out Keyspace? found) ? found : null;
+    }
 
     /// <summary>Returns the keyspace with this ID, creating it if necessary.</summary>
     /// <exception cref="ArgumentException">The ID belongs to a keyspace with another name.</exception>
@@ -122,6 +130,8 @@ public sealed partial class ShardStore : IDisposable
         // Copy the tables, because concurrent readers might be using the old ones.
         Volatile.Write(ref _byId, new Dictionary<int, Keyspace>(_byId) { [id] = keyspace });
         Volatile.Write(ref _byName, new Dictionary<string, Keyspace>(_byName, StringComparer.Ordinal) { [name] = keyspace });
+        if (_first is null || _first.Name == name)
+            _first = keyspace;
         return keyspace;
     }
 
