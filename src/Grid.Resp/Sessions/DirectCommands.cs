@@ -13,6 +13,13 @@ internal sealed class DirectCommands(RespSession session)
 {
     private DirectWindow? _window;
 
+    /// <summary>The window's last command, if the same checks would hold for it with another key and other values.</summary>
+    private RespCommand? _repeatable;
+    private int _argumentCount;
+
+    /// <summary>The number of commands from <see cref="TryRepeat"/> that the statistics don't include yet.</summary>
+    private int _repeats;
+
     /// <summary>Whether a write may still take effect although it was answered. Only a call can be ordered after it.</summary>
     public bool HasUnknownWrite { get; set; }
 
@@ -28,7 +35,7 @@ internal sealed class DirectCommands(RespSession session)
     }
 
     /// <summary>Adds a command, or returns false if it must become a call.</summary>
-    public bool TryAdd(RespCommand command, in Operation operation, ReadOnlySpan<byte> encoded)
+    public bool TryAdd(RespCommand command, int argumentCount, in Operation operation, ReadOnlySpan<byte> encoded)
     {
         RespServer server = session.Server;
         ClientState state = session.State;
@@ -55,12 +62,39 @@ internal sealed class DirectCommands(RespSession session)
             return true;
         }
 
-        DirectWindow window = _window ??= DirectWindow.Rent(session, routingVersion);
-        window.Add(command, shard, operation, encoded);
+        EndRepeats();
+        _window ??= DirectWindow.Rent(session, routingVersion);
+        bool isObserved = state.Tracker is not null || server.Monitor.IsOn;
+        _repeatable = command.Spec is { KeyFinder: null, Keys: (1, 1, _) } && !isObserved ? command : null;
+        _argumentCount = argumentCount;
+        Add(_window, command, shard, operation, encoded);
+        return true;
+    }
 
-        // All of them may become calls, which must stay within the connection's limits.
-        if (window.IsFull || !server.HasCapacity(session.Replies.Count + window.Commands.Length, window.Bytes))
-            Flush();
+    /// <summary>Adds a command with the name and the number of arguments of the last one, which has passed the checks for both.</summary>
+    /// <returns>False if the command must be dispatched.</returns>
+    public bool TryRepeat(CommandArguments arguments, ReadOnlySpan<byte> encoded)
+    {
+        if (_repeatable is not { } command || arguments.Count != _argumentCount || encoded.Length > DirectWindow.MaxBytes)
+            return false;
+        ReadOnlySpan<byte> key = arguments[1];
+        if (!ReferenceEquals(session.Server.Commands.Find(arguments[0]), command) || !ShardCommands.IsKey(key))
+            return false;
+
+        // The shard itself declines a write that needs a replica.
+        DirectWindow window = _window!;
+        int shard = session.Server.Data.ShardOf(window.Keyspace, key);
+        if (!session.Server.Local.CanExecute(shard, isWrite: false))
+            return false;
+        OperationKind kind = window.Commands[^1].Kind;
+        ReadOnlySpan<byte> value = kind switch
+        {
+            OperationKind.Get => default,
+            OperationKind.Set => arguments[2],
+            _ => encoded,
+        };
+        _repeats++;
+        Add(window, command, shard, new Operation { Kind = kind, Key = key, Value = value }, encoded);
         return true;
     }
 
@@ -71,8 +105,30 @@ internal sealed class DirectCommands(RespSession session)
             Execute(_window);
     }
 
+    private void Add(DirectWindow window, RespCommand command, int shard, in Operation operation, ReadOnlySpan<byte> encoded)
+    {
+        window.Add(command, shard, operation, encoded);
+
+        // All of them may become calls, which must stay within the connection's limits.
+        if (window.IsFull || !session.Server.HasCapacity(session.Replies.Count + window.Commands.Length, window.Bytes))
+            Flush();
+    }
+
+    private void EndRepeats()
+    {
+        if (_repeats > 0)
+        {
+            session.State.Commands += _repeats;
+            session.Server.Counters.OnCalled(_repeatable!, _repeats);
+        }
+
+        _repeats = 0;
+        _repeatable = null;
+    }
+
     private void Execute(DirectWindow window)
     {
+        EndRepeats();
         _window = null;
         try
         {

@@ -122,6 +122,8 @@ internal sealed class DirectWindow
 
     public ReadOnlySpan<byte> KeyOf(in DirectCommand command) => _bytes.Buffer.Span.Slice(command.KeyStart, command.KeyLength);
 
+    public ReadOnlySpan<byte> ValueOf(in DirectCommand command) => _bytes.Buffer.Span.Slice(command.ValueStart, command.ValueLength);
+
     /// <summary>Returns the operation of a command, or the one that runs a sequence of <paramref name="count"/> commands.</summary>
     public Operation OperationAt(int position, int count = 1)
     {

@@ -353,7 +353,11 @@ internal sealed class RespSession : IDisposable
         try
         {
             while (StartHeld() && !input.IsEmpty && HasCapacity() && _parser.TryRead(ref input, isAnonymous: !Server.IsAuthenticated(State)))
-                Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
+            {
+                if (!Direct.TryRepeat(_parser.Arguments, _parser.Encoded))
+                    Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
+            }
+
             Direct.Flush();
         }
         catch (ProtocolException violation)
