@@ -8,7 +8,9 @@ using Grid.Resp.Sessions;
 namespace Grid.Resp.Data;
 
 /// <summary>A <see cref="ShardCall"/> in the client's pipeline. It converts the result to RESP and completes the call without a task.</summary>
-internal sealed class RespOperation(ShardCall call) : PendingOperation
+/// <param name="call">The call.</param>
+/// <param name="rounds">Counts the call as a write of its next round, or is null.</param>
+internal sealed class RespOperation(ShardCall call, WriteRounds? rounds) : PendingOperation
 {
     /// <summary>A value is encoded in a buffer of up to twice its size, and then copied to the connection's output.</summary>
     private const int GetCopies = 3;
@@ -16,6 +18,7 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
     [ThreadStatic]
     private static ReusableBuffer? _reply;
 
+    private readonly WriteRounds.Round? _round = rounds?.BeginWrite();
     private Exception? _error;
 
     public override IRecipient? Recipient => call.Recipient;
@@ -30,6 +33,7 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
     {
         if (!TryClaim())
             return false;
+        rounds?.EndWrite(_round!);
         GridException? error = ResultErrors.Of(this, shard, result);
         ReportOver(error);
         if (error is null && (Kind == OperationKind.Set || result.HasWritten))
@@ -58,6 +62,7 @@ internal sealed class RespOperation(ShardCall call) : PendingOperation
 
     public override void Signal()
     {
+        rounds?.EndWrite(_round!);
         ReportOver(_error);
         CompleteWithError(RespErrors.Describe(_error!) ?? $"ERR {_error!.Message}");
     }

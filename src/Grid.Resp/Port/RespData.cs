@@ -47,13 +47,14 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         _configured = silo.RoutingApplied;
         IsPersisted = host.Settings.RespPersistedWrites || application.Durability == Durability.Persisted;
         GridClientOptions options = RespCalls.OptionsOf(application.Timeout, IsPersisted ? Durability.Persisted : Durability.Replicated);
-        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo.ClusterInfo, time, Work, new Random())
+        WriteRounds rounds = new(Work, time);
+        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo.ClusterInfo, time, rounds, new Random())
         {
             OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
         };
         INodeSettings node = silo.Node;
         _calls = new RespCalls(
-            _dispatcher, () => node.Current.Routing, () => host.Settings.MaxScriptMs, new OrleansGridSerializer(() => serializer));
+            _dispatcher, rounds, () => node.Current.Routing, () => host.Settings.MaxScriptMs, new OrleansGridSerializer(() => serializer));
     }
 
     public ReaderWorkQueue Work { get; } = new();
@@ -77,6 +78,9 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => _calls.ShardOf(keyspace, key);
 
     public int[] ShardsOf(string keyspace) => _calls.ShardsOf(keyspace);
+
+    /// <inheritdoc cref="RespCalls.HasCallsFor"/>
+    public bool HasCallsFor(int shard) => _calls.HasCallsFor(shard);
 
     public void Send(ShardCall call, in Operation operation) => _calls.Send(call, operation);
 

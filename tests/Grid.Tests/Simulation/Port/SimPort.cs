@@ -39,7 +39,8 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
         GridClientOptions options = RespCalls.OptionsOf(timeout, Durability.Replicated);
         options.BatchOperationsMin = 1;
         options.BatchOperationsMax = SimClient.MaxBatchOperations;
-        _dispatcher = new OperationDispatcher(options, routes.Router, this, scheduler, scheduler, _random)
+        WriteRounds rounds = new(scheduler, scheduler);
+        _dispatcher = new OperationDispatcher(options, routes.Router, this, scheduler, rounds, _random)
         {
             OnElementsLost = (_, _) => HasReportedLoss = true,
         };
@@ -47,9 +48,14 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
 
         SimPortSettings settings = new() { RespOrderedWrites = random.Chance(0.2), ClientRequestsMax = random.Chance(0.2) ? 3 : 0 };
         SimPortHost host = new(silo, settings);
-        _calls = new RespCalls(_dispatcher, static () => KeyspaceRouting.Initial, () => settings.MaxScriptMs, new SimClient.NoSerializer());
+        _calls = new RespCalls(
+            _dispatcher, rounds, static () => KeyspaceRouting.Initial, () => settings.MaxScriptMs, new SimClient.NoSerializer());
         PortPrimaries local = new(
-            silo.Front.Shards, () => (_world.Plan.Shards, KeyspaceRouting.Initial), SimFront.Meter, () => _world.Now(silo), isPersisted: false);
+            silo.Front.Shards,
+            () => (_world.Plan.Shards, KeyspaceRouting.Initial),
+            SimFront.Meter,
+            () => _world.Now(silo),
+            isPersisted: false);
         Server = new RespServer(Commands, this, local, host, host, scheduler, NullLogger<RespServer>.Instance);
     }
 
