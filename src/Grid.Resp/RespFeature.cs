@@ -81,7 +81,8 @@ internal sealed class RespFeature : IAsyncDisposable
         TimeProvider time = Get<TimeProvider>();
         SiloClock clock = SiloClock.Of(time);
         INodeSettings node = _silo.Node;
-        PortPrimaries primaries = new(Get<LocalShards>(), GetLayout, Get<OperationMeter>(), () => clock.Now, data.IsPersisted);
+        PortPrimaries primaries = new(
+            Get<LocalShards>(), GetLayout, Get<OperationMeter>(), () => clock.Now, data.IsPersisted, data.HasCallsFor);
         RespCommandTable commands = RespCommands.Create(_silo.Commands, Scripts);
         return new RespServer(commands, data, primaries, _host, _silo.Cluster, time, CreateLogger("Resp.Sessions.RespServer"));
 

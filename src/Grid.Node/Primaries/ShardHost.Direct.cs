@@ -13,14 +13,17 @@ internal sealed partial class ShardHost
     /// Runs a step that calls <see cref="ShardPrimary.ExecuteDirectly"/> on the calling thread. It doesn't run if the shard stays busy, or
     /// has new settings to apply first.
     /// </summary>
-    public void RunDirectly<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
+    /// <param name="step">The step.</param>
+    /// <param name="argument">Its argument.</param>
+    /// <param name="arrivedAt">A time after the commands arrived. It can save reading the clock for each shard.</param>
+    public void RunDirectly<T>(Func<ShardPrimary, T, Instant, bool> step, T argument, Instant arrivedAt)
     {
         if (_worker.Parked.IsBlocked || Copy.Gate.IsHeldByCurrentThread || !Copy.Gate.TryEnter(MaxDirectWaitMs))
             return;
         try
         {
             if (!_worker.Parked.IsBlocked && !_effects.HasDeferred && Volatile.Read(ref _changedOptions) is null)
-                RunLocked(step, argument);
+                RunLocked(step, argument, Primary.AcceptsEarlierTime ? arrivedAt : _scheduling.Now());
         }
         finally
         {

@@ -252,13 +252,15 @@ internal sealed partial class ShardHost
     /// <summary>Runs a step under the lock, which the caller holds. An exception ends the term on the next turn.</summary>
     /// <returns>False if the term is ending or the step declined.</returns>
     internal bool RunLocked<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
+        where T : allows ref struct => RunLocked(step, argument, _scheduling.Now());
+
+    private bool RunLocked<T>(Func<ShardPrimary, T, Instant, bool> step, T argument, Instant now)
         where T : allows ref struct
     {
         if (_internalError is not null || Primary.IsDown)
             return false;
         try
         {
-            Instant now = _scheduling.Now();
             _worker.BeginStep(now);
             if (!step(Primary, argument, now))
                 return false;

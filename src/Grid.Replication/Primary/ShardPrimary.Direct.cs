@@ -27,6 +27,9 @@ public sealed partial class ShardPrimary
     /// <summary>Whether a write is committed as soon as it is applied. Without the copy's lock, this is only a hint.</summary>
     internal bool CommitsAlone => _inSync.Required.Length == 0;
 
+    /// <summary>Whether a step with an earlier time could neither release another caller's reply nor rely on a replica's grant.</summary>
+    internal bool AcceptsEarlierTime => CommitsAlone && !_replies.MayAwaitLease;
+
     /// <summary>Returns whether this step may call <see cref="ExecuteDirectly"/>. If it does, it must end with <see cref="Flush"/>.</summary>
     internal bool AcceptsDirectOperations(Instant now) =>
         IsSteady && !_term.Locks.IsInUse && _executor.Waiting.IsEmpty && HoldsLease(now) && !IsUnconfirmed(now);
@@ -51,6 +54,26 @@ public sealed partial class ShardPrimary
         if (hasResult && run.Observed <= Committed)
             return DirectOutcome.Answered;
         return run.Writes ? DirectOutcome.Unconfirmed : DirectOutcome.Declined;
+    }
+
+    /// <summary>Executes and commits a set without options, if <see cref="PlainSetWriter"/> takes it.</summary>
+    /// <param name="routing">The routing that has selected this shard. It must have only plain keyspaces.</param>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="key">The key, which must not be empty.</param>
+    /// <param name="hash">Its hash.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="now">The time of the step.</param>
+    /// <returns>False if the set had no effect, and is left to <see cref="ExecuteDirectly"/>.</returns>
+    internal bool TrySetDirectly(
+        KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, Instant now)
+    {
+        bool isSet = _term.Routing() == routing
+            && _executor.Keyspaces.Find(keyspace) is { } found
+            && CanCommitAlone(now)
+            && _executor.PlainSets.TryExecute(found, key, hash, value);
+        if (isSet)
+            AdvanceCommitted(now);
+        return isSet;
     }
 
     /// <summary>The checks for admission can start a change of the in-sync set, so the set is checked again after them.</summary>

@@ -26,6 +26,9 @@ internal sealed class WaitingReplies(PrimaryTerm term)
     /// <summary>Whether no reply waits for a disk or the lease.</summary>
     public bool AwaitOnlyCommits => _unleased.Count + _awaitingDisks.Count == 0;
 
+    /// <summary>Whether a reply waits for the lease, or may do so after its commit.</summary>
+    public bool MayAwaitLease => _waiting.Count + _unleased.Count > 0;
+
     /// <summary>The highest offset that any reply has needed on disk.</summary>
     public long PersistUpTo { get; private set; }
 

@@ -23,6 +23,9 @@ internal sealed class DirectRun
     private readonly ReusableBuffer _result = new();
     private DirectWindow _window = null!;
     private BackedKeyspace? _backed;
+
+    /// <summary>The routing, or null if it has keyspaces that aren't plain.</summary>
+    private KeyspaceRouting? _plainRouting;
     private RespWriter _replies;
 
     /// <summary>The number of commands that have a reply.</summary>
@@ -37,15 +40,16 @@ internal sealed class DirectRun
     private bool HasMore => _answered < _window.Commands.Length && _replies.Buffer.Length < MaxReplyBytes;
 
     /// <inheritdoc cref="ILocalPrimaries.Execute"/>
-    public int Execute(LocalShards shards, DirectWindow window, BackedKeyspace? backed, RespWriter replies, Instant now)
+    public int Execute(PortPrimaries primaries, KeyspaceRouting routing, DirectWindow window, RespWriter replies, Instant now)
     {
-        _backed = backed;
+        _backed = routing.FindBacked(window.Keyspace);
+        _plainRouting = routing.HasOnlyPlainKeyspaces ? routing : null;
         _window = window;
         _replies = replies;
-        Locate(shards, now);
-        while (HasMore && _targets[_answered].Host is { } host)
+        Locate(primaries.Shards, now);
+        while (HasMore && _targets[_answered].Host is { } host && !primaries.WouldOvertake(window.Commands[_answered].Shard))
         {
-            if (!(window.Commands[_answered].Kind == OperationKind.Get ? TryGet(host, now) : TryStep(host)))
+            if (!(window.Commands[_answered].Kind == OperationKind.Get ? TryGet(host, now) : TryStep(host, now)))
                 break;
         }
 
@@ -100,6 +104,8 @@ internal sealed class DirectRun
                 break;
             target.Host = host;
             target.Hash = KeyHash.Compute(_window.KeyOf(commands[i]));
+            if (commands[i].Kind == OperationKind.Set)
+                host.Copy.Log.PrefetchEnd(commands[i].End - commands[i].Start);
         }
 
         if (targets.Length == 1)
@@ -127,11 +133,11 @@ internal sealed class DirectRun
     }
 
     /// <returns>False if a command was declined or has an unknown outcome.</returns>
-    private bool TryStep(ShardHost host)
+    private bool TryStep(ShardHost host, Instant now)
     {
         _hasStepped = true;
         int before = _answered;
-        host.RunDirectly(static (primary, run, now) => run.Step(primary, now), this);
+        host.RunDirectly(static (primary, run, time) => run.Step(primary, time), this, now);
         return _answered > before && _unconfirmed == 0 && !IsNextFor(host);
     }
 
@@ -145,6 +151,8 @@ internal sealed class DirectRun
         ShardHost host = _targets[_answered].Host!;
         for (int singleUntil = 0; IsNextFor(host);)
         {
+            if (TrySet(primary, now))
+                continue;
             int count = _answered < singleUntil ? 1 : SequenceLength();
             Operation operation = _window.OperationAt(_answered, count);
             PooledBuffer result = EmptyResult();
@@ -172,6 +180,20 @@ internal sealed class DirectRun
 
         primary.Flush(now);
         return true;
+    }
+
+    private bool TrySet(ShardPrimary primary, Instant now)
+    {
+        ref readonly DirectCommand command = ref _window.Commands[_answered];
+        if (command.Kind != OperationKind.Set || _plainRouting is null)
+            return false;
+        _unconfirmed = 1;
+        ulong hash = _targets[_answered].Hash;
+        bool isSet = primary.TrySetDirectly(_plainRouting, _window.Keyspace, _window.KeyOf(command), hash, _window.ValueOf(command), now);
+        if (isSet)
+            Reply(OperationKind.Set, default, count: 1);
+        _unconfirmed = 0;
+        return isSet;
     }
 
     private int SequenceLength()

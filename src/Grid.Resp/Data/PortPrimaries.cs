@@ -16,12 +16,19 @@ namespace Grid.Resp.Data;
 /// <param name="meter">Counts the commands.</param>
 /// <param name="clock">Returns the current time.</param>
 /// <param name="isPersisted">Whether the port's writes wait for the disks.</param>
+/// <param name="hasCalls">Returns whether the port has a call for a shard that may still take effect.</param>
 internal sealed class PortPrimaries(
-    LocalShards shards, Func<(int ShardCount, KeyspaceRouting Routing)> layout, OperationMeter meter, Func<Instant> clock, bool isPersisted)
-    : ILocalPrimaries
+    LocalShards shards,
+    Func<(int ShardCount, KeyspaceRouting Routing)> layout,
+    OperationMeter meter,
+    Func<Instant> clock,
+    bool isPersisted,
+    Func<int, bool> hasCalls) : ILocalPrimaries
 {
     [ThreadStatic]
     private static DirectRun? _run;
+
+    public LocalShards Shards => shards;
 
     public long RoutingVersion => layout().Routing.Version;
 
@@ -42,6 +49,10 @@ internal sealed class PortPrimaries(
     public bool CanExecute(int shard, bool isWrite) =>
         shards.Find(shard) is { } host && (!isWrite || (!isPersisted && host.Primary.CommitsAlone)) && !GridSpans.Source.HasListeners();
 
+    /// <summary>Returns whether a direct command could overtake another connection's write, and so see its writes out of order.</summary>
+    /// <remarks>A silo that has everything orders each connection's writes.</remarks>
+    public bool WouldOvertake(int shard) => hasCalls(shard) && !IsEverything;
+
     public int Execute(DirectWindow window, RespWriter replies)
     {
         KeyspaceRouting routing = layout().Routing;
@@ -51,7 +62,7 @@ internal sealed class PortPrimaries(
         DirectRun run = _run ??= new DirectRun();
         try
         {
-            int answered = run.Execute(shards, window, routing.FindBacked(window.Keyspace), replies, clock());
+            int answered = run.Execute(this, routing, window, replies, clock());
             run.AddTo(ref tally, meter);
             if (answered > 0)
                 meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);

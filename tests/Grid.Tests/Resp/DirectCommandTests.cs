@@ -22,6 +22,7 @@ public sealed class DirectCommandTests : IDisposable
     private readonly RespRig.Client _client;
     private readonly HostRig[] _hosts;
     private readonly LocalShards _shards = new();
+    private readonly HashSet<int> _shardsWithCalls = [];
     private bool _hasBug;
 
     public DirectCommandTests()
@@ -73,6 +74,24 @@ public sealed class DirectCommandTests : IDisposable
     {
         _client.Send("SET a 1", "LPUSH d x", "GET a");
         Assert.Equal(["LPUSH d", "GET a"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void A_read_follows_the_calls_of_other_connections_for_its_shard()
+    {
+        _shardsWithCalls.Add(2);
+        _client.Send("GET a", "GET b");
+        Assert.Equal("$-1", _client.Read());
+        Assert.Equal(["GET b"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void Repeated_commands_are_counted_and_checked_one_by_one()
+    {
+        _client.Send("SET a 1", "set b 2", "SET \"\" 3", "SET c 4", "SET c 5 NX", "GET b", "GET c");
+        Assert.Matches(@"^\+OK \+OK -ERR a key must have .* \+OK \$-1 \$1 2 \$1 4$", _client.Read());
+        Assert.Equal([("GET", 2), ("SET", 5)], _rig.Server.Counters.Commands.Select(static row => (row.Command.Name, row.Calls)));
+        Assert.Equal(7, _client.Session.State.Commands);
     }
 
     [Fact]
@@ -141,7 +160,7 @@ public sealed class DirectCommandTests : IDisposable
             List<string> pipeline = [];
             for (int runs = random.Next(1, 5); runs > 0; runs--)
             {
-                int kind = random.Next(9);
+                int kind = random.Next(11);
                 char key = "abe"[random.Next(3)];
                 pipeline.AddRange(Enumerable.Range(0, random.Next(1, kind < 3 ? 40 : 3)).Select(_ => Generate(random, kind, key)));
             }
@@ -162,6 +181,8 @@ public sealed class DirectCommandTests : IDisposable
         5 => $"HDEL {key} f{random.Next(300)}",
         6 => $"SETNX {key} 1",
         7 => $"HGET {key} f{random.Next(300)}",
+        8 => $"SET {"abe"[random.Next(3)]} {random.Next(9)}",
+        9 => $"STRLEN {"abe"[random.Next(3)]}",
         _ => $"DEL {key}",
     };
 
@@ -170,5 +191,6 @@ public sealed class DirectCommandTests : IDisposable
         static () => (Shards, KeyspaceRouting.Initial),
         new OperationMeter(_services.GetRequiredService<IMeterFactory>()),
         () => _hosts[1].Now,
-        isPersisted);
+        isPersisted,
+        _shardsWithCalls.Contains);
 }

@@ -11,7 +11,7 @@ public sealed class PortSimulationTests(ITestOutputHelper output)
     private static readonly string[] Events =
     [
         "PortChecked", "PortCommand", "PortExec", "PortWatched", "PortScript", "PortBLPOP", "PortBRPOP", "PortBLMOVE", "PortINDETERMINATE",
-        "StepDown",
+        "PortFlagSeen", "StepDown",
     ];
 
     [Fact]

@@ -30,7 +30,6 @@ internal sealed partial class BatchExecutor
     private readonly WaitingReplies _replies;
     private readonly IWriteAdmission _admission;
     private readonly Deduplicator _sessions;
-    private readonly PlainSetWriter _plainSets;
     private readonly LogStall _logStall;
     private readonly LockGate _gate;
 
@@ -49,7 +48,7 @@ internal sealed partial class BatchExecutor
         Limits = new MemoryLimits(term, links, Keyspaces, new Evictor(term, Keyspaces, Entries, admission));
         _logStall = new LogStall(term);
         Waiting = new WaitingWrites(term, duplicate => Transactions!.Calls.TryHold(duplicate));
-        _plainSets = new PlainSetWriter(term, Limits, admission);
+        PlainSets = new PlainSetWriter(term, Entries, Limits, admission);
         SilentShards = new SilentShards(term.Locks);
         _gate = new LockGate(term.Locks, SilentShards);
         Stores = new ShardStores(term, this, replies, admission);
@@ -64,6 +63,8 @@ internal sealed partial class BatchExecutor
     public KeyspaceTable Keyspaces { get; }
 
     public EntryWriter Entries { get; }
+
+    public PlainSetWriter PlainSets { get; }
 
     public MemoryLimits Limits { get; }
 
@@ -210,7 +211,7 @@ internal sealed partial class BatchExecutor
     {
         executed = reader.IsAtSet(out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> operations)
             && Keyspaces.Find(name) is { } keyspace && _term.Stores?.Gate.Deferred.Concern(run.Header) is not true
-            ? new OperationRun(keyspace.Data, OperationKind.Set, OperationStatus.Ok, _plainSets.Execute(ref run, ref reader, keyspace, operations))
+            ? new OperationRun(keyspace.Data, OperationKind.Set, OperationStatus.Ok, PlainSets.Execute(ref run, ref reader, keyspace, operations))
             : default;
         return executed.Count > 0;
     }

@@ -12,7 +12,7 @@ namespace Grid.Replication.Primary.Execution;
 /// It never rejects a set. It stops at the first set that is near a limit or needs any other decision, and leaves that to
 /// <see cref="BatchExecutor"/>. The log, data, sessions and reply must be those that the executor would have produced.
 /// </remarks>
-internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWriteAdmission admission)
+internal sealed class PlainSetWriter(PrimaryTerm term, EntryWriter entries, MemoryLimits limits, IWriteAdmission admission)
 {
     /// <summary>The maximum number of sets in one call.</summary>
     private const int MaxSets = 32;
@@ -59,6 +59,16 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         return stored.Count;
     }
 
+    /// <summary>Executes a set without a session or an expiry. The routing must have only plain keyspaces.</summary>
+    /// <returns>False if the set had no effect.</returns>
+    public bool TryExecute(PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value)
+    {
+        bool isValid = key.Length <= term.Options.KeyBytesMax
+            && value.Length <= Math.Min(term.Options.ValueBytesMax, MemoryLimits.LargeValueBytes);
+        return isValid && keyspace.Backing is null && HasNoLimitOrLock(keyspace)
+            && entries.AppendSet(keyspace, key, hash, value, expiryUnixMs: 0, origin: default) != PrimaryTerm.NoMemory;
+    }
+
     /// <summary>Decodes a plain set that is valid.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryRead(ReadOnlySpan<byte> operations, int position, PrimaryOptions options, out PlainSet set) =>
@@ -79,13 +89,13 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, IWri
         && !run.IsAboveFormatLevel
         && run.DiskProblem is null
         && run.Reply.Length <= BatchExecutor.ReplyBytesMax - (MaxSets * OperationResult.OverheadMax)
-        && keyspace.Bounds is null
         && keyspace.Backing is null or { Settings: { Mode: StoreMode.WriteBehind, IsPending: false, Problem: null } }
         && run.Following?.FindFollowed(keyspace.Data.Name) is null
         && run.Unique?.Of(keyspace.Data.Name) is null or []
-        && !term.Locks.IsInUse
-        && limits.HasNoPressure
-        && term.LogEnd < EntryVersion.OffsetMax - MaxSets;
+        && HasNoLimitOrLock(keyspace);
+
+    private bool HasNoLimitOrLock(PrimaryKeyspace keyspace) =>
+        keyspace.Bounds is null && !term.Locks.IsInUse && limits.HasNoPressure && term.LogEnd < EntryVersion.OffsetMax - MaxSets;
 
     /// <summary>Writes sets to the store, and their mutations to reserved space of the log for as long as they fit.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -12,6 +12,7 @@ internal sealed class PortWorkload : IWorkload
     private readonly SimRandom _random;
     private readonly PortLists _lists;
     private readonly PortJobs _jobs;
+    private readonly PortFlags _flags;
     private readonly List<SimPort> _ports = [];
     private readonly List<PortConnection> _connections = [];
 
@@ -21,10 +22,11 @@ internal sealed class PortWorkload : IWorkload
         _random = world.RandomOf("Redis clients");
         _lists = new PortLists(world, _random);
         _jobs = new PortJobs(world, _random);
+        _flags = new PortFlags(world, _random, Connect);
         Action<PortConnection>[] clients =
         [
             _lists.Start, _lists.Start, _lists.Start, _lists.Start, _jobs.Produce, _jobs.Produce,
-            _jobs.Consume, _jobs.Consume, _jobs.Consume, _jobs.Consume,
+            _jobs.Consume, _jobs.Consume, _jobs.Consume, _jobs.Consume, _flags.Publish,
         ];
         foreach (Action<PortConnection> start in clients)
             Think(start, connection: null);
@@ -55,6 +57,7 @@ internal sealed class PortWorkload : IWorkload
             return;
         _lists.Check();
         _jobs.Check(_ports);
+        _flags.Check();
         _world.Count("PortChecked");
     }
 
@@ -77,9 +80,12 @@ internal sealed class PortWorkload : IWorkload
         SimSilo silo = _random.Pick(_world.Silos);
         if (silo.Up && !_ports.Exists(port => port.Silo == silo))
             _ports.Add(new SimPort(silo, _random));
-        if (_ports.Find(port => port.Silo == silo) is not { IsOpen: true } open)
-            return null;
-        _connections.Add(new PortConnection(open, isResp3: _random.Chance(0.5)));
+        return _ports.Find(port => port.Silo == silo) is { IsOpen: true } open ? Connect(open) : null;
+    }
+
+    private PortConnection Connect(SimPort port)
+    {
+        _connections.Add(new PortConnection(port, isResp3: _random.Chance(0.5)));
         return _connections[^1];
     }
 

@@ -55,7 +55,8 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
             () => (_world.Plan.Shards, KeyspaceRouting.Initial),
             SimFront.Meter,
             () => _world.Now(silo),
-            isPersisted: false);
+            isPersisted: false,
+            _calls.HasCallsFor);
         Server = new RespServer(Commands, this, local, host, host, scheduler, NullLogger<RespServer>.Instance);
     }
 
