@@ -56,7 +56,9 @@ internal static class EntryPieces
 
         if (staged is not null)
             entry.TakeCollection(staged);
-        if (piece.ExpiryUnixMs != 0)
+
+        // A moved entry without an expiry must not get its keyspace's default.
+        if (piece.ExpiryUnixMs != 0 || isTrusted)
             entry.SetExpiry(piece.ExpiryUnixMs);
         else if (staged is not null)
             entry.SetExpiry(transaction.ToWall(transaction.DefaultExpiry(entry.Keyspace)));

@@ -44,8 +44,15 @@ internal sealed class ConversionRig : IShardCaller, IRoutingParticipants, IShard
     private GridSettings _settings = null!;
     private ulong _clients;
 
-    public ConversionRig(string? folder = null)
+    public ConversionRig(string? folder = null, long defaultTimeToLiveMs = 0)
     {
+        PrimaryOptions options = new() { Replicas = 0 };
+        if (defaultTimeToLiveMs > 0)
+        {
+            KeyspaceBounds bounds = new() { TimeToLiveMs = defaultTimeToLiveMs };
+            options = options with { Keyspaces = new Dictionary<string, KeyspaceBounds> { [Keyspace] = bounds } };
+        }
+
         _folder = folder;
         Storage.Writes = Step;
         RestartSilo();
@@ -57,7 +64,7 @@ internal sealed class ConversionRig : IShardCaller, IRoutingParticipants, IShard
                 Lineage = PrimaryRig.Lineage,
             };
             ShardRecord record = ShardRecord.Fresh(shard, PrimaryRig.Lineage, Guid.Empty).WithPrimary(copy.Name, 1, [], Guid.Empty);
-            _rigs[shard] = new PrimaryRig(new PrimaryOptions { Replicas = 0 }, copy, record with { Unwritten = false }, [], primary =>
+            _rigs[shard] = new PrimaryRig(options, copy, record with { Unwritten = false }, [], primary =>
             {
                 primary.CommandHost = new CommandHost { Commands = static () => Commands };
                 primary.ServeOnlyOwnKeys(Shards, ShardHash.Shard, () => Routing);

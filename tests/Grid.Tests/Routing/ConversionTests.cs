@@ -59,6 +59,17 @@ public sealed class ConversionTests
     }
 
     [Fact]
+    public async Task A_persistent_key_does_not_get_the_default_expiry_when_it_moves()
+    {
+        using ConversionRig rig = Fill(new ConversionRig(defaultTimeToLiveMs: 3_600_000));
+        Assert.All(Moving[..8], key => Assert.Equal(":1\r\n", rig.Run("PERSIST", key)));
+        SortedDictionary<string, string> before = rig.ReadAll();
+        await StartAsync(rig);
+        await rig.TryRunAsync();
+        Assert.Equal(before, rig.ReadAll());
+    }
+
+    [Fact]
     public async Task Removing_a_rule_spreads_the_keys_again()
     {
         using ConversionRig rig = new();
