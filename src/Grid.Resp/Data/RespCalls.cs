@@ -65,7 +65,9 @@ internal sealed class RespCalls(
     public void Send(ShardCall call, in Operation operation)
     {
         // A script or a transaction can take long, so no round waits for one.
-        RespOperation pending = new(call, call.IsWrite && !call.IsWide ? rounds : null);
+        WriteRounds? awaiting = call.IsWrite && !call.IsWide ? rounds : null;
+        awaiting?.BeginWrite(call.Shard);
+        RespOperation pending = new(call, awaiting);
 
         // A script must have time to finish, or to report that it could not.
         int timeoutMs = call.IsBarrier ? (int)Math.Min((long)_call.TimeoutMs + maxScriptMs(), int.MaxValue) : _call.TimeoutMs;

@@ -9,7 +9,7 @@ namespace Grid.Resp.Data;
 
 /// <summary>A <see cref="ShardCall"/> in the client's pipeline. It converts the result to RESP and completes the call without a task.</summary>
 /// <param name="call">The call.</param>
-/// <param name="rounds">Counts the call as a write of its next round, or is null.</param>
+/// <param name="rounds">The rounds that may wait for the call, or null.</param>
 internal sealed class RespOperation(ShardCall call, WriteRounds? rounds) : PendingOperation
 {
     /// <summary>A value is encoded in a buffer of up to twice its size, and then copied to the connection's output.</summary>
@@ -18,7 +18,6 @@ internal sealed class RespOperation(ShardCall call, WriteRounds? rounds) : Pendi
     [ThreadStatic]
     private static ReusableBuffer? _reply;
 
-    private readonly WriteRounds.Round? _round = rounds?.BeginWrite();
     private Exception? _error;
 
     public override IRecipient? Recipient => call.Recipient;
@@ -33,7 +32,7 @@ internal sealed class RespOperation(ShardCall call, WriteRounds? rounds) : Pendi
     {
         if (!TryClaim())
             return false;
-        rounds?.EndWrite(_round!);
+        rounds?.EndWrite(call.Shard);
         GridException? error = ResultErrors.Of(this, shard, result);
         ReportOver(error);
         if (error is null && (Kind == OperationKind.Set || result.HasWritten))
@@ -62,7 +61,7 @@ internal sealed class RespOperation(ShardCall call, WriteRounds? rounds) : Pendi
 
     public override void Signal()
     {
-        rounds?.EndWrite(_round!);
+        rounds?.EndWrite(call.Shard);
         ReportOver(_error);
         CompleteWithError(RespErrors.Describe(_error!) ?? $"ERR {_error!.Message}");
     }

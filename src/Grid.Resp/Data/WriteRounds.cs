@@ -6,12 +6,12 @@ namespace Grid.Resp.Data;
 /// <summary>A work queue for the port's client that sends the batches of all shards in rounds.</summary>
 /// <remarks>
 /// A replicated batch costs several times as much as a set in it, and a busy port would otherwise send nearly every write in a batch of
-/// its own. While most writes of a large round are in flight, later batches therefore wait and form the next round. Thread-safe.
+/// its own. While most shards of a large round have not responded, later batches therefore wait and form the next round. Thread-safe.
 /// </remarks>
 internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
 {
-    /// <summary>The number of writes from which a round delays the next one. A port with less load adds no latency.</summary>
-    public const int MinWrites = 12;
+    /// <summary>The number of written shards from which a round delays the next one. A port with less load adds no latency.</summary>
+    public const int MinShards = 12;
 
     /// <summary>The number of writes from which a round doesn't wait, because its batches are large enough.</summary>
     public const int MaxWrites = 256;
@@ -19,21 +19,26 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
     /// <summary>The time after which a round no longer delays the next one, such as during a failover.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(4);
 
-    /// <summary>One write in this many may be slower than the others without delaying the next round.</summary>
-    private const int WritesPerStraggler = 16;
+    /// <summary>One shard in this many may be slower than the others without delaying the next round.</summary>
+    private const int ShardsPerStraggler = 16;
 
     private readonly Lock _lock = new();
     private readonly IWorkQueue _work;
     private readonly ITimer _timer;
-    private List<IThreadPoolWorkItem> _pipelines = [];
-    private List<IThreadPoolWorkItem>? _spare;
-    private volatile Round _open = new();
 
-    /// <summary>The round for which the open one waits, or null.</summary>
-    private Round? _awaited;
+    /// <summary>The shards with writes that no round has sent yet.</summary>
+    private readonly HashSet<int> _written = [];
+
+    /// <summary>The shards to which the awaited round has sent writes, and which have not responded.</summary>
+    private readonly HashSet<int> _awaited = [];
+    private List<ShardPipeline> _pipelines = [];
+    private List<ShardPipeline>? _spare;
+    private int _writes;
+    private int _stragglers;
+    private long _round;
 
     /// <summary>The round that was awaited when the timer started, or null if the timer isn't running.</summary>
-    private Round? _timed;
+    private long? _timedRound;
     private bool _isScheduled;
 
     /// <param name="work">Runs all work.</param>
@@ -44,21 +49,29 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
         _timer = time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Adds a write to the next round. Call this before it joins its pipeline, and <see cref="EndWrite"/> once afterward.</summary>
-    public Round BeginWrite()
+    /// <summary>Reports a short write that is about to join its pipeline.</summary>
+    public void BeginWrite(int shard)
     {
-        Round round = _open;
-        if (Interlocked.Increment(ref round.Writes) == MaxWrites)
-            StopAwaiting(Volatile.Read(ref _awaited));
-        return round;
+        lock (_lock)
+        {
+            _written.Add(shard);
+            if (++_writes != MaxWrites || !TrySchedule())
+                return;
+        }
+
+        _work.QueueShort(this);
     }
 
-    /// <summary>Reports that a write has a result or has failed.</summary>
-    public void EndWrite(Round round)
+    /// <summary>Reports that such a write has a result or has failed.</summary>
+    public void EndWrite(int shard)
     {
-        Interlocked.Increment(ref round.Ended);
-        if (round == Volatile.Read(ref _awaited) && round.IsNearlyOver)
-            StopAwaiting(round);
+        lock (_lock)
+        {
+            if (!_awaited.Remove(shard) || !TrySchedule())
+                return;
+        }
+
+        _work.QueueShort(this);
     }
 
     public void Queue(IThreadPoolWorkItem work) => _work.Queue(work);
@@ -69,7 +82,7 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
 
     public void QueueShort(IThreadPoolWorkItem work)
     {
-        if (work is not ShardPipeline)
+        if (work is not ShardPipeline pipeline)
         {
             _work.QueueShort(work);
             return;
@@ -77,7 +90,7 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
 
         lock (_lock)
         {
-            _pipelines.Add(work);
+            _pipelines.Add(pipeline);
             if (!TrySchedule())
                 return;
         }
@@ -89,24 +102,34 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
 
     void IThreadPoolWorkItem.Execute()
     {
-        List<IThreadPoolWorkItem> pipelines = TakeRound();
+        List<ShardPipeline> pipelines = TakeRound();
         foreach (IThreadPoolWorkItem pipeline in pipelines)
             pipeline.Execute();
         pipelines.Clear();
         Volatile.Write(ref _spare, pipelines);
     }
 
-    private List<IThreadPoolWorkItem> TakeRound()
+    private List<ShardPipeline> TakeRound()
     {
         lock (_lock)
         {
-            List<IThreadPoolWorkItem> pipelines = _pipelines;
+            List<ShardPipeline> pipelines = _pipelines;
             _pipelines = Interlocked.Exchange(ref _spare, null) ?? [];
             _isScheduled = false;
-            Round sent = _open;
-            _open = new Round();
-            if (sent.Writes >= MinWrites)
-                _awaited = sent;
+            _writes = 0;
+            _round++;
+
+            // A write that waits for an earlier batch of its shard needs a later round, so this one must not wait for it.
+            _awaited.Clear();
+            foreach (ShardPipeline pipeline in pipelines)
+            {
+                if (_written.Remove(pipeline.Shard))
+                    _awaited.Add(pipeline.Shard);
+            }
+
+            if (_awaited.Count < MinShards)
+                _awaited.Clear();
+            _stragglers = _awaited.Count / ShardsPerStraggler;
             return pipelines;
         }
     }
@@ -116,50 +139,29 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
     {
         if (_isScheduled || _pipelines.Count == 0)
             return false;
-        if (_awaited is { IsNearlyOver: false } awaited && _open.Writes < MaxWrites)
+        if (_awaited.Count > _stragglers && _writes < MaxWrites)
         {
-            if (_timed is null)
+            if (_timedRound is null)
                 _timer.Change(MaxDelay, Timeout.InfiniteTimeSpan);
-            _timed ??= awaited;
+            _timedRound ??= _round;
             return false;
         }
 
-        _awaited = null;
         _isScheduled = true;
         return true;
     }
 
-    private void StopAwaiting(Round? round)
+    private void OnTimer()
     {
         lock (_lock)
         {
-            if (_awaited == round)
-                _awaited = null;
+            if (_timedRound == _round)
+                _awaited.Clear();
+            _timedRound = null;
             if (!TrySchedule())
                 return;
         }
 
         _work.QueueShort(this);
-    }
-
-    private void OnTimer()
-    {
-        Round? timed;
-        lock (_lock)
-        {
-            timed = _timed;
-            _timed = null;
-        }
-
-        StopAwaiting(timed);
-    }
-
-    /// <summary>The counters of the writes that are sent together.</summary>
-    internal sealed class Round
-    {
-        public int Writes;
-        public int Ended;
-
-        public bool IsNearlyOver => Volatile.Read(ref Writes) - Volatile.Read(ref Ended) <= Writes / WritesPerStraggler;
     }
 }

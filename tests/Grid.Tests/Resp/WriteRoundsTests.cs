@@ -12,14 +12,14 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     private readonly Queue<IThreadPoolWorkItem> _queued = new();
     private readonly VirtualTime _time = new();
     private readonly WriteRounds _rounds;
-    private readonly ShardPipeline _pipeline;
+    private readonly ShardPipeline[] _pipelines;
 
     public WriteRoundsTests()
     {
-        SimulatedCluster cluster = new(seed: 1);
+        SimulatedCluster cluster = new(seed: 1, shards: 32);
         cluster.Dispatcher.Cluster.BeginOpening();
         cluster.Run(1);
-        _pipeline = cluster.Dispatcher.Shards[0];
+        _pipelines = cluster.Dispatcher.Shards;
         _rounds = new WriteRounds(this, _time);
     }
 
@@ -28,43 +28,59 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     [Fact]
     public void A_small_round_delays_nothing()
     {
-        Start(WriteRounds.MinWrites - 1);
+        Write(WriteRounds.MinShards - 1);
         Assert.True(TrySend());
-        Start(1);
+        Write(1);
         Assert.True(TrySend());
     }
 
     [Fact]
     public void A_large_round_delays_the_next_one_until_only_stragglers_are_left()
     {
-        WriteRounds.Round[] writes = Start(32);
+        Write(32);
         Assert.True(TrySend());
-        Start(1);
-        Array.ForEach(writes[..29], _rounds.EndWrite);
+        Write(1);
+        Respond(29);
         Assert.False(TrySend());
-        _rounds.EndWrite(writes[29]);
+        Respond(30);
+        Assert.True(TrySend());
+    }
+
+    [Fact]
+    public void A_round_does_not_wait_for_writes_that_it_has_not_sent()
+    {
+        for (int shard = WriteRounds.MinShards; shard < _pipelines.Length; shard++)
+            _rounds.BeginWrite(shard);
+        Write(WriteRounds.MinShards);
+        Assert.True(TrySend());
+        _rounds.QueueShort(_pipelines[^1]);
+        Respond(WriteRounds.MinShards);
         Assert.True(TrySend());
     }
 
     [Fact]
     public void A_full_round_does_not_wait()
     {
-        Start(WriteRounds.MinWrites);
+        Write(WriteRounds.MinShards);
         Assert.True(TrySend());
-        Start(WriteRounds.MaxWrites - 1);
-        Assert.False(TrySend());
-        _rounds.BeginWrite();
+        Write(1);
+        for (int writes = 1; writes < WriteRounds.MaxWrites; writes++)
+        {
+            Assert.False(TrySend());
+            _rounds.BeginWrite(0);
+        }
+
         Assert.True(TrySend());
     }
 
     [Fact]
     public void Each_round_that_does_not_end_delays_the_next_one_for_a_limited_time()
     {
-        Start(WriteRounds.MinWrites);
+        Write(WriteRounds.MinShards);
         Assert.True(TrySend());
         for (int round = 0; round < 3; round++)
         {
-            Start(WriteRounds.MinWrites);
+            Write(WriteRounds.MinShards);
             Assert.False(TrySend());
             AwaitTimer();
             Assert.True(TrySend());
@@ -74,12 +90,12 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     [Fact]
     public void The_timer_of_an_earlier_round_starts_over_for_the_current_one()
     {
-        WriteRounds.Round[] first = Start(WriteRounds.MinWrites);
+        Write(WriteRounds.MinShards);
         Assert.True(TrySend());
-        Start(WriteRounds.MinWrites);
-        Array.ForEach(first, _rounds.EndWrite);
+        Write(WriteRounds.MinShards);
+        Respond(WriteRounds.MinShards);
         Assert.True(TrySend());
-        Start(1);
+        Write(1);
         AwaitTimer();
         Assert.False(TrySend());
         AwaitTimer();
@@ -88,11 +104,19 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
 
     void IWorkQueue.Queue(IThreadPoolWorkItem work) => _queued.Enqueue(work);
 
-    private WriteRounds.Round[] Start(int writes)
+    private void Write(int shards)
     {
-        WriteRounds.Round[] started = [.. Enumerable.Range(0, writes).Select(_ => _rounds.BeginWrite())];
-        _rounds.QueueShort(_pipeline);
-        return started;
+        for (int shard = 0; shard < shards; shard++)
+        {
+            _rounds.BeginWrite(shard);
+            _rounds.QueueShort(_pipelines[shard]);
+        }
+    }
+
+    private void Respond(int shards)
+    {
+        for (int shard = 0; shard < shards; shard++)
+            _rounds.EndWrite(shard);
     }
 
     private bool TrySend()
