@@ -157,7 +157,7 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
                     return shards.Aggregate(default(KeyspaceCounts), static (all, counts) => all + counts);
             }
 
-            throw new GridUnavailableException($"Keyspace '{Name}' was not counted, because the routing keeps changing. Retry the operation.")
+            throw new GridUnavailableException($"Keyspace '{Name}' was not counted, because the routing keeps changing. Retry later.")
             {
                 Keyspace = Name,
             };

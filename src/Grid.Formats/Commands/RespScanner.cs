@@ -25,7 +25,7 @@ internal enum RespToken
     MissingLineBreak,
 }
 
-/// <summary>Splits RESP that arrives in pieces into lines and strings: requests, replies, replication streams and append-only files.</summary>
+/// <summary>Splits arriving RESP into lines and strings: requests, replies, replication streams and append-only files.</summary>
 /// <remarks>
 /// The caller interprets each line, because the allowed types, the limits and the error texts depend on the input's origin. The scanner
 /// copies only a line that is split, and never reserves memory for a declared length. Do not use it after an error token. It is a mutable

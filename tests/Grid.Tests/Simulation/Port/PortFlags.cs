@@ -2,7 +2,7 @@ using Grid.Histories;
 
 namespace Grid.Tests.Simulation.Port;
 
-/// <summary>A writer sets several values and then a flag in one pipeline. A reader on the same port awaits the flag, and gets the values.</summary>
+/// <summary>A writer pipelines sets of values and then of a flag. A reader on the same port awaits the flag, and gets the values.</summary>
 /// <param name="world">The simulation.</param>
 /// <param name="random">The source of randomness.</param>
 /// <param name="connect">Opens another connection to a port.</param>
