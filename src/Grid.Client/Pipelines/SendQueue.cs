@@ -42,7 +42,9 @@ internal sealed class SendQueue(BatchPool pool, PipelineSettings settings)
     public void Insert(PendingOperation operation, int index, in Operation data, long number)
     {
         Batch? before = LastBefore(number);
-        bool fits = before is not null && before.Count < settings.BatchOperationsMax && Fits(before, operation, data);
+
+        // A repeated batch may be a lookup, which fails instead of being resent when its outcome is unknown.
+        bool fits = before is { Repeats: false } && before.Count < settings.BatchOperationsMax && Fits(before, operation, data);
         Batch batch = fits ? before! : pool.RentSmall(operation.Settings);
         batch.Add(operation, index, data, number);
         batch.IsSealed = true;
