@@ -47,7 +47,7 @@ internal sealed class DirectRun
         _window = window;
         _replies = replies;
         Locate(primaries.Shards, now);
-        while (HasMore && _targets[_answered].Host is { } host && !primaries.WouldOvertake(window.Commands[_answered].Shard))
+        while (HasMore && _targets[_answered].Host is { } host && !primaries.WouldOvertake(window, _answered))
         {
             if (!(window.Commands[_answered].Kind == OperationKind.Get ? TryGet(host, now) : TryStep(host, now)))
                 break;

@@ -50,8 +50,8 @@ internal sealed class PortPrimaries(
         shards.Find(shard) is { } host && (!isWrite || (!isPersisted && host.Primary.CommitsAlone)) && !GridSpans.Source.HasListeners();
 
     /// <summary>Returns whether a direct command could overtake another connection's write, and so see its writes out of order.</summary>
-    /// <remarks>A silo that has everything orders each connection's writes.</remarks>
-    public bool WouldOvertake(int shard) => hasCalls(shard) && !IsEverything;
+    public bool WouldOvertake(DirectWindow window, int position) =>
+        window.UnorderedWriters.Exist && hasCalls(window.Commands[position].Shard);
 
     public int Execute(DirectWindow window, RespWriter replies)
     {

@@ -17,11 +17,13 @@ internal enum CallStart
 /// scope: a wider one holds up other connections while it waits. A call must follow an earlier one with another routing key if they may
 /// share a key, or if both write and it may tell another client of the earlier one. Not thread-safe.
 /// </remarks>
-internal sealed class CommandOrder
+/// <param name="unordered">Counts the connection while its writes can overtake each other.</param>
+internal sealed class CommandOrder(UnorderedWriters unordered)
 {
     private readonly List<ShardCall> _calls = [];
     private int _wide;
     private int _writes;
+    private bool _isUnordered;
 
     /// <summary>The command of all writes in flight, or null if they may differ.</summary>
     private string? _onlyWrite;
@@ -37,6 +39,12 @@ internal sealed class CommandOrder
     /// <param name="ordersAllWrites">Whether every write must follow all earlier ones.</param>
     public CallStart StartOf(ShardCall call, bool ordersAllWrites)
     {
+        if (call.IsWrite && HasWrites && !ordersAllWrites && !_isUnordered)
+        {
+            _isUnordered = true;
+            unordered.Add();
+        }
+
         bool followsWrites = call.IsWrite && HasWrites && (ordersAllWrites || (call.IsInsertion && call.Command != _onlyWrite));
         if (_wide == 0 && !call.IsWide && !followsWrites)
             return CallStart.Now;
@@ -74,6 +82,10 @@ internal sealed class CommandOrder
         last.Index = call.Index;
         _calls.RemoveAt(_calls.Count - 1);
         Count(call, -1);
+        if (!_isUnordered || HasWrites)
+            return;
+        _isUnordered = false;
+        unordered.Remove();
     }
 
     /// <summary>A run of one command is a bulk load or a fan-out, which would lose its pipelining.</summary>

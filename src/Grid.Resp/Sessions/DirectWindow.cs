@@ -55,6 +55,9 @@ internal sealed class DirectWindow
     /// <summary>The user whose permissions the engine checks, or 0.</summary>
     public ulong Principal { get; private set; }
 
+    /// <summary>The writers on the connection's port.</summary>
+    public UnorderedWriters UnorderedWriters { get; private set; } = null!;
+
     public Span<DirectCommand> Commands => _commands.AsSpan(0, _count);
 
     public int Bytes => _bytes.Buffer.Length;
@@ -79,6 +82,7 @@ internal sealed class DirectWindow
         }
 
         window.RoutingVersion = routingVersion;
+        window.UnorderedWriters = session.Server.UnorderedWriters;
         window.Principal = session.Server.Users.PrincipalOf(state.User);
         window.Flags = state.IsResp3 ? OperationFlags.None : OperationFlags.Resp2;
         return window;

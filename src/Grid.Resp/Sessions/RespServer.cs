@@ -67,6 +67,8 @@ internal sealed partial class RespServer(
 
     public RespClients Clients { get; } = new();
 
+    public UnorderedWriters UnorderedWriters { get; } = new();
+
     public RespBuffers Buffers { get; init; } = new(RespBuffers.DefaultMaxBytes);
 
     public LoadedScripts Scripts { get; } = new();

@@ -29,7 +29,7 @@ internal sealed class RespSession : IDisposable
 
     private readonly Lock _lock = new();
     private readonly RequestParser _parser = new();
-    private readonly CommandOrder _order = new();
+    private readonly CommandOrder _order;
     private readonly Queue<(Func<bool> IsReady, Action Start)> _held = new();
     private readonly ReusableBuffer _reply = new();
     private readonly CancellationTokenSource _disconnected = new();
@@ -46,6 +46,7 @@ internal sealed class RespSession : IDisposable
     {
         (Server, Peer) = (server, peer);
         State = new ClientState(server.Clients.NextId(), server.Databases[0], server.Time.GetTimestamp());
+        _order = new CommandOrder(server.UnorderedWriters);
         _account = new RespBuffers.Account(server.Buffers, peer);
         _backlog = new InputBacklog(_account);
         Replies = new ReplyQueue(peer.OnOutput, _account);

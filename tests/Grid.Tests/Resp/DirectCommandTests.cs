@@ -77,12 +77,22 @@ public sealed class DirectCommandTests : IDisposable
     }
 
     [Fact]
-    public void A_read_follows_the_calls_of_other_connections_for_its_shard()
+    public void A_read_follows_the_calls_for_its_shard_while_the_writes_of_another_connection_are_unordered()
     {
         _shardsWithCalls.Add(2);
-        _client.Send("GET a", "GET b");
+        RespRig.Client writer = _rig.Connect();
+        writer.Send("SET d 1");
+        _client.Send("GET b");
         Assert.Equal("$-1", _client.Read());
-        Assert.Equal(["GET b"], _rig.InFlight);
+
+        writer.Send("SET h 1");
+        _rig.Run("SET h");
+        _client.Send("GET a", "GET b");
+        Assert.Equal(["SET d", "GET b"], _rig.InFlight);
+
+        _rig.RunAll();
+        _client.Send("GET b");
+        Assert.Empty(_rig.InFlight);
     }
 
     [Fact]
