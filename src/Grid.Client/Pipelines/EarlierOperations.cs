@@ -54,8 +54,11 @@ internal sealed class EarlierOperations(PipelineState state, WriteParking parkin
         OperationReader reader = new(batch.Request.Span, batch.Count);
         for (int i = 0; i < batch.Count && reader.TryRead(out Operation data); i++)
         {
+            // A resend marks an abandoned write as a lookup too, but the shard may still be executing the first attempt.
+            bool isLookup = data.Flags.HasFlag(OperationFlags.OnlyLookUp) && batch.Entries[i].Operation is { IsOver: false };
+
             // An earlier call on several shards has a claim, and a lookup changes nothing.
-            if (batch.Entries[i].IsWithdrawn || data.Scope == OperationScope.Independent || data.Flags.HasFlag(OperationFlags.OnlyLookUp))
+            if (batch.Entries[i].IsWithdrawn || data.Scope == OperationScope.Independent || isLookup)
                 continue;
             if (Conflicts(tracker ??= Track(keys), batch.Entries[i].Operation?.Keys, Footprint.Of(data)))
                 last = data.Number;
