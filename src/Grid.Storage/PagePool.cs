@@ -1,6 +1,7 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Grid.Storage.Collections;
 using Grid.Storage.Pages;
 
 namespace Grid.Storage;
@@ -27,8 +28,8 @@ public sealed unsafe partial class PagePool(TimeSpan keepsFreed, TimeProvider ti
     /// <summary>Slightly less than a power of two, so that two slabs fit in one GC region.</summary>
     internal const int SlabBytes = (1 << SlabLog2) - (1 << LargestPageLog2);
 
-    /// <summary>The length of every slab's array, which leaves room to align the first page.</summary>
-    internal const int SlabArrayBytes = SlabBytes + CacheLineBytes;
+    /// <summary>The length of every slab's array, which leaves room to align the first page and to read a little past the last.</summary>
+    internal const int SlabArrayBytes = SlabBytes + CacheLineBytes + SearchKey.HeadBytes;
     internal const int UnitLog2 = 3;
     internal const int SlabUnitsLog2 = SlabLog2 - UnitLog2;
     internal const ulong UnitMask = (1UL << SlabUnitsLog2) - 1;

@@ -10,7 +10,8 @@ namespace Grid.Commands.Transactions;
 /// <remarks>
 /// <para>
 /// A write only records an edit. The first read after a write applies the edits to a private draft, which copies tree nodes, so a command
-/// is fastest if it does all of its reading first. <see cref="Count"/> is not a read, and <see cref="Find"/> needs no draft after a few inserts.
+/// is fastest if it does all of its reading first. <see cref="Count"/> is not a read. After a few edits, <see cref="Find"/> needs no
+/// draft, and neither does reading the item that it has found, unless the transaction has written that.
 /// </para>
 /// <para>
 /// The spans of an item are valid until the first read after a write, and those of a stream's entry until the next read. Reading
@@ -23,7 +24,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     private const int MaxFreeReplacementBytes = 64;
 
     private readonly OpenCollection _draft = transaction.Store.CreateOpenCollection();
-    private readonly InsertedKeys _inserted = new();
+    private readonly PendingEdits _pending = new();
 
     /// <summary>Takes the place of <see cref="_draft"/> for a stored collection of another shard.</summary>
     private RemoteDraft? _remote;
@@ -32,6 +33,10 @@ internal sealed class Collection(Transaction transaction, Entry entry)
 
     /// <summary>False only if the draft has all edits.</summary>
     private bool _hasNewEdits;
+
+    /// <summary>The rank of the unchanged item that <see cref="Find"/> has found without a draft since the last edit, or -1.</summary>
+    private long _foundRank;
+    private long _foundStoredRank;
 
     /// <summary>The entry that holds the edits. It changes when the collection is moved.</summary>
     internal Entry Entry { get; set; } = entry;
@@ -60,7 +65,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     };
 
     /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
-    public Item this[long rank] => ApplyEdits() is { } remote ? remote.At(rank) : _draft.At(rank);
+    public Item this[long rank] => PrepareRead(ref rank) is { } remote ? remote.At(rank) : _draft.At(rank);
 
     /// <summary>Returns a key as a number. <see cref="HasIntegerKeys"/> must have been true since the last write.</summary>
     public long IntegerKeyAt(long rank)
@@ -72,7 +77,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <inheritdoc cref="OpenCollection.MemberAt"/>
     public ReadOnlySpan<byte> MemberAt(long rank, out double score)
     {
-        if (ApplyEdits() is not { } remote)
+        if (PrepareRead(ref rank) is not { } remote)
             return _draft.MemberAt(rank, out score);
         Item item = remote.At(rank);
         score = SortedSetLayout.ScoreOf(item);
@@ -84,12 +89,14 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <param name="rank">The number of items with a lower key.</param>
     public bool Find(ReadOnlySpan<byte> key, out long rank)
     {
-        if (!_hasNewEdits || !_inserted.IsComplete || _remote is not null)
+        if (!_hasNewEdits || !_pending.IsComplete || _remote is not null)
             return ApplyEdits() is { } remote ? remote.Find(key, out rank) : _draft.Find(key, out rank);
         transaction.NoteWork(1);
-        bool isStored = _draft.Find(key, out rank);
-        rank += _inserted.CountBelow(key, out bool isInserted);
-        return isStored || isInserted;
+        bool isStored = _draft.Find(key, out _foundStoredRank);
+        rank = _foundStoredRank;
+        EditedKey state = _pending.Follow(key, isStored, Entry.Edits, ref rank);
+        _foundRank = state == EditedKey.Stored ? rank : -1;
+        return state != EditedKey.Missing;
     }
 
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
@@ -159,7 +166,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     internal void Open(in EntryView stored)
     {
         _draft.Open(stored);
-        _inserted.Reset();
+        _pending.Reset();
         _hasNewEdits = false;
         (_type, _remote, Count, Growth, _appliedEditBytes) = (_draft.Type, null, _draft.Count, 0, 0);
     }
@@ -170,7 +177,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     internal void Create(EntryType type)
     {
         _draft.Create(type);
-        _inserted.Reset();
+        _pending.Reset();
         _hasNewEdits = false;
         (_type, _remote, Count, Growth, _appliedEditBytes) = (type, null, 0, 0, 0);
     }
@@ -185,9 +192,22 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         if (edit.Item.Key.Length > MaxKeyBytes || edit.Item.Value.Length > Item.MaxValueBytes)
             throw CommandException.Limit($"a field or member can have at most {Item.MaxMemberBytes >> 20} MiB, and a value {Item.MaxValueBytes >> 20} MiB");
         transaction.NoteWork(1);
+        int position = Entry.Edits.Length;
         Entry.AddEdit(edit);
-        _inserted.Add(edit);
+        _pending.Add(edit, position);
         _hasNewEdits = true;
+        _foundRank = -1;
+    }
+
+    /// <summary>Like <see cref="ApplyEdits"/>, but the item that was just found is read from the stored items, at its rank there.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private RemoteDraft? PrepareRead(ref long rank)
+    {
+        if (!_hasNewEdits || rank != _foundRank || rank < 0 || _remote is not null)
+            return ApplyEdits();
+        transaction.NoteWork(1);
+        rank = _foundStoredRank;
+        return null;
     }
 
     /// <summary>Brings the draft up to date for a read. Returns it if it is the remote one.</summary>
@@ -203,7 +223,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void ApplyNewEdits()
     {
-        _inserted.IsComplete = false;
+        _pending.IsComplete = false;
         for (SpanReader edits = new(Entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)
         {
             transaction.NoteWork(1);

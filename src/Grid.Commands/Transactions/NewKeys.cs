@@ -18,7 +18,7 @@ internal interface IKeySearch
 /// <remarks>A key is identified by its index among the command's keys. An instance is reusable.</remarks>
 internal sealed class NewKeys
 {
-    /// <summary>Fewer keys are inserted as fast one by one, with <see cref="InsertedKeys"/>.</summary>
+    /// <summary>Fewer keys are inserted as fast one by one, with <see cref="PendingEdits"/>.</summary>
     public const int MinKeys = 8;
 
     /// <summary>Limits the memory and the time of one sort. A command inserts any further keys one by one.</summary>

@@ -35,7 +35,8 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     /// <param name="rank">The number of items with a lower key.</param>
     public bool Find(ReadOnlySpan<byte> key, out long rank)
     {
-        Node node = FindLeaf(key, out long before);
+        SearchKey wanted = new(key);
+        Node node = FindLeaf(wanted, out long before);
         Enter(node, before);
 
         // Score items mostly differ in the part that the leaf holds.
@@ -52,19 +53,20 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
                 heap.Blobs.PrefetchMembers(node);
         }
 
-        rank = before + Search(node, 0, key, out bool isFound);
+        rank = before + Search(node, 0, wanted, out bool isFound);
         return isFound;
     }
 
     /// <summary>Returns the number of the shared member of a sorted set's item, or 0 if there is none.</summary>
     public readonly int FindSharedMember(ReadOnlySpan<byte> key)
     {
-        Node leaf = FindLeaf(key, out _);
+        SearchKey wanted = new(key);
+        Node leaf = FindLeaf(wanted, out _);
         int index;
         if (key[0] == SortedSetLayout.MemberTag && leaf.Keys.Format == SharedMembers.HashedTagBytes)
             index = heap.Blobs.Members.FindByHash(leaf, key[SortedSetLayout.MemberPrefixBytes..]);
         else
-            index = Search(leaf, 0, key, out bool isFound) is var place && isFound ? place : -1;
+            index = Search(leaf, 0, wanted, out bool isFound) is var place && isFound ? place : -1;
         return index < 0 ? 0 : Math.Min(leaf.BlobAt(index), 0);
     }
 
@@ -190,7 +192,7 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private readonly Node FindLeaf(ReadOnlySpan<byte> key, out long itemsBefore)
+    private readonly Node FindLeaf(in SearchKey key, out long itemsBefore)
     {
         Node node = heap[tree.Root];
         itemsBefore = 0;
@@ -244,8 +246,8 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
 
     /// <summary>Returns the first index from <paramref name="low"/> on whose key is not less than <paramref name="key"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private readonly int Search(Node node, int low, ReadOnlySpan<byte> key, out bool isEqual) =>
-        node.HasBlobs ? SearchWithBlobs(node, low, key, out isEqual) : node.Keys.Search(low, key, out isEqual);
+    private readonly int Search(Node node, int low, in SearchKey key, out bool isEqual) =>
+        node.HasBlobs ? SearchWithBlobs(node, low, key.Bytes, out isEqual) : key.IndexIn(node, low, out isEqual);
 
     private readonly int SearchWithBlobs(Node node, int low, ReadOnlySpan<byte> key, out bool isEqual)
     {

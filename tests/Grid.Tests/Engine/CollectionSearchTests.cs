@@ -1,0 +1,94 @@
+using Grid.Commands.Transactions;
+using Grid.Formats.Collections;
+using Grid.Storage.Collections;
+using Xunit;
+using static Grid.Tests.Engine.StoredItems;
+
+namespace Grid.Tests.Engine;
+
+/// <summary>Compares the searches of a transaction, between its edits, with those of a sorted list.</summary>
+public sealed class CollectionSearchTests : IDisposable
+{
+    private readonly CommandRig _rig = new();
+    private readonly SortedList<string, string> _model = new(StringComparer.Ordinal);
+    private readonly Random _random = new(1);
+
+    public void Dispose() => _rig.Dispose();
+
+    /// <summary>The keys end before, at and after <see cref="SearchKey.HeadBytes"/>, and have the lowest and highest bytes.</summary>
+    [Theory]
+    [InlineData(0, 0, 3)]
+    [InlineData(0, 0, 9)]
+    [InlineData(0, 7, 7)]
+    [InlineData(25, 7, 7)]
+    [InlineData(26, 7, 7)]
+    [InlineData(27, 0, 9)]
+    [InlineData(40, 0, 9)]
+    public void A_search_has_the_result_of_the_model(int prefix, int minLength, int maxLength)
+    {
+        for (int call = 0; call < 150; call++)
+        {
+            int steps = _random.Next(1, 2 * PendingEdits.MaxEdits);
+            Assert.Equal("", _rig.Run(context =>
+            {
+                Collection items = context.Open("key"u8).FindOrCreate(EntryType.Hash);
+                for (int step = 0; step < steps; step++)
+                    Step(items, new string('p', prefix) + _random.GetString("\0a\u00FF", _random.Next(minLength, maxLength + 1)));
+                AssertSame([.. _model.Select(static pair => (pair.Key, pair.Value))], Read(items));
+            }));
+        }
+    }
+
+    [Fact]
+    public void Reading_unchanged_items_between_edits_copies_no_node()
+    {
+        _rig.Run(["HSET", "key", .. Enumerable.Range(1000, 2000).SelectMany(static field => new[] { $"{field}", $"value {field}" })]);
+        long before = _rig.Store.Nodes.Bytes;
+        Assert.Equal("", _rig.Run(context =>
+        {
+            Collection items = context.Open("key"u8).Find(EntryType.Hash)!;
+            for (int field = 1000; field < 3000; field += 100)
+            {
+                Assert.True(items.Remove(Bytes($"{field}")));
+                Assert.True(items.Put(Bytes($"{field}x"), "new"u8));
+                Assert.False(items.Put(Bytes($"{field + 1}"), "changed"u8));
+            }
+
+            Assert.Equal(before, _rig.Store.Nodes.Bytes);
+        }));
+    }
+
+    private void Step(Collection items, string key)
+    {
+        // Half of the keys exist, and some of those are near the start, where edits meet.
+        if (_model.Count > 0 && _random.Next(2) == 0)
+            key = _model.GetKeyAtIndex(_random.Next(_random.Next(2) == 0 ? Math.Min(_model.Count, 8) : _model.Count));
+        bool isFound = items.Find(Bytes(key), out long rank);
+        int index = (int)rank;
+        Assert.Equal(_model.ContainsKey(key), isFound);
+        Assert.True(index == 0 || string.CompareOrdinal(_model.GetKeyAtIndex(index - 1), key) < 0);
+        Assert.True(index == _model.Count || string.CompareOrdinal(_model.GetKeyAtIndex(index), key) >= 0);
+        string value = $"v{_random.Next(1000)}";
+        if (!isFound)
+        {
+            items.Insert(rank, Bytes(key), Bytes(value));
+            _model[key] = value;
+        }
+        else if (_random.Next(4) == 0)
+        {
+            Assert.Equal((key, _model[key]), Texts(items[rank]));
+        }
+        else if (_random.Next(4) > 0)
+        {
+            items.Replace(rank, Bytes(value));
+            _model[key] = value;
+        }
+        else
+        {
+            int count = _random.Next(1, Math.Min(_model.Count - index, 3) + 1);
+            items.RemoveRange(rank, count);
+            for (; count > 0; count--)
+                _model.RemoveAt(index);
+        }
+    }
+}
