@@ -196,6 +196,13 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>Makes the next <see cref="NoteWork"/> notify the observer.</summary>
     public void RequestProgress() => _stepsUntilProgress = 0;
 
+    /// <summary>Makes the observer ignore the work of earlier calls, unless one has called <see cref="RequestProgress"/>.</summary>
+    public void ForgetWork()
+    {
+        if (_stepsUntilProgress > 0)
+            _stepsUntilProgress = StepsPerProgress;
+    }
+
     /// <summary>Estimates the bytes and entries that the changes add to a keyspace.</summary>
     public (long Bytes, int Entries) GrowthOf(string keyspace)
     {

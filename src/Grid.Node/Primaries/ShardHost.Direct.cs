@@ -7,7 +7,8 @@ namespace Grid.Node.Primaries;
 internal sealed partial class ShardHost
 {
     /// <summary>Most steps hold the lock for some microseconds, which is much less than a batch and a turn would cost.</summary>
-    private const int MaxDirectWaitMs = 1;
+    /// <remarks>It must outlast a turn of the inbox. Otherwise, declined commands fill the next turn, which declines more.</remarks>
+    private const int MaxDirectWaitMs = 10;
 
     /// <summary>
     /// Runs a step that calls <see cref="ShardPrimary.ExecuteDirectly"/> on the calling thread. It doesn't run if the shard stays busy, or

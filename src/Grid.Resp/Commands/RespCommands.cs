@@ -53,9 +53,10 @@ internal static class RespCommands
             "MGET" => direct with { Splitter = SplitCommands.Values },
             "MSET" or "DEL" or "UNLINK" or "EXISTS" or "TOUCH" => direct with { Splitter = SplitCommands.Sum },
             "SUNION" or "SINTER" or "SDIFF" or "SINTERCARD" => direct with { Splitter = SplitCommands.Sets },
-            "LPUSH" or "RPUSH" => command with { Traits = CommandTraits.Direct | CommandTraits.Insertion | CommandTraits.Sequence },
+            "LPUSH" or "RPUSH" or "ZADD" =>
+                command with { Traits = CommandTraits.Direct | CommandTraits.Insertion | CommandTraits.Sequence },
             "HSET" or "HMSET" => command with { Traits = CommandTraits.Direct | CommandTraits.Sequence },
-            "LPUSHX" or "RPUSHX" or "LINSERT" or "LMOVE" or "RPOPLPUSH" or "SADD" or "SMOVE" or "ZADD" or "XADD" =>
+            "LPUSHX" or "RPUSHX" or "LINSERT" or "LMOVE" or "RPOPLPUSH" or "SADD" or "SMOVE" or "XADD" =>
                 command with { Traits = CommandTraits.Direct | CommandTraits.Insertion },
             "BLPOP" or "BRPOP" or "BZPOPMIN" or "BZPOPMAX" => command with { Router = BlockingCommands.Pop },
             "BLMPOP" or "BZMPOP" => command with { Router = BlockingCommands.PopMany },

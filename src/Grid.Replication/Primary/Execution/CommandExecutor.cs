@@ -71,6 +71,10 @@ internal sealed partial class CommandExecutor(
         (_now, _checkedRouting, _usesOutdatedRemoteKey) = (run.Now, run.NeedsRoutingCheck ? run.Header.RoutingVersion : 0, false);
         transaction.Remote = detached?.View;
         transaction.Begin(run.Now.UnixMs, run.Now.WallAheadMs, isReadOnly: operation.Kind == OperationKind.ReadCommand);
+
+        // A step has few direct commands, so a short one must not yield only because its thread was preempted.
+        if (run.IsDirect)
+            transaction.ForgetWork();
         try
         {
             // The seed depends only on the log position and the time, so that a simulation is repeatable.
