@@ -10,14 +10,15 @@ namespace Grid.Resp.Data;
 /// </remarks>
 internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
 {
-    /// <summary>The number of written shards from which a round delays the next one. A port with less load adds no latency.</summary>
-    public const int MinShards = 12;
+    /// <summary>A port with less load adds no latency.</summary>
+    public const int DefaultMinShards = 12;
 
     /// <summary>The number of writes from which a round doesn't wait, because its batches are large enough.</summary>
     public const int MaxWrites = 256;
 
     /// <summary>The time after which a round no longer delays the next one, such as during a failover.</summary>
-    public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(4);
+    /// <remarks>It must outlast a round on a busy machine. Otherwise, the timer splits it and contends with the socket loop.</remarks>
+    public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(20);
 
     /// <summary>One shard in this many may be slower than the others without delaying the next round.</summary>
     private const int ShardsPerStraggler = 16;
@@ -48,6 +49,9 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
         _work = work;
         _timer = time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
+
+    /// <summary>The number of written shards from which a round delays the next one.</summary>
+    public int MinShards { get; init; } = DefaultMinShards;
 
     /// <summary>Reports a short write that is about to join its pipeline.</summary>
     public void BeginWrite(int shard)

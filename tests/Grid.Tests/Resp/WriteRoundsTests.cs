@@ -1,5 +1,7 @@
 using Grid.Client.Pipelines;
+using Grid.Formats.Operations;
 using Grid.Resp.Data;
+using Grid.Resp.Sessions;
 using Grid.Tests.Client;
 using Grid.Transport;
 using Xunit;
@@ -11,15 +13,15 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
 {
     private readonly Queue<IThreadPoolWorkItem> _queued = new();
     private readonly VirtualTime _time = new();
+    private readonly SimulatedCluster _cluster = new(seed: 1, shards: 32);
     private readonly WriteRounds _rounds;
     private readonly ShardPipeline[] _pipelines;
 
     public WriteRoundsTests()
     {
-        SimulatedCluster cluster = new(seed: 1, shards: 32);
-        cluster.Dispatcher.Cluster.BeginOpening();
-        cluster.Run(1);
-        _pipelines = cluster.Dispatcher.Shards;
+        _cluster.Dispatcher.Cluster.BeginOpening();
+        _cluster.Run(1);
+        _pipelines = _cluster.Dispatcher.Shards;
         _rounds = new WriteRounds(this, _time);
     }
 
@@ -28,7 +30,7 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     [Fact]
     public void A_small_round_delays_nothing()
     {
-        Write(WriteRounds.MinShards - 1);
+        Write(WriteRounds.DefaultMinShards - 1);
         Assert.True(TrySend());
         Write(1);
         Assert.True(TrySend());
@@ -49,19 +51,19 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     [Fact]
     public void A_round_does_not_wait_for_writes_that_it_has_not_sent()
     {
-        for (int shard = WriteRounds.MinShards; shard < _pipelines.Length; shard++)
+        for (int shard = WriteRounds.DefaultMinShards; shard < _pipelines.Length; shard++)
             _rounds.BeginWrite(shard);
-        Write(WriteRounds.MinShards);
+        Write(WriteRounds.DefaultMinShards);
         Assert.True(TrySend());
         _rounds.QueueShort(_pipelines[^1]);
-        Respond(WriteRounds.MinShards);
+        Respond(WriteRounds.DefaultMinShards);
         Assert.True(TrySend());
     }
 
     [Fact]
     public void A_full_round_does_not_wait()
     {
-        Write(WriteRounds.MinShards);
+        Write(WriteRounds.DefaultMinShards);
         Assert.True(TrySend());
         Write(1);
         for (int writes = 1; writes < WriteRounds.MaxWrites; writes++)
@@ -76,11 +78,11 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     [Fact]
     public void Each_round_that_does_not_end_delays_the_next_one_for_a_limited_time()
     {
-        Write(WriteRounds.MinShards);
+        Write(WriteRounds.DefaultMinShards);
         Assert.True(TrySend());
         for (int round = 0; round < 3; round++)
         {
-            Write(WriteRounds.MinShards);
+            Write(WriteRounds.DefaultMinShards);
             Assert.False(TrySend());
             AwaitTimer();
             Assert.True(TrySend());
@@ -90,15 +92,36 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     [Fact]
     public void The_timer_of_an_earlier_round_starts_over_for_the_current_one()
     {
-        Write(WriteRounds.MinShards);
+        Write(WriteRounds.DefaultMinShards);
         Assert.True(TrySend());
-        Write(WriteRounds.MinShards);
-        Respond(WriteRounds.MinShards);
+        Write(WriteRounds.DefaultMinShards);
+        Respond(WriteRounds.DefaultMinShards);
         Assert.True(TrySend());
         Write(1);
         AwaitTimer();
         Assert.False(TrySend());
         AwaitTimer();
+        Assert.True(TrySend());
+    }
+
+    [Fact]
+    public void The_sets_of_a_port_delay_the_next_round_until_they_have_replies()
+    {
+        using RespRig port = new();
+        RespSession session = port.Connect().Session;
+        RespCalls calls = new(_cluster.Dispatcher, _rounds, static () => KeyspaceRouting.Initial, static () => 0, serializer: null!);
+        for (int i = 0; i < 100; i++)
+        {
+            byte[] key = [(byte)i];
+            UnreadCall call = new(session, calls.ShardOf("default", key), key);
+            calls.Send(call, new Operation { Kind = OperationKind.Set, Key = key });
+        }
+
+        Array.ForEach(_pipelines, _rounds.QueueShort);
+        Assert.True(TrySend());
+        Write(1);
+        Assert.False(TrySend());
+        _cluster.Run(100);
         Assert.True(TrySend());
     }
 
@@ -129,4 +152,9 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     }
 
     private void AwaitTimer() => _time.AdvanceTo(_time.NowMs + (long)WriteRounds.MaxDelay.TotalMilliseconds);
+
+    private sealed class UnreadCall(RespSession session, int shard, byte[] key) : ShardCall(session, "default", shard, key, isWrite: true)
+    {
+        public override void Complete(ReadOnlySpan<byte> reply) => Assert.Equal("+OK\r\n"u8, reply);
+    }
 }

@@ -39,7 +39,9 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
         GridClientOptions options = RespCalls.OptionsOf(timeout, Durability.Replicated);
         options.BatchOperationsMin = 1;
         options.BatchOperationsMax = SimClient.MaxBatchOperations;
-        WriteRounds rounds = new(scheduler, scheduler);
+
+        // The simulation has few shards.
+        WriteRounds rounds = new(scheduler, scheduler) { MinShards = 2 };
         _dispatcher = new OperationDispatcher(options, routes.Router, this, scheduler, rounds, _random)
         {
             OnElementsLost = (_, _) => HasReportedLoss = true,
