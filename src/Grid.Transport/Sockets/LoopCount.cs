@@ -7,21 +7,16 @@ namespace Grid.Transport.Sockets;
 /// half of the loops would have sufficed. Not thread-safe.
 /// </remarks>
 /// <param name="maxLoops">The highest count.</param>
-/// <param name="readIdleTime">Returns the total idle time of the machine's CPUs, or null if it is unknown, which counts as idle.</param>
+/// <param name="readIdleTime">See <see cref="IdleCpuMeter"/>.</param>
 internal sealed class LoopCount(int maxLoops, Func<TimeSpan?> readIdleTime)
 {
     private const double HighLoad = 0.7;
     private const double LowLoad = 0.25;
-    private const double MinIdleCpus = 0.5;
     private static readonly TimeSpan ShrinkDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>The kernel reports idle time in steps of 10 ms, so a shorter measurement would be too coarse.</summary>
-    private static readonly TimeSpan IdlePeriod = TimeSpan.FromMilliseconds(250);
-
+    /// <summary>Runs only while a loop is nearly saturated.</summary>
+    private readonly IdleCpuMeter _idle = new(readIdleTime);
     private TimeSpan _neededAt;
-
-    /// <summary>The start of the measurement of idle time, which runs only while a loop is nearly saturated.</summary>
-    private (TimeSpan At, TimeSpan IdleTime)? _idleStart;
 
     /// <summary>Returns the number of loops to use.</summary>
     /// <param name="loads">The load of each loop that is in use, as a share of one CPU.</param>
@@ -38,28 +33,16 @@ internal sealed class LoopCount(int maxLoops, Func<TimeSpan?> readIdleTime)
 
         bool wantsMore = highest >= HighLoad && loads.Length < maxLoops;
         if (!wantsMore)
-            _idleStart = null;
+            _idle.Stop();
         if (total >= LowLoad * loads.Length || highest >= HighLoad)
         {
             _neededAt = now;
-            return wantsMore && HasIdleCpu(now) ? Math.Min(2 * loads.Length, maxLoops) : loads.Length;
+            return wantsMore && _idle.Measure(now) is true ? Math.Min(2 * loads.Length, maxLoops) : loads.Length;
         }
 
         if (now - _neededAt < ShrinkDelay)
             return loads.Length;
         _neededAt = now;
         return (loads.Length + 1) / 2;
-    }
-
-    /// <summary>Returns true if a measurement has just ended with enough idle time. It then starts the next one.</summary>
-    private bool HasIdleCpu(TimeSpan now)
-    {
-        (TimeSpan At, TimeSpan IdleTime)? start = _idleStart;
-        if (now - start?.At < IdlePeriod)
-            return false;
-        if (readIdleTime() is not { } idleTime)
-            return true;
-        _idleStart = (now, idleTime);
-        return start is { } earlier && (idleTime - earlier.IdleTime) / (now - earlier.At) >= MinIdleCpus;
     }
 }

@@ -15,13 +15,14 @@ public sealed class SocketLoop : IDisposable
     internal static readonly TimeSpan Slice = TimeSpan.FromMicroseconds(400);
 
     [ThreadStatic]
-    private static bool _isCurrentThread;
+    private static SocketLoop? _current;
 
     private readonly ConcurrentDictionary<long, SocketReader> _sockets = new();
     private readonly ConcurrentQueue<Action> _posted = new();
     private readonly Epoll _epoll = new();
     private readonly Lock _lock = new();
     private readonly LoopLoad _load = new();
+    private readonly RoundPace _rounds = new(MachineIdleTime.Read);
     private readonly SpinPace _spin;
     private readonly Action _onMeasured;
     private readonly Action<Exception> _onFault;
@@ -40,13 +41,17 @@ public sealed class SocketLoop : IDisposable
     }
 
     /// <summary>Gets whether the current thread belongs to a loop, and so must not run application code.</summary>
-    public static bool IsCurrentThread => _isCurrentThread;
+    public static bool IsCurrentThread => _current is not null;
 
     /// <summary>Gets the number of watched sockets.</summary>
     public int Count => _sockets.Count;
 
     /// <inheritdoc cref="LoopLoad.Current"/>
     public double Load => _load.Current;
+
+    /// <summary>Lets the loop of the current thread, if it has one, read less often; see <see cref="RoundPace"/>.</summary>
+    /// <param name="delay">How long the oldest of many requests of the connection that was just read has waited.</param>
+    public static void NoteDelay(TimeSpan delay) => _current?._rounds.NoteDelay(delay, Stopwatch.GetElapsedTime(0));
 
     /// <summary>Watches a socket. Do not call this after <see cref="Dispose"/>.</summary>
     /// <returns>False if the socket is closed, or the system has reached its limit of watched sockets.</returns>
@@ -99,13 +104,16 @@ public sealed class SocketLoop : IDisposable
 
     private void Run()
     {
-        _isCurrentThread = true;
+        _current = this;
         TimeSlice.Request(Slice);
-        while (!_isDisposed)
+        for (long ended = 0; !_isDisposed;)
         {
             long began = Stopwatch.GetTimestamp();
+            TimeSpan pause = _rounds.PauseAfter(Stopwatch.GetElapsedTime(0, ended), Stopwatch.GetElapsedTime(0, began));
+            if (pause > TimeSpan.Zero)
+                ShortSleep.For(pause);
             int events = Wait(began);
-            long ended = Stopwatch.GetTimestamp();
+            ended = Stopwatch.GetTimestamp();
             _spin.NotePause(Stopwatch.GetElapsedTime(began, ended));
             bool isMeasured = _load.NoteWait(began, ended);
 
