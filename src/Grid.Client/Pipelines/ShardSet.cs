@@ -35,6 +35,9 @@ internal sealed class ShardSet
 
     public int Count => Pipelines.Length;
 
+    /// <summary>Returns whether no admitted operation involves a shard, so that a read of its primary overtakes none.</summary>
+    public bool IsIdle(int shard) => !CrossShard.Involves(shard) && Gates.IsIdle(shard);
+
     /// <summary>Starts an operation on the shard of its key.</summary>
     public void Start(PendingOperation operation, int index, in Operation data)
     {
@@ -77,7 +80,7 @@ internal sealed class ShardSet
     {
         int shard = routing.ShardOf(operation.Keyspace, key, Count);
         isLast = false;
-        return _dispatcher.Router.FindLocal(shard) is { } local && !CrossShard.Involves(shard) && Gates.IsIdle(shard)
+        return _dispatcher.Router.FindLocal(shard) is { } local && IsIdle(shard)
             && LeasedReads.TryRead(local, shard, routing.Version, operation, index, key, out isLast);
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
@@ -11,6 +12,9 @@ using Grid.Silo.Telemetry;
 using Grid.Storage;
 
 namespace Grid.Resp.Data;
+
+/// <summary>Returns whether the port has a call for a shard that a direct command on a keyspace could overtake.</summary>
+internal delegate bool HasCallsFor(string keyspace, int shard);
 
 /// <summary>Executes the commands of a <see cref="DirectWindow"/> in order, after prefetching their entries.</summary>
 /// <remarks>A get takes no lock. Other consecutive commands for one shard share a step of its host. Reusable and not thread-safe.</remarks>
@@ -28,7 +32,7 @@ internal sealed class DirectRun
     private KeyspaceRouting? _plainRouting;
     private RespWriter _replies;
 
-    /// <summary>The number of commands that have a reply.</summary>
+    /// <summary>The number of commands that have a reply or were skipped.</summary>
     private int _answered;
 
     /// <summary>The number of further commands that a primary has started without reporting an outcome.</summary>
@@ -37,20 +41,32 @@ internal sealed class DirectRun
     /// <summary>Whether a step has run, which may have created a keyspace since the targets were found.</summary>
     private bool _hasStepped;
 
+    /// <summary>Has a bit for each shard, modulo 64, with a get that was skipped.</summary>
+    private ulong _skippedShards;
+
     private bool HasMore => _answered < _window.Commands.Length && _replies.Buffer.Length < MaxReplyBytes;
 
     /// <inheritdoc cref="ILocalPrimaries.Execute"/>
-    public int Execute(PortPrimaries primaries, KeyspaceRouting routing, DirectWindow window, RespWriter replies, Instant now)
+    public int Execute(
+        LocalShards shards, HasCallsFor hasCalls, KeyspaceRouting routing, DirectWindow window, RespWriter replies, Instant now)
     {
         _backed = routing.FindBacked(window.Keyspace);
         _plainRouting = routing.HasOnlyPlainKeyspaces ? routing : null;
         _window = window;
         _replies = replies;
-        Locate(primaries.Shards, now);
-        while (HasMore && _targets[_answered].Host is { } host && !primaries.WouldOvertake(window, _answered))
+        Locate(shards, now);
+        while (HasMore)
         {
-            if (!(window.Commands[_answered].Kind == OperationKind.Get ? TryGet(host, now) : TryStep(host, now)))
-                break;
+            ShardHost? host = _targets[_answered].Host is { } located && !WouldOvertake(hasCalls) ? located : null;
+            if (window.Commands[_answered].Kind != OperationKind.Get)
+            {
+                if (host is null || !TryStep(host, now))
+                    break;
+            }
+            else if (host is null || !TryGet(host, now))
+            {
+                SkipGet();
+            }
         }
 
         while (_unconfirmed > 0)
@@ -67,13 +83,15 @@ internal sealed class DirectRun
     public void AddTo(ref BatchTally tally, OperationMeter meter)
     {
         ReadOnlySpan<DirectCommand> commands = _window.Commands[.._answered];
+        OperationTally tallied = meter.TallyOf(_window.Keyspace);
         for (int start = 0, end = 1; start < commands.Length; start = end++)
         {
             OperationKind kind = commands[start].Kind;
             OperationStatus status = _targets[start].Status;
             while (end < commands.Length && commands[end].Kind == kind && _targets[end].Status == status)
                 end++;
-            tally.Add(new BatchTally.Group(meter.TallyOf(_window.Keyspace), kind, status, end - start));
+            if (status != DirectReadReader.Declined)
+                tally.Add(new BatchTally.Group(tallied, kind, status, end - start));
         }
     }
 
@@ -83,7 +101,28 @@ internal sealed class DirectRun
         _targets.AsSpan(0, _window.Commands.Length).Clear();
         _result.Clear();
         _answered = _unconfirmed = 0;
+        _skippedShards = 0;
         _hasStepped = false;
+    }
+
+    /// <summary>
+    /// Returns whether the next command could overtake a call of its connection, or a write of another, whose writes it would then see out
+    /// of order.
+    /// </summary>
+    private bool WouldOvertake(HasCallsFor hasCalls)
+    {
+        ref readonly DirectCommand command = ref _window.Commands[_answered];
+        ulong followedShards = command.Kind == OperationKind.Get ? 1UL << command.Shard : ulong.MaxValue;
+        return (_skippedShards & followedShards) != 0
+            || ((_window.FollowsCalls || _window.UnorderedWriters.Exist) && hasCalls(_window.Keyspace, command.Shard));
+    }
+
+    private void SkipGet()
+    {
+        ref DirectCommand command = ref _window.Commands[_answered];
+        command.IsCall = true;
+        _skippedShards |= 1UL << command.Shard;
+        NoteReply(_replies.Buffer.Length, DirectReadReader.Declined);
     }
 
     /// <summary>Keep the prefetching loops short: the CPU overlaps address translations only if they are close together.</summary>
@@ -100,8 +139,9 @@ internal sealed class DirectRun
                 continue;
             }
 
-            if (shards.Find(commands[i].Shard) is not { } host || !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
-                break;
+            ShardHost? host = commands[i].IsCall ? null : shards.Find(commands[i].Shard);
+            if (host is null || !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
+                continue;
             target.Host = host;
             target.Hash = KeyHash.Compute(_window.KeyOf(commands[i]));
             if (commands[i].Kind == OperationKind.Set)
@@ -151,34 +191,40 @@ internal sealed class DirectRun
         ShardHost host = _targets[_answered].Host!;
         for (int singleUntil = 0; IsNextFor(host);)
         {
-            if (TrySet(primary, now))
-                continue;
-            int count = _answered < singleUntil ? 1 : SequenceLength();
-            Operation operation = _window.OperationAt(_answered, count);
-            PooledBuffer result = EmptyResult();
-
-            // An exception ends the term, and leaves the outcome unknown.
-            _unconfirmed = count;
-            DirectOutcome outcome = primary.ExecuteDirectly(operation, _window.RoutingVersion, isSequence: count > 1, result, now);
-            if (outcome == DirectOutcome.Unconfirmed)
+            if (!TrySet(primary, now) && !TryCommand(primary, now, ref singleUntil))
                 break;
-            if (outcome == DirectOutcome.Declined)
-            {
-                _unconfirmed = 0;
-                break;
-            }
-
-            // A sequence that fails has changed nothing, and each of its commands needs a reply of its own.
-            SpanReader reader = new(result.Span);
-            OperationResult answer = OperationResult.Read(ref reader);
-            if (count > 1 && answer.Value[0] == (byte)RespType.Error)
-                singleUntil = _answered + count;
-            else
-                Reply(operation.Kind, answer, count);
-            _unconfirmed = 0;
         }
 
         primary.Flush(now);
+        return true;
+    }
+
+    /// <summary>Executes the next command or sequence. The commands before <paramref name="singleUntil"/> form no sequence.</summary>
+    /// <remarks>Inlined, this would enlarge the stack frame that each set has to clear.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool TryCommand(ShardPrimary primary, Instant now, ref int singleUntil)
+    {
+        int count = _answered < singleUntil ? 1 : SequenceLength();
+        Operation operation = _window.OperationAt(_answered, count);
+        PooledBuffer result = EmptyResult();
+
+        // An exception ends the term, and leaves the outcome unknown.
+        _unconfirmed = count;
+        DirectOutcome outcome = primary.ExecuteDirectly(operation, _window.RoutingVersion, isSequence: count > 1, result, now);
+        if (outcome != DirectOutcome.Answered)
+        {
+            _unconfirmed = outcome == DirectOutcome.Declined ? 0 : count;
+            return false;
+        }
+
+        // A sequence that fails has changed nothing, and each of its commands needs a reply of its own.
+        SpanReader reader = new(result.Span);
+        OperationResult answer = OperationResult.Read(ref reader);
+        if (count > 1 && answer.Value[0] == (byte)RespType.Error)
+            singleUntil = _answered + count;
+        else
+            Reply(operation.Kind, answer, count);
+        _unconfirmed = 0;
         return true;
     }
 

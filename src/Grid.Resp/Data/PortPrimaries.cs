@@ -16,19 +16,17 @@ namespace Grid.Resp.Data;
 /// <param name="meter">Counts the commands.</param>
 /// <param name="clock">Returns the current time.</param>
 /// <param name="isPersisted">Whether the port's writes wait for the disks.</param>
-/// <param name="hasCalls">Returns whether the port has a call for a shard that may still take effect.</param>
+/// <param name="hasCalls">Looks for the port's calls.</param>
 internal sealed class PortPrimaries(
     LocalShards shards,
     Func<(int ShardCount, KeyspaceRouting Routing)> layout,
     OperationMeter meter,
     Func<Instant> clock,
     bool isPersisted,
-    Func<int, bool> hasCalls) : ILocalPrimaries
+    HasCallsFor hasCalls) : ILocalPrimaries
 {
     [ThreadStatic]
     private static DirectRun? _run;
-
-    public LocalShards Shards => shards;
 
     public long RoutingVersion => layout().Routing.Version;
 
@@ -49,10 +47,6 @@ internal sealed class PortPrimaries(
     public bool CanExecute(int shard, bool isWrite) =>
         shards.Find(shard) is { } host && (!isWrite || (!isPersisted && host.Primary.CommitsAlone)) && !GridSpans.Source.HasListeners();
 
-    /// <summary>Returns whether a direct command could overtake another connection's write, and so see its writes out of order.</summary>
-    public bool WouldOvertake(DirectWindow window, int position) =>
-        window.UnorderedWriters.Exist && hasCalls(window.Commands[position].Shard);
-
     public int Execute(DirectWindow window, RespWriter replies)
     {
         KeyspaceRouting routing = layout().Routing;
@@ -62,11 +56,11 @@ internal sealed class PortPrimaries(
         DirectRun run = _run ??= new DirectRun();
         try
         {
-            int answered = run.Execute(this, routing, window, replies, clock());
+            int executed = run.Execute(shards, hasCalls, routing, window, replies, clock());
             run.AddTo(ref tally, meter);
-            if (answered > 0)
+            if (tally.Count > 0)
                 meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
-            return answered;
+            return executed;
         }
         finally
         {

@@ -58,8 +58,14 @@ internal sealed class RespCalls(
     public int[] ShardsOf(string keyspace) =>
         routing().HomeOf(keyspace) is not KeyspaceRoute.ByKey and var home ? [home] : [.. Enumerable.Range(0, dispatcher.ShardCount)];
 
-    /// <summary>Returns whether a shard's pipeline has a call that may still take effect.</summary>
-    public bool HasCallsFor(int shard) => dispatcher.HasWaitingCalls || dispatcher.Cluster.Shards?.Gates.IsClosed(shard) == true;
+    /// <inheritdoc cref="Data.HasCallsFor"/>
+    /// <remarks>With an older routing, the client may have sent an earlier call on the same key to another shard.</remarks>
+    public bool HasCallsFor(string keyspace, int shard)
+    {
+        // In the order of the client's own local reads.
+        ShardSet? shards = dispatcher.Cluster.Shards;
+        return !routing().AgreesWith(dispatcher.Routing.Version, keyspace) || dispatcher.HasWaitingCalls || shards?.IsIdle(shard) == false;
+    }
 
     /// <inheritdoc cref="IRespData.Send"/>
     public void Send(ShardCall call, in Operation operation)

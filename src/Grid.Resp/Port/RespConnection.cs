@@ -85,7 +85,10 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
     {
         using FlushScope scope = FlushScope.Begin();
         _session.Server.Counters.Add(PortCounter.InputBytes, input.Length);
-        return _session.ReceiveAsync(input);
+        Task readable = _session.ReceiveAsync(input);
+        if (_session.PipelineDelay > TimeSpan.Zero)
+            SocketLoop.NoteDelay(_session.PipelineDelay);
+        return readable;
     }
 
     /// <summary>Writes until no output is left. <see cref="ReplyQueue"/> ensures that only one call runs at a time.</summary>

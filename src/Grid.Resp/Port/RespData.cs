@@ -80,7 +80,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
     public int[] ShardsOf(string keyspace) => _calls.ShardsOf(keyspace);
 
     /// <inheritdoc cref="RespCalls.HasCallsFor"/>
-    public bool HasCallsFor(int shard) => _calls.HasCallsFor(shard);
+    public bool HasCallsFor(string keyspace, int shard) => _calls.HasCallsFor(keyspace, shard);
 
     public void Send(ShardCall call, in Operation operation) => _calls.Send(call, operation);
 

@@ -6,8 +6,9 @@ namespace Grid.Resp.Sessions;
 
 /// <summary>Collects a connection's consecutive commands for primaries on this silo, and executes them in order on the reading thread.</summary>
 /// <remarks>
-/// The session adds a command only while it has no call in flight, and flushes before it starts any other command or stops reading. A
-/// command that is declined becomes a call, and so do those after it, which would otherwise overtake it. Not thread-safe.
+/// The session flushes before it starts any other command or stops reading. A command that is declined becomes a call, and so do those
+/// after it, which would otherwise overtake it. Gets follow only the calls for their own shard, so those for this silo stay together when
+/// others are in between. Not thread-safe.
 /// </remarks>
 internal sealed class DirectCommands(RespSession session)
 {
@@ -48,16 +49,20 @@ internal sealed class DirectCommands(RespSession session)
             return false;
 
         // A single silo ends its calls so soon that waiting for them costs less than turning the rest of the pipeline into calls.
-        if (session.HasCalls && (state.Tracker is not null || !server.Local.IsEverything))
+        bool isGet = operation.Kind == OperationKind.Get;
+        bool waits = session.HasCalls && server.Local.IsEverything;
+        if (session.HasCalls && (state.Tracker is not null || !(waits || (isGet && !session.HasWideCalls))))
             return false;
 
         // The version is read first, so that a change of the routing in between makes the primaries decline the window.
         long routingVersion = _window?.RoutingVersion ?? server.Local.RoutingVersion;
         int shard = server.Data.ShardOf(state.Keyspace, operation.Key);
-        if (!server.Local.CanExecute(shard, isWrite))
+        bool isCall = !server.Local.CanExecute(shard, isWrite);
+        if (isCall && (!isGet || _window is null))
             return false;
-        if (session.HasCalls)
+        if (waits)
         {
+            Flush();
             session.HoldUntilIdle(command, new RespRequest(encoded));
             return true;
         }
@@ -67,7 +72,7 @@ internal sealed class DirectCommands(RespSession session)
         bool isObserved = state.Tracker is not null || server.Monitor.IsOn;
         _repeatable = command.Spec is { KeyFinder: null, Keys: (1, 1, _) } && !isObserved ? command : null;
         _argumentCount = argumentCount;
-        Add(_window, command, shard, operation, encoded);
+        Add(_window, command, shard, isCall, operation, encoded);
         return true;
     }
 
@@ -84,9 +89,10 @@ internal sealed class DirectCommands(RespSession session)
         // The shard itself declines a write that needs a replica.
         DirectWindow window = _window!;
         int shard = session.Server.Data.ShardOf(window.Keyspace, key);
-        if (!session.Server.Local.CanExecute(shard, isWrite: false))
-            return false;
         OperationKind kind = window.Commands[^1].Kind;
+        bool isCall = !session.Server.Local.CanExecute(shard, isWrite: false);
+        if (isCall && kind != OperationKind.Get)
+            return false;
         ReadOnlySpan<byte> value = kind switch
         {
             OperationKind.Get => default,
@@ -94,7 +100,7 @@ internal sealed class DirectCommands(RespSession session)
             _ => encoded,
         };
         _repeats++;
-        Add(window, command, shard, new Operation { Kind = kind, Key = key, Value = value }, encoded);
+        Add(window, command, shard, isCall, new Operation { Kind = kind, Key = key, Value = value }, encoded);
         return true;
     }
 
@@ -105,9 +111,9 @@ internal sealed class DirectCommands(RespSession session)
             Execute(_window);
     }
 
-    private void Add(DirectWindow window, RespCommand command, int shard, in Operation operation, ReadOnlySpan<byte> encoded)
+    private void Add(DirectWindow window, RespCommand command, int shard, bool isCall, in Operation operation, ReadOnlySpan<byte> encoded)
     {
-        window.Add(command, shard, operation, encoded);
+        window.Add(command, shard, isCall, operation, encoded);
 
         // All of them may become calls, which must stay within the connection's limits.
         if (window.IsFull || !session.Server.HasCapacity(session.Replies.Count + window.Commands.Length, window.Bytes))
@@ -132,15 +138,9 @@ internal sealed class DirectCommands(RespSession session)
         _window = null;
         try
         {
-            int answered = session.Server.Local.Execute(window, new RespWriter(window.Replies, session.State.IsResp3));
-            if (answered > 0)
-            {
-                Count(window.Commands[..answered], window.Replies.Span);
-                session.Replies.Append(window.Replies.Span);
-            }
-
-            for (int i = answered; i < window.Commands.Length; i++)
-                ShardCommands.ForwardDeclined(session, session.Server.Commands.Indexed[window.Commands[i].Index], window.OperationAt(i));
+            int executed = session.Server.Local.Execute(window, new RespWriter(window.Replies, session.State.IsResp3));
+            Count(window.Commands[..executed], window.Replies.Span);
+            Deliver(window, executed);
         }
         catch (OutOfMemoryException)
         {
@@ -154,23 +154,49 @@ internal sealed class DirectCommands(RespSession session)
         }
     }
 
-    /// <summary>Updates the statistics, once for each run of equal commands.</summary>
-    private void Count(ReadOnlySpan<DirectCommand> answered, ReadOnlySpan<byte> replies)
+    /// <summary>Queues the replies and starts the calls, in the order of the commands.</summary>
+    private void Deliver(DirectWindow window, int executed)
+    {
+        ReadOnlySpan<DirectCommand> commands = window.Commands;
+        ReadOnlySpan<byte> replies = window.Replies.Span;
+        int queuedBytes = 0;
+        for (int i = 0; i < commands.Length; i++)
+        {
+            if (i < executed && !commands[i].IsCall)
+                continue;
+            int end = i < executed ? commands[i].ReplyStart : replies.Length;
+            Queue(replies[queuedBytes..end]);
+            queuedBytes = end;
+            ShardCommands.ForwardDeclined(session, session.Server.Commands.Indexed[commands[i].Index], window.OperationAt(i));
+        }
+
+        Queue(replies[queuedBytes..]);
+    }
+
+    private void Queue(ReadOnlySpan<byte> replies)
+    {
+        if (!replies.IsEmpty)
+            session.Replies.Append(replies);
+    }
+
+    /// <summary>Updates the statistics, once for each run of equal commands. Calls update them when they complete.</summary>
+    private void Count(ReadOnlySpan<DirectCommand> executed, ReadOnlySpan<byte> replies)
     {
         RespServer server = session.Server;
-        for (int i = 0, runStart = 0; i < answered.Length; i++)
+        for (int i = 0, answered = 0; i < executed.Length; i++)
         {
-            int index = answered[i].Index;
-            if (replies[answered[i].ReplyStart] == (byte)RespType.Error)
+            ref readonly DirectCommand command = ref executed[i];
+            answered += command.IsCall ? 0 : 1;
+            if (!command.IsCall && replies[command.ReplyStart] == (byte)RespType.Error)
             {
-                server.Counters.OnReply(replies[answered[i].ReplyStart..], server.Commands.Indexed[index].Name);
-                HasUnknownWrite |= RespErrors.IsIndeterminate(replies[answered[i].ReplyStart..]);
+                server.Counters.OnReply(replies[command.ReplyStart..], server.Commands.Indexed[command.Index].Name);
+                HasUnknownWrite |= RespErrors.IsIndeterminate(replies[command.ReplyStart..]);
             }
 
-            if (i + 1 < answered.Length && answered[i + 1].Index == index)
+            if (answered == 0 || (i + 1 < executed.Length && executed[i + 1].Index == command.Index))
                 continue;
-            server.SlowLog.Observe(session, server.Commands.Indexed[index].Name, session.State.ActiveAt, i + 1 - runStart);
-            runStart = i + 1;
+            server.SlowLog.Observe(session, server.Commands.Indexed[command.Index].Name, session.State.ActiveAt, answered);
+            answered = 0;
         }
     }
 }

@@ -16,6 +16,9 @@ internal struct DirectCommand
     /// <summary>Whether it has the name and the key of the previous command, and both can share a transaction.</summary>
     public bool ContinuesSequence;
 
+    /// <summary>Whether it is a get that becomes a call and has no reply here. Later gets for other shards can still be answered.</summary>
+    public bool IsCall;
+
     /// <summary>The position of the reply, or of the first reply of its sequence.</summary>
     public int ReplyStart;
 
@@ -58,6 +61,9 @@ internal sealed class DirectWindow
     /// <summary>The writers on the connection's port.</summary>
     public UnorderedWriters UnorderedWriters { get; private set; } = null!;
 
+    /// <summary>Whether the connection has calls in flight, which a command for the same shard must not overtake.</summary>
+    public bool FollowsCalls { get; private set; }
+
     public Span<DirectCommand> Commands => _commands.AsSpan(0, _count);
 
     public int Bytes => _bytes.Buffer.Length;
@@ -83,6 +89,7 @@ internal sealed class DirectWindow
 
         window.RoutingVersion = routingVersion;
         window.UnorderedWriters = session.Server.UnorderedWriters;
+        window.FollowsCalls = session.HasCalls;
         window.Principal = session.Server.Users.PrincipalOf(state.User);
         window.Flags = state.IsResp3 ? OperationFlags.None : OperationFlags.Resp2;
         return window;
@@ -97,7 +104,7 @@ internal sealed class DirectWindow
     }
 
     /// <summary>Copies a command. The key and value of its operation must be parts of <paramref name="encoded"/>.</summary>
-    public void Add(RespCommand command, int shard, in Operation operation, ReadOnlySpan<byte> encoded)
+    public void Add(RespCommand command, int shard, bool isCall, in Operation operation, ReadOnlySpan<byte> encoded)
     {
         PooledBuffer buffer = _bytes.Buffer;
         int start = buffer.Length;
@@ -114,6 +121,7 @@ internal sealed class DirectWindow
             Index = command.Index,
             Shard = shard,
             Kind = operation.Kind,
+            IsCall = isCall,
             ContinuesSequence = continuesSequence,
             Start = start,
             End = buffer.Length,

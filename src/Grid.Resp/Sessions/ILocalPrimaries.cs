@@ -16,8 +16,9 @@ internal interface ILocalPrimaries
     bool CanExecute(int shard, bool isWrite);
 
     /// <summary>Executes commands in order on this thread, up to the first one that is declined. A declined command has no effect.</summary>
-    /// <param name="window">The commands. Each answered one gets its <see cref="DirectCommand.ReplyStart"/>.</param>
+    /// <remarks>It can instead skip a get by setting <see cref="DirectCommand.IsCall"/>, and continue with gets for other shards.</remarks>
+    /// <param name="window">The commands. Each answered or skipped one gets its <see cref="DirectCommand.ReplyStart"/>.</param>
     /// <param name="replies">Receives the replies.</param>
-    /// <returns>The number of commands that were answered.</returns>
+    /// <returns>The number of commands that were answered or skipped.</returns>
     int Execute(DirectWindow window, RespWriter replies);
 }

@@ -72,6 +72,11 @@ internal sealed class RespSession : IDisposable
 
     public bool HasCalls => !_order.IsEmpty;
 
+    public bool HasWideCalls => _order.HasWide;
+
+    /// <summary>How long the oldest read of a deep pipeline had waited when the last input arrived, or zero if there was none.</summary>
+    public TimeSpan PipelineDelay { get; private set; }
+
     private bool IsOutputFull => Replies.Bytes >= Server.Buffers.PauseOutputBytes;
 
     private bool AcceptsInput => _backlog.Bytes < MaxBacklogBytes
@@ -83,6 +88,9 @@ internal sealed class RespSession : IDisposable
         lock (_lock)
         {
             State.ActiveAt = Server.Time.GetTimestamp();
+            PipelineDelay = _order.HasManyReads && Replies.First is ShardCall oldest
+                ? Server.Time.GetElapsedTime(oldest.StartedAt, State.ActiveAt)
+                : TimeSpan.Zero;
             if (_backlog.Bytes == 0)
                 Run(ref input);
             if (!input.IsEmpty && !_isEnding)

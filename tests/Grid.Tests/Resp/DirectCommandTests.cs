@@ -53,6 +53,7 @@ public sealed class DirectCommandTests : IDisposable
     [Theory]
     [InlineData("LPUSH a x|LPUSH a y z|LPUSH a x", ":1 :3 :4")]
     [InlineData("HSET a f 1|HSET a g 2 f 3|HSET a g 4", ":1 :1 :0")]
+    [InlineData("ZADD a 1 x|ZADD a 2 y|ZADD a INCR 2 x|ZADD a GT CH 1 x", ":1 :1 $1 3 :0")]
     public void Equal_commands_on_one_key_share_a_mutation(string commands, string replies)
     {
         _client.Send("SET e 1");
@@ -72,8 +73,59 @@ public sealed class DirectCommandTests : IDisposable
     [Fact]
     public void A_write_that_needs_a_replica_is_a_call_and_so_are_the_commands_after_it()
     {
-        _client.Send("SET a 1", "LPUSH d x", "GET a");
-        Assert.Equal(["LPUSH d", "GET a"], _rig.InFlight);
+        _client.Send("SET a 1", "LPUSH d x", "STRLEN a");
+        Assert.Equal(["LPUSH d", "STRLEN a"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void Gets_for_this_silo_need_no_call_when_others_are_in_between()
+    {
+        _shards.Remove(_hosts[3].Host);
+        _client.Call("SET a 1", "SET b 2", "SET c 3");
+        _client.Send("GET a", "GET c", "GET b", "GET g", "GET a");
+        _client.Send("GET b");
+        Assert.Equal(["GET c", "GET g"], _rig.InFlight);
+        Assert.Equal("$1 1", _client.Read());
+        Assert.Equal("$1 3 $1 2 $-1 $1 1 $1 2", _client.Call());
+        Assert.Equal(6, _rig.Server.Counters.Commands.Single(static row => row.Command.Name == "GET").Calls);
+    }
+
+    [Theory]
+    [InlineData("SET d 1|GET d|GET a", "SET d|GET d")]
+    [InlineData("GET a|GET c|SET a 1|GET a", "GET c|SET a|GET a")]
+    [InlineData("MSET d 1 a 2|GET b", "MSET d|GET b")]
+    public void A_get_follows_the_calls_that_may_use_its_key(string commands, string calls)
+    {
+        _shards.Remove(_hosts[3].Host);
+        _rig.Format.Adopt(FormatLevels.Extended);
+        _client.Send(commands.Split('|'));
+        Assert.Equal(calls.Split('|'), _rig.InFlight);
+    }
+
+    [Fact]
+    public void A_get_follows_a_declined_one_of_its_shard()
+    {
+        _hosts[0].Submit(Op.Set("d", "uncommitted") with { Keyspace = "default" });
+        _client.Send("GET d", "GET h", "GET a");
+        Assert.Equal(["GET d", "GET h"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void Short_commands_do_not_leave_a_slow_thread()
+    {
+        _hosts[1].MsPerClockRead = 3;
+        for (int i = 0; i < 30; i++)
+            _client.Send([.. Enumerable.Range(0, 16).Select(member => $"ZADD a {i} {member}")]);
+        Assert.Empty(_rig.InFlight);
+    }
+
+    [Fact]
+    public void A_long_command_leaves_a_slow_thread()
+    {
+        _client.Send($"SADD a {string.Join(' ', Enumerable.Range(0, 10_000))}");
+        _hosts[1].MsPerClockRead = 3;
+        _client.Send("SUNIONSTORE e a");
+        Assert.Equal(["SUNIONSTORE e"], _rig.InFlight);
     }
 
     [Fact]
@@ -170,9 +222,9 @@ public sealed class DirectCommandTests : IDisposable
             List<string> pipeline = [];
             for (int runs = random.Next(1, 5); runs > 0; runs--)
             {
-                int kind = random.Next(11);
+                int kind = random.Next(13);
                 char key = "abe"[random.Next(3)];
-                pipeline.AddRange(Enumerable.Range(0, random.Next(1, kind < 3 ? 40 : 3)).Select(_ => Generate(random, kind, key)));
+                pipeline.AddRange(Enumerable.Range(0, random.Next(1, kind is < 3 or 10 ? 40 : 3)).Select(_ => Generate(random, kind, key)));
             }
 
             _client.Send([.. pipeline]);
@@ -193,6 +245,8 @@ public sealed class DirectCommandTests : IDisposable
         7 => $"HGET {key} f{random.Next(300)}",
         8 => $"SET {"abe"[random.Next(3)]} {random.Next(9)}",
         9 => $"STRLEN {"abe"[random.Next(3)]}",
+        10 => $"ZADD {key} {(random.Next(4) == 0 ? "INCR" : "CH")} {random.Next(9)} m{random.Next(300)}",
+        11 => $"ZRANGE {key} 0 -1 WITHSCORES",
         _ => $"DEL {key}",
     };
 
@@ -202,5 +256,5 @@ public sealed class DirectCommandTests : IDisposable
         new OperationMeter(_services.GetRequiredService<IMeterFactory>()),
         () => _hosts[1].Now,
         isPersisted,
-        _shardsWithCalls.Contains);
+        (_, shard) => _shardsWithCalls.Contains(shard) || _rig.Calls.Any(call => call.Shard == shard));
 }

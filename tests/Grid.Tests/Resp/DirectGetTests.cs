@@ -1,3 +1,4 @@
+using Grid.Resp.Sessions;
 using Grid.Silo;
 using Xunit;
 
@@ -53,6 +54,18 @@ public sealed class DirectGetTests : IDisposable
         _rig.Run("SET a", "-INDETERMINATE timed out\r\n");
         _client.Send("GET a");
         Assert.Equal(["GET a"], _rig.InFlight);
+    }
+
+    [Theory]
+    [InlineData(CommandOrder.MinManyReads, "PING", 5)]
+    [InlineData(CommandOrder.MinManyReads - 1, "PING", 0)]
+    [InlineData(CommandOrder.MinManyReads, "SET d 5", 0)]
+    public void Only_many_reads_in_flight_let_the_port_read_less_often(int gets, string other, int expectedMs)
+    {
+        _client.Send([.. Enumerable.Repeat("GET d", gets), other]);
+        _rig.Time.AdvanceTo(_rig.Time.NowMs + 5);
+        _client.Send("GET d");
+        Assert.Equal(TimeSpan.FromMilliseconds(expectedMs), _client.Session.PipelineDelay);
     }
 
     [Fact]

@@ -168,6 +168,16 @@ public sealed class OneServerTests : IDisposable
     }
 
     [Fact]
+    public async Task A_monitor_shows_every_command_of_a_direct_run()
+    {
+        _there.LocalShards.Add(1);
+        _near.Call("MONITOR");
+        _far.Send("GET a", "GET e", "GET a");
+        Assert.Equal([3], _there.DirectReads);
+        Assert.Equal(3, Regex.Count(await PollAsync(), "\"GET\""));
+    }
+
+    [Fact]
     public async Task A_monitor_ends_with_its_permission()
     {
         _near.Call("MONITOR");

@@ -143,16 +143,17 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
     public bool CanExecute(int shard, bool isWrite) =>
         Primaries?.CanExecute(shard, isWrite) ?? (LocalShards.Contains(shard) && (!isWrite || CommitsAlone));
 
+    /// <summary>Without <see cref="Primaries"/>, this declines a get instead of skipping it.</summary>
     public int Execute(DirectWindow window, RespWriter replies)
     {
         if (Primaries is not null)
             return Primaries.Execute(window, replies);
-        if (window.Commands.ToArray().Count(static command => command.Kind == OperationKind.Get) is > 0 and var gets)
+        if (window.Commands.ToArray().Count(static command => command is { Kind: OperationKind.Get, IsCall: false }) is > 0 and var gets)
             DirectReads.Add(gets);
         for (int i = 0; i < window.Commands.Length; i++)
         {
             Operation operation = window.OperationAt(i);
-            if (Encoding.Latin1.GetString(operation.Key) == DeclinedKey)
+            if (window.FollowsCalls || window.Commands[i].IsCall || Encoding.Latin1.GetString(operation.Key) == DeclinedKey)
                 return i;
             CommandRig shard = _shards[window.Commands[i].Shard];
             (shard.Keyspace, shard.Principal, shard.IsResp3) = (window.Keyspace, window.Principal, replies.IsResp3);

@@ -300,7 +300,7 @@ internal static partial class FaultProfile
         ([TransactionLosses], plan => AcrossShards(AfterLosses(plan))),
         ([
             RedisPort, "PortIgnoresSharedKeys", "PushOvertakesWrites", "ExecIgnoresWatch", "DropsUnwantedPop", "InvitesRetryOfUnknownWrite",
-            "RepeatsUnknownScripts", "IgnoresPushForBlocked",
+            "RepeatsUnknownScripts", "IgnoresPushForBlocked", "GetOvertakesCall",
         ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)))),
         ([FrameTakeovers, "TakesItemsAfterTakeover", "DropsRestOfFrame", "RefusesWrongLink"], FrameWorkload.WithTakeovers),
         ([MixedVersions, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithOlderSilo),

@@ -3,14 +3,13 @@ using Grid.Histories;
 namespace Grid.Tests.Simulation.Port;
 
 /// <summary>A writer pipelines sets of values and then of a flag. A reader on the same port awaits the flag, and gets the values.</summary>
+/// <remarks>The writer also gets some values in the same pipeline.</remarks>
 /// <param name="world">The simulation.</param>
 /// <param name="random">The source of randomness.</param>
 /// <param name="connect">Opens another connection to a port.</param>
 internal sealed class PortFlags(World world, SimRandom random, Func<SimPort, PortConnection> connect)
 {
-    /// <summary>Enough for a round of writes to delay the next one.</summary>
     private const int MaxValues = 16;
-
     private const int MaxPolls = 6;
 
     private readonly List<Value> _values = [];
@@ -28,6 +27,8 @@ internal sealed class PortFlags(World world, SimRandom random, Func<SimPort, Por
 
     public void Check()
     {
+        if (_values.Find(static value => value is { Stored: HistoryOutcome.Done, WriterMissedIt: true }) is { } unseen)
+            throw world.Violation($"Invariant P2: a get has overtaken its connection's set of {unseen.Key}.");
         if (_values.Find(static value => value is { Stored: HistoryOutcome.Done, WasMissing: true }) is { } overtaken)
             throw world.Violation($"Invariant P6: a reader of the writer's port has seen a later set, but not that of {overtaken.Key}.");
     }
@@ -37,6 +38,8 @@ internal sealed class PortFlags(World world, SimRandom random, Func<SimPort, Por
         Value value = new(world.KeyOf(random.Below(world.Plan.Shards), $"value{_values.Count}"));
         _values.Add(value);
         writer.Send(["SET", value.Key, "1"], reply => value.Stored = writer.OutcomeOf(reply));
+        if (random.Chance(0.3))
+            writer.Send(["GET", value.Key], reply => value.WriterMissedIt = reply is { Text: null });
         return value;
     }
 
@@ -62,5 +65,7 @@ internal sealed class PortFlags(World world, SimRandom random, Func<SimPort, Por
         public HistoryOutcome Stored { get; set; } = HistoryOutcome.Unknown;
 
         public bool WasMissing { get; set; }
+
+        public bool WriterMissedIt { get; set; }
     }
 }
