@@ -70,7 +70,10 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
         return items is not null && items.Find(MemberKey(member), out memberRank);
     }
 
-    public double? ScoreOf(ReadOnlySpan<byte> member) => Find(member, out long rank) ? At(SortedSetOrder.Member, rank).Score : null;
+    /// <summary>Returns the score of the member at the rank that <see cref="Find"/> returned.</summary>
+    public double ScoreAt(long memberRank) => items!.ScoreAt(memberRank);
+
+    public double? ScoreOf(ReadOnlySpan<byte> member) => Find(member, out long rank) ? ScoreAt(rank) : null;
 
     /// <summary>Returns the number of members that precede a score and member in score order.</summary>
     public long RankOf(double score, ReadOnlySpan<byte> member)
@@ -143,7 +146,7 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
             if (!Find(members[i], out long rank))
                 continue;
             ranks.Add(rank);
-            ranks.Add(Count + RankOf(At(SortedSetOrder.Member, rank).Score, members[i]));
+            ranks.Add(Count + RankOf(ScoreAt(rank), members[i]));
         }
 
         long before = Count;

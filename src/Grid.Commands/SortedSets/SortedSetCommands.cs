@@ -89,7 +89,7 @@ internal static class SortedSetCommands
             return AddResult.Added;
         }
 
-        double old = set.At(SortedSetOrder.Member, rank).Score;
+        double old = set.ScoreAt(rank);
         if (options.Has(AddOptions.Increment) && double.IsNaN(score += old))
             throw new CommandException("ERR resulting score is not a number (NaN)");
         if ((options.Has(AddOptions.IfGreater) && score <= old) || (options.Has(AddOptions.IfLess) && score >= old))

@@ -11,7 +11,7 @@ namespace Grid.Commands.Transactions;
 /// <para>
 /// A write only records an edit. The first read after a write applies the edits to a private draft, which copies tree nodes, so a command
 /// is fastest if it does all of its reading first. <see cref="Count"/> is not a read. After a few edits, <see cref="Find"/> needs no
-/// draft, and neither does reading the item that it has found, unless the transaction has written that.
+/// draft, and neither does <see cref="ScoreAt"/> for the item that it has found, unless the transaction has written that.
 /// </para>
 /// <para>
 /// The spans of an item are valid until the first read after a write, and those of a stream's entry until the next read. Reading
@@ -34,8 +34,8 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <summary>False only if the draft has all edits.</summary>
     private bool _hasNewEdits;
 
-    /// <summary>The rank of the unchanged item that <see cref="Find"/> has found without a draft since the last edit, or -1.</summary>
-    private long _foundRank;
+    /// <summary>The rank of the unchanged item that <see cref="Find"/> has found without a draft since the last edit, if any.</summary>
+    private long? _foundRank;
     private long _foundStoredRank;
 
     /// <summary>The entry that holds the edits. It changes when the collection is moved.</summary>
@@ -65,7 +65,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     };
 
     /// <exception cref="ArgumentOutOfRangeException">There is no such item.</exception>
-    public Item this[long rank] => PrepareRead(ref rank) is { } remote ? remote.At(rank) : _draft.At(rank);
+    public Item this[long rank] => ApplyEdits() is { } remote ? remote.At(rank) : _draft.At(rank);
 
     /// <summary>Returns a key as a number. <see cref="HasIntegerKeys"/> must have been true since the last write.</summary>
     public long IntegerKeyAt(long rank)
@@ -77,11 +77,23 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <inheritdoc cref="OpenCollection.MemberAt"/>
     public ReadOnlySpan<byte> MemberAt(long rank, out double score)
     {
-        if (PrepareRead(ref rank) is not { } remote)
+        if (ApplyEdits() is not { } remote)
             return _draft.MemberAt(rank, out score);
         Item item = remote.At(rank);
         score = SortedSetLayout.ScoreOf(item);
         return SortedSetLayout.MemberOf(item);
+    }
+
+    /// <summary>Returns the score of a sorted set's item.</summary>
+    /// <remarks>Only a number can be read past pending edits. The next read applies them, which would invalidate a span.</remarks>
+    public double ScoreAt(long rank)
+    {
+        double score;
+        if (_hasNewEdits && _remote is null && rank == _foundRank)
+            _draft.MemberAt(_foundStoredRank, out score);
+        else
+            MemberAt(rank, out score);
+        return score;
     }
 
     /// <summary>Returns whether a key exists.</summary>
@@ -95,7 +107,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         bool isStored = _draft.Find(key, out _foundStoredRank);
         rank = _foundStoredRank;
         EditedKey state = _pending.Follow(key, isStored, Entry.Edits, ref rank);
-        _foundRank = state == EditedKey.Stored ? rank : -1;
+        _foundRank = state == EditedKey.Stored ? rank : null;
         return state != EditedKey.Missing;
     }
 
@@ -196,18 +208,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         Entry.AddEdit(edit);
         _pending.Add(edit, position);
         _hasNewEdits = true;
-        _foundRank = -1;
-    }
-
-    /// <summary>Like <see cref="ApplyEdits"/>, but the item that was just found is read from the stored items, at its rank there.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private RemoteDraft? PrepareRead(ref long rank)
-    {
-        if (!_hasNewEdits || rank != _foundRank || rank < 0 || _remote is not null)
-            return ApplyEdits();
-        transaction.NoteWork(1);
-        rank = _foundStoredRank;
-        return null;
+        _foundRank = null;
     }
 
     /// <summary>Brings the draft up to date for a read. Returns it if it is the remote one.</summary>

@@ -1,3 +1,4 @@
+using Grid.Commands.SortedSets;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Storage.Collections;
@@ -40,21 +41,37 @@ public sealed class CollectionSearchTests : IDisposable
     }
 
     [Fact]
-    public void Reading_unchanged_items_between_edits_copies_no_node()
+    public void Giving_members_new_scores_copies_no_node()
     {
-        _rig.Run(["HSET", "key", .. Enumerable.Range(1000, 2000).SelectMany(static field => new[] { $"{field}", $"value {field}" })]);
+        _rig.Run(["ZADD", "key", .. Enumerable.Range(0, 2000).SelectMany(static score => new[] { $"{score}", $"member {score}" })]);
         long before = _rig.Store.Nodes.Bytes;
         Assert.Equal("", _rig.Run(context =>
         {
-            Collection items = context.Open("key"u8).Find(EntryType.Hash)!;
-            for (int field = 1000; field < 3000; field += 100)
+            SortedSet set = SortedSet.Open(context, "key"u8);
+            for (int score = 0; score < 2000; score += 100)
             {
-                Assert.True(items.Remove(Bytes($"{field}")));
-                Assert.True(items.Put(Bytes($"{field}x"), "new"u8));
-                Assert.False(items.Put(Bytes($"{field + 1}"), "changed"u8));
+                byte[] member = Bytes($"member {score}");
+                Assert.True(set.Find(member, out long rank));
+                Assert.Equal(score, set.ScoreAt(rank));
+                set.Update(rank, member, score, 3000 - score);
             }
 
             Assert.Equal(before, _rig.Store.Nodes.Bytes);
+            Assert.Equal(2900, set.ScoreOf("member 100"u8));
+        }));
+    }
+
+    [Fact]
+    public void An_item_that_was_read_after_an_edit_stays_valid_during_other_reads()
+    {
+        _rig.Run(["HSET", "key", .. Enumerable.Range(1000, 2000).SelectMany(static field => new[] { $"{field}", $"{field * 7}" })]);
+        Assert.Equal("", _rig.Run(context =>
+        {
+            Collection items = context.Open("key"u8).Find(EntryType.Hash)!;
+            items.RemoveRange(0, 1);
+            Assert.True(items.TryGet("2000"u8, out ReadOnlySpan<byte> value));
+            Assert.Equal("7007"u8, items[0].Value);
+            Assert.Equal("14000"u8, value);
         }));
     }
 
