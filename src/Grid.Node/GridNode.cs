@@ -57,7 +57,7 @@ internal sealed class GridNode
     public ShardHost CreatePrimary(
         ShardCopy copy, long token, ShardRecord record, IShardOwner owner, CommandHost commands, IWorkQueue turns, IWorkQueue workers)
     {
-        ShardHost host = new(copy, Create, owner, commands, new ShardScheduling(_environment.Now, turns, workers));
+        ShardHost host = new(copy, Create, owner, commands, new ShardScheduling(_environment.Now, _environment.CpuTime, turns, workers));
         host.Primary.ConnectStores(_environment.Stores.GatewayFor(host));
         return host;
 

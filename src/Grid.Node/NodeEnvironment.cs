@@ -4,6 +4,7 @@ using Grid.Node.Stores;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Silo.Telemetry;
+using Grid.Transport;
 
 namespace Grid.Node;
 
@@ -12,6 +13,9 @@ internal sealed record NodeEnvironment
 {
     /// <summary>Returns the current time.</summary>
     public required Func<Instant> Now { get; init; }
+
+    /// <summary>Returns the CPU time of the current thread.</summary>
+    public Func<TimeSpan> CpuTime { get; init; } = ThreadCpuTime.Read;
 
     /// <summary>Returns the shard that a key hashes to.</summary>
     public required ShardOfKey Hash { get; init; }

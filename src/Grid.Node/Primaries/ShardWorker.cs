@@ -16,12 +16,9 @@ namespace Grid.Node.Primaries;
 /// </remarks>
 internal sealed class ShardWorker(ShardHost host, ShardScheduling scheduling) : ICallThread, IThreadPoolWorkItem
 {
-    /// <summary>How long calls keep a shared thread, or keep parked steps waiting before another call starts.</summary>
-    private const int SliceMs = 2;
-
     private readonly ConcurrentQueue<Action<ShardPrimary, Instant>> _upkeep = new();
+    private CallSlice _slice = new(scheduling);
     private Action? _abortCall;
-    private long _sliceStartMs;
     private bool _hasYielded;
     private bool _isRunning;
 
@@ -29,13 +26,13 @@ internal sealed class ShardWorker(ShardHost host, ShardScheduling scheduling) : 
 
     public bool IsShared => !_isRunning;
 
-    public bool IsSliceOver => scheduling.Now().MonotonicMs - _sliceStartMs >= SliceMs;
+    public bool IsSliceOver => _slice.IsOver(IsShared);
 
     /// <summary>Starts the time slice of a step on a shared thread.</summary>
     public void BeginStep(Instant now)
     {
         if (!_isRunning)
-            _sliceStartMs = now.MonotonicMs;
+            _slice.Begin(now);
     }
 
     /// <summary>Schedules the worker if a call has yielded, unless the shard is blocked.</summary>
@@ -104,7 +101,7 @@ internal sealed class ShardWorker(ShardHost host, ShardScheduling scheduling) : 
 
     private bool ResumeCalls(ShardPrimary primary, Instant now)
     {
-        _sliceStartMs = now.MonotonicMs;
+        _slice.Begin(now);
         primary.ResumeCalls(now);
         return true;
     }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 
 namespace Grid.Transport.Sockets;
 
@@ -8,12 +7,10 @@ namespace Grid.Transport.Sockets;
 /// The time outside waits overstates the load while other threads take the CPU, and the thread's CPU time overstates it while the loop
 /// polls. The load is the lower of the two.
 /// </remarks>
-internal sealed partial class LoopLoad
+internal sealed class LoopLoad
 {
     /// <summary>The duration of one measurement.</summary>
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
-
-    private const int ThreadCpuClock = 3;
 
     private long _beganAt = Stopwatch.GetTimestamp();
     private long _waited;
@@ -31,7 +28,7 @@ internal sealed partial class LoopLoad
         TimeSpan elapsed = Stopwatch.GetElapsedTime(_beganAt, to);
         if (elapsed < Period)
             return false;
-        TimeSpan cpuTime = ReadCpuTime();
+        TimeSpan cpuTime = ThreadCpuTime.Read();
         double busy = 1 - (Stopwatch.GetElapsedTime(0, _waited) / elapsed);
         Volatile.Write(ref _latest, Math.Min(busy, (cpuTime - _cpuTime) / elapsed));
         Volatile.Write(ref _beganAt, to);
@@ -39,14 +36,4 @@ internal sealed partial class LoopLoad
         _waited = 0;
         return true;
     }
-
-    private static TimeSpan ReadCpuTime()
-    {
-        Span<long> time = stackalloc long[2];
-        _ = ClockGetTime(ThreadCpuClock, time);
-        return TimeSpan.FromSeconds(time[0]) + TimeSpan.FromTicks(time[1] / TimeSpan.NanosecondsPerTick);
-    }
-
-    [LibraryImport("libc", EntryPoint = "clock_gettime")]
-    private static partial int ClockGetTime(int clock, Span<long> secondsAndNanoseconds);
 }

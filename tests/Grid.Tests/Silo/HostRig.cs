@@ -33,7 +33,7 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
             output => new ShardPrimary(Copy, Copy.TakeOwnership(), record, options, new SimRandom(1), output),
             this,
             commands ?? CommandHost.Default,
-            new ShardScheduling(() => Now, Turns, Workers));
+            new ShardScheduling(() => Now, () => TimeSpan.FromMilliseconds(IsPreempted ? 0 : NowMs), Turns, Workers));
         if (starts)
             Start(replicas);
     }
@@ -50,6 +50,9 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
 
     /// <summary>How far the clock advances whenever it is read, which makes all work seem slow.</summary>
     public int MsPerClockRead { get; set; }
+
+    /// <summary>Whether the time passes while other threads have the CPU.</summary>
+    public bool IsPreempted { get; set; }
 
     public Instant Now => new(NowMs += MsPerClockRead, 1_700_000_000_000 + NowMs);
 

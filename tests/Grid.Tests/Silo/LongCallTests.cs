@@ -77,6 +77,17 @@ public sealed class LongCallTests : IDisposable
     }
 
     [Fact]
+    public void A_script_that_is_only_preempted_needs_no_worker()
+    {
+        _rig.MsPerClockRead = 10;
+        _rig.IsPreempted = true;
+        HostCall call = _rig.Submit(Command("EVAL", "for i = 1, 1e5 do end return redis.call('append', 'k', 'a')", "1", "k"));
+        Assert.Equal(0, _rig.Workers.Queued);
+        Finish();
+        Assert.Equal(":1\r\n", call.Done.Only.Value);
+    }
+
+    [Fact]
     public void A_slow_script_starts_over_on_a_worker_and_takes_effect_once_and_in_order()
     {
         const string Script = "redis.call('append', 'k', 'b') pcall(function() for i = 1, 1e5 do end end) return redis.call('append', 'k', 'c')";

@@ -58,6 +58,7 @@ internal sealed class SimFront(SimSilo silo)
         NodeEnvironment environment = new()
         {
             Now = () => world.Now(silo),
+            CpuTime = () => TimeSpan.FromMilliseconds(world.Now(silo).MonotonicMs),
             Hash = ShardHash.Shard,
             Route = RoutingExtensions.ShardOf,
             Background = new SimTurns(silo),
