@@ -106,9 +106,10 @@ public sealed class SocketLoop : IDisposable
     {
         _current = this;
         TimeSlice.Request(Slice);
-        for (long ended = 0; !_isDisposed;)
+        for (long ended = Stopwatch.GetTimestamp(); !_isDisposed;)
         {
             long began = Stopwatch.GetTimestamp();
+            _spin.NoteRound(Stopwatch.GetElapsedTime(ended, began));
             TimeSpan pause = _rounds.PauseAfter(Stopwatch.GetElapsedTime(0, ended), Stopwatch.GetElapsedTime(0, began));
             if (pause > TimeSpan.Zero)
                 ShortSleep.For(pause);

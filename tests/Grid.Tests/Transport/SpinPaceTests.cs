@@ -24,6 +24,34 @@ public sealed class SpinPaceTests
         Assert.Equal(TimeSpan.FromMicroseconds(expected), pace.Next);
     }
 
+    [Theory]
+    [InlineData(1000, 10, 0)]
+    [InlineData(1000, 50, 200)]
+    [InlineData(390, 1, 200)]
+    public void A_loop_does_not_poll_while_long_rounds_take_much_of_its_time(int round, int pausesPerRound, int expected)
+    {
+        SpinPace pace = new(TimeSpan.FromMicroseconds(200));
+
+        for (int i = 0; i < 100; i++)
+        {
+            pace.NoteRound(TimeSpan.FromMicroseconds(round));
+            NoteShortPauses(pace, pausesPerRound);
+        }
+
+        Assert.Equal(TimeSpan.FromMicroseconds(expected), pace.Next);
+    }
+
+    [Fact]
+    public void A_loop_polls_again_soon_after_a_very_long_round()
+    {
+        SpinPace pace = new(TimeSpan.FromMicroseconds(200));
+        pace.NoteRound(TimeSpan.FromSeconds(10));
+
+        NoteShortPauses(pace, 100);
+
+        Assert.Equal(TimeSpan.FromMicroseconds(200), pace.Next);
+    }
+
     [Fact]
     public void A_loop_stops_polling_soon_after_a_long_load()
     {
@@ -35,5 +63,11 @@ public sealed class SpinPaceTests
             pace.NotePause(TimeSpan.FromMilliseconds(1));
 
         Assert.Equal(TimeSpan.Zero, pace.Next);
+    }
+
+    private static void NoteShortPauses(SpinPace pace, int count)
+    {
+        for (int i = 0; i < count; i++)
+            pace.NotePause(TimeSpan.FromMicroseconds(100));
     }
 }
