@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 
@@ -10,6 +11,9 @@ internal sealed partial class ShardHost
     /// <remarks>It must outlast a turn of the inbox. Otherwise, declined commands fill the next turn, which declines more.</remarks>
     private const int MaxDirectWaitMs = 10;
 
+    /// <summary>Enough for another socket loop to execute a window of commands on a large collection.</summary>
+    private static readonly TimeSpan MaxLockPolling = TimeSpan.FromMicroseconds(500);
+
     /// <summary>
     /// Runs a step that calls <see cref="ShardPrimary.ExecuteDirectly"/> on the calling thread. It doesn't run if the shard stays busy, or
     /// has new settings to apply first.
@@ -19,7 +23,7 @@ internal sealed partial class ShardHost
     /// <param name="arrivedAt">A time after the commands arrived. It can save reading the clock for each shard.</param>
     public void RunDirectly<T>(Func<ShardPrimary, T, Instant, bool> step, T argument, Instant arrivedAt)
     {
-        if (_worker.Parked.IsBlocked || Copy.Gate.IsHeldByCurrentThread || !Copy.Gate.TryEnter(MaxDirectWaitMs))
+        if (_worker.Parked.IsBlocked || Copy.Gate.IsHeldByCurrentThread || !(Copy.Gate.TryEnter() || WaitForLock()))
             return;
         try
         {
@@ -30,5 +34,18 @@ internal sealed partial class ShardHost
         {
             ExitLock();
         }
+    }
+
+    /// <summary>Polls before it sleeps. Waking a sleeper delays the holder, and leaves a busy shard unused until the sleeper runs.</summary>
+    private bool WaitForLock()
+    {
+        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < MaxLockPolling;)
+        {
+            Thread.Yield();
+            if (Copy.Gate.TryEnter())
+                return true;
+        }
+
+        return Copy.Gate.TryEnter(MaxDirectWaitMs);
     }
 }
