@@ -87,7 +87,9 @@ internal sealed partial class SiloClock
         return (long)_provider.GetElapsedTime(0).TotalMilliseconds;
     }
 
+    /// <summary>Every step reads the clock. The call never blocks, and takes less time than a transition out of managed code.</summary>
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
+    [SuppressGCTransition]
     private static partial int ClockGetTime(int clock, out TimeSpec time);
 
     [StructLayout(LayoutKind.Sequential)]
