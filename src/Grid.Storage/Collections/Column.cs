@@ -121,12 +121,13 @@ internal readonly ref struct Column
         return Format == Offsets ? EndOf(index - 1) : SumLengths(ref _start, 0, index);
     }
 
-    /// <summary>Returns the first index from <paramref name="low"/> on whose string is not less than <paramref name="key"/>.</summary>
-    public int Search(int low, scoped ReadOnlySpan<byte> key, out bool isEqual)
+    /// <summary>Returns the first index whose string is not less than <paramref name="key"/>.</summary>
+    public int Search(scoped ReadOnlySpan<byte> key, out bool isEqual)
     {
         if (key.Length < sizeof(ulong) && Format != Lengths)
-            return SearchShort(low, key, out isEqual);
+            return SearchShort(key, out isEqual);
         ColumnCursor cursor = default;
+        int low = 0;
         for (int high = _count; low < high;)
         {
             int middle = (low + high) >>> 1;
@@ -215,12 +216,13 @@ internal readonly ref struct Column
 
     /// <summary>Searches for a key of up to 7 bytes. It compares numbers that hold the first 7 bytes, and then the length up to 8.</summary>
     /// <remarks>A word is read so that it ends in the string, and can start before the column. See <see cref="SumLengths"/>.</remarks>
-    private int SearchShort(int low, scoped ReadOnlySpan<byte> key, out bool isEqual)
+    private int SearchShort(scoped ReadOnlySpan<byte> key, out bool isEqual)
     {
         ulong wanted = (uint)key.Length;
         for (int i = 0; i < key.Length; i++)
             wanted |= (ulong)key[i] << (56 - (8 * i));
         isEqual = false;
+        int low = 0;
         for (int high = _count; low < high;)
         {
             int middle = (low + high) >>> 1;

@@ -114,7 +114,7 @@ internal sealed unsafe partial class PackedRows
 
         if (!_hasIntegerKeys && Numerals.Fits(key, Keys.Format))
         {
-            row = Keys.Search(0, Numerals.Encode(key, stackalloc byte[Keys.Format]), out bool isFound);
+            row = Keys.Search(Numerals.Encode(key, stackalloc byte[Keys.Format]), out bool isFound);
             return isFound;
         }
 

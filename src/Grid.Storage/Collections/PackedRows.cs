@@ -155,7 +155,7 @@ internal sealed unsafe partial class PackedRows
             return FindNumeral(key, out row);
         if (_record is not null)
             CacheHints.Prefetch(_record, 1 + (Math.Min(_valuesStart, MaxBytes) / CacheHints.LineBytes));
-        row = Keys.Search(0, key, out bool isFound);
+        row = Keys.Search(key, out bool isFound);
         return isFound;
     }
 
