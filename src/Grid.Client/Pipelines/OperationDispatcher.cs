@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Compatibility;
 using Grid.Client.Local;
 using Grid.Client.Operations;
@@ -136,6 +137,16 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         IsOnlyOperation && operation is { Span: null, CanCompleteInline: true }
         && (Router.FindLocal(shard) is null ? Router.CanWriteInline(shard) : scope == OperationScope.Key);
 
+    /// <summary>Gets the shards that have all earlier calls, and the routing that has sent them there.</summary>
+    /// <returns>False if a call may be waiting elsewhere, so that one that bypasses the pipelines could overtake it.</returns>
+    public bool TryGetPlacement([NotNullWhen(true)] out ShardSet? shards, out KeyspaceRouting routing)
+    {
+        // Earlier calls move from the queue to the gates, and a new routing takes effect while the queue is active. Check in this order.
+        shards = Cluster.Shards;
+        routing = Routing;
+        return shards is not null && !HasWaitingCalls;
+    }
+
     /// <summary>Starts an operation on the key in <paramref name="data"/>.</summary>
     public void Start(PendingOperation operation, in Operation data)
     {
@@ -212,9 +223,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Completes a read on the calling thread if its primary is in this process; see <see cref="LeasedReads"/>.</summary>
     private bool TryReadLocally(PendingOperation operation, ReadOnlySpan<byte> key)
     {
-        // Earlier calls move from the queue to the gates, and a new routing takes effect while the queue is active. Check in this order.
-        (ShardSet? shards, KeyspaceRouting routing) = (Cluster.Shards, Routing);
-        if (shards is null || HasWaitingCalls || IsClosed)
+        if (!TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || IsClosed)
             return false;
         Order.Stamp(operation, OperationScope.Key);
         if (!shards.TryReadLocally(routing, operation, 0, key, out bool isLast))

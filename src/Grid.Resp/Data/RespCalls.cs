@@ -60,12 +60,10 @@ internal sealed class RespCalls(
 
     /// <inheritdoc cref="Data.HasCallsFor"/>
     /// <remarks>With an older routing, the client may have sent an earlier call on the same key to another shard.</remarks>
-    public bool HasCallsFor(string keyspace, int shard)
-    {
-        // In the order of the client's own local reads.
-        ShardSet? shards = dispatcher.Cluster.Shards;
-        return !routing().AgreesWith(dispatcher.Routing.Version, keyspace) || dispatcher.HasWaitingCalls || shards?.IsIdle(shard) == false;
-    }
+    public bool HasCallsFor(string keyspace, int shard) =>
+        !dispatcher.TryGetPlacement(out ShardSet? shards, out KeyspaceRouting used)
+        || !routing().AgreesWith(used.Version, keyspace)
+        || !shards.IsIdle(shard);
 
     /// <inheritdoc cref="IRespData.Send"/>
     public void Send(ShardCall call, in Operation operation)
