@@ -44,9 +44,10 @@ internal sealed class CommandOrder(UnorderedWriters unordered)
     /// <summary>The total size of the requests.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>Decides when a call can start, and counts the connection as unordered if its writes may then overtake each other.</summary>
     /// <param name="call">The next call.</param>
     /// <param name="ordersAllWrites">Whether every write must follow all earlier ones.</param>
-    public CallStart StartOf(ShardCall call, bool ordersAllWrites)
+    public CallStart Admit(ShardCall call, bool ordersAllWrites)
     {
         if (call.IsWrite && HasWrites && !ordersAllWrites && !_isUnordered)
         {

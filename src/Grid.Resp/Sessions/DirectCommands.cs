@@ -24,6 +24,9 @@ internal sealed class DirectCommands(RespSession session)
     /// <summary>Whether a write may still take effect although it was answered. Only a call can be ordered after it.</summary>
     public bool HasUnknownWrite { get; set; }
 
+    /// <summary>Whether <see cref="TryRepeat"/> may add the next command to a window that isn't full.</summary>
+    public bool IsRepeating => _repeatable is not null;
+
     /// <summary>Writes the reply for the result of a get, a set or a command that its shard has not rejected.</summary>
     public static void WriteReply(RespWriter reply, OperationKind kind, in OperationResult result)
     {
@@ -86,13 +89,11 @@ internal sealed class DirectCommands(RespSession session)
         if (!ReferenceEquals(session.Server.Commands.Find(arguments[0]), command) || !ShardCommands.IsKey(key))
             return false;
 
-        // The shard itself declines a write that needs a replica.
+        // Any command other than a get ends the window when its shard declines it.
         DirectWindow window = _window!;
         int shard = session.Server.Data.ShardOf(window.Keyspace, key);
         OperationKind kind = window.Commands[^1].Kind;
-        bool isCall = !session.Server.Local.CanExecute(shard, isWrite: false);
-        if (isCall && kind != OperationKind.Get)
-            return false;
+        bool isCall = kind == OperationKind.Get && !session.Server.Local.CanExecute(shard, isWrite: false);
         ReadOnlySpan<byte> value = kind switch
         {
             OperationKind.Get => default,
@@ -114,9 +115,7 @@ internal sealed class DirectCommands(RespSession session)
     private void Add(DirectWindow window, RespCommand command, int shard, bool isCall, in Operation operation, ReadOnlySpan<byte> encoded)
     {
         window.Add(command, shard, isCall, operation, encoded);
-
-        // All of them may become calls, which must stay within the connection's limits.
-        if (window.IsFull || !session.Server.HasCapacity(session.Replies.Count + window.Commands.Length, window.Bytes))
+        if (window.IsFull)
             Flush();
     }
 

@@ -49,6 +49,8 @@ internal sealed class DirectWindow
     private readonly ReusableBuffer _replies = new();
     private byte[] _keyspaceName = [];
     private int _count;
+    private int _maxCount;
+    private long _maxBytes;
 
     public string Keyspace { get; private set; } = "";
 
@@ -66,9 +68,7 @@ internal sealed class DirectWindow
 
     public Span<DirectCommand> Commands => _commands.AsSpan(0, _count);
 
-    public int Bytes => _bytes.Buffer.Length;
-
-    public bool IsFull => _count == MaxCount || Bytes >= MaxBytes;
+    public bool IsFull => _count >= _maxCount || _bytes.Buffer.Length >= _maxBytes;
 
     /// <summary>A buffer for the replies, which lasts until <see cref="Return"/>.</summary>
     public PooledBuffer Replies => _replies.Buffer;
@@ -87,6 +87,10 @@ internal sealed class DirectWindow
             window.Keyspace = state.Keyspace;
         }
 
+        // All commands may become calls, which must stay within the connection's limits.
+        (int maxCommands, long maxBytes) = session.Server.PipelineLimits();
+        window._maxCount = Math.Min(MaxCount, maxCommands - session.Replies.Count);
+        window._maxBytes = Math.Min(MaxBytes, maxBytes);
         window.RoutingVersion = routingVersion;
         window.UnorderedWriters = session.Server.UnorderedWriters;
         window.FollowsCalls = session.HasCalls;

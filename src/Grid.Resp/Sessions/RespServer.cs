@@ -94,12 +94,13 @@ internal sealed partial class RespServer(
 
     public bool IsAuthenticated(ClientState state) => Users is { HasUsers: false } || Users.Find(state.User) is not null;
 
-    /// <summary>Returns whether a connection with this much in flight may start another command.</summary>
-    public bool HasCapacity(int commandsInFlight, long bytesInFlight)
+    /// <summary>Returns the commands and bytes in flight from which a connection may start no further command.</summary>
+    public (int Commands, long Bytes) PipelineLimits()
     {
         IRespSettings options = host.Settings;
-        return commandsInFlight < (options.ClientRequestsMax is > 0 and < MaxPipelineDepth and var depth ? depth : MaxPipelineDepth)
-            && bytesInFlight < (options.ClientBytesMax is > 0 and < MaxPipelineBytes and var bytes ? bytes : MaxPipelineBytes);
+        return (
+            options.ClientRequestsMax is > 0 and < MaxPipelineDepth and var depth ? depth : MaxPipelineDepth,
+            options.ClientBytesMax is > 0 and < MaxPipelineBytes and var bytes ? bytes : MaxPipelineBytes);
     }
 
     /// <summary>Checks the permissions of a connection's user on a keyspace or, if it is null, on the cluster.</summary>

@@ -30,7 +30,7 @@ internal sealed class RespSession : IDisposable
     private readonly Lock _lock = new();
     private readonly RequestParser _parser = new();
     private readonly CommandOrder _order;
-    private readonly Queue<(Func<bool> IsReady, Action Start)> _held = new();
+    private readonly StartQueue _starts;
     private readonly ReusableBuffer _reply = new();
     private readonly CancellationTokenSource _disconnected = new();
     private readonly RespBuffers.Account _account;
@@ -47,6 +47,7 @@ internal sealed class RespSession : IDisposable
         (Server, Peer) = (server, peer);
         State = new ClientState(server.Clients.NextId(), server.Databases[0], server.Time.GetTimestamp());
         _order = new CommandOrder(server.UnorderedWriters);
+        _starts = new StartQueue(server, _order);
         _account = new RespBuffers.Account(server.Buffers, peer);
         _backlog = new InputBacklog(_account);
         Replies = new ReplyQueue(peer.OnOutput, _account);
@@ -188,7 +189,7 @@ internal sealed class RespSession : IDisposable
 
     /// <summary>Starts a command again when no call is in flight. No later command starts before it.</summary>
     public void HoldUntilIdle(RespCommand command, RespRequest request) =>
-        _held.Enqueue((() => _order.IsEmpty, () => RespServer.Start(this, command, request.Arguments, request.Encoded)));
+        _starts.Hold(() => _order.IsEmpty, () => RespServer.Start(this, command, request.Arguments, request.Encoded));
 
     /// <summary>Sends an operation whose reply goes to the client as it is.</summary>
     public void Forward(ShardCall call, in Operation operation)
@@ -196,7 +197,7 @@ internal sealed class RespSession : IDisposable
         Direct.Flush();
         (call.StartedAt, call.IsMuted) = (State.ActiveAt, State.IsMuted);
         Replies.Reserve(call);
-        Send(call, operation);
+        _starts.Send(call, operation);
     }
 
     /// <summary>Sends an operation for a handler.</summary>
@@ -205,7 +206,7 @@ internal sealed class RespSession : IDisposable
     {
         call.Result = new TaskCompletionSource<byte[]>();
         lock (_lock)
-            Send(call, operation);
+            _starts.Send(call, operation);
         return call.Result.Task;
     }
 
@@ -215,9 +216,9 @@ internal sealed class RespSession : IDisposable
         PendingReply slot = new() { IsBlocking = scheduling == Scheduling.Blocking, IsMuted = State.IsMuted };
         bool isExclusive = _isExclusive = scheduling is Scheduling.Exclusive or Scheduling.Blocking;
         Replies.Reserve(slot);
-        _held.Enqueue((
+        _starts.Hold(
             () => isExclusive ? _order.IsEmpty : scheduling == Scheduling.Concurrent || !_order.HasWrites,
-            () => _ = RunAsync(command, request, handler, slot, isExclusive)));
+            () => _ = RunAsync(command, request, handler, slot, isExclusive));
     }
 
     /// <summary>Handles the reply to a call.</summary>
@@ -272,50 +273,12 @@ internal sealed class RespSession : IDisposable
         reply.Buffer.Release();
     }
 
-    private void Send(ShardCall call, in Operation operation)
-    {
-        call.RequestBytes = operation.Key.Length + operation.Value.Length;
-        call.CanWiden = operation.IsCommand && Server.FormatLevel >= FormatLevels.Extended;
-        CallStart start = _held.Count == 0 ? StartOf(call) : CallStart.Later;
-        if (start == CallStart.Now)
-            Start(call, operation);
-        else if (start == CallStart.InShardOrder)
-            Start(call, operation with { Scope = OperationScope.Shard });
-        else
-            Hold(call, operation);
-    }
-
-    private CallStart StartOf(ShardCall call) =>
-        _order.StartOf(call, call.IsWrite && _order.HasWrites && (Server.Options.RespOrderedWrites || Server.Local.IsEverything));
-
-    private void Start(ShardCall call, in Operation operation)
-    {
-        _order.Add(call);
-        if (call.IsWrite && State.Tracker is { Options.IsNoLoop: true } tracker)
-            tracker.OwnWrites.OnStarted(call);
-        if (call.HasTrackedScript)
-            TrackedScriptCall.Send(call, operation);
-        else if (call.Line is null)
-            Server.Data.Send(call, operation);
-        else
-            Server.ScriptGroups.Send(call, operation);
-    }
-
-    private void Hold(ShardCall call, in Operation operation)
-    {
-        (OperationKind kind, OperationFlags flags, ulong principal) = (operation.Kind, operation.Flags, operation.Principal);
-        (byte[] key, byte[] value) = (operation.Key.ToArray(), operation.Value.ToArray());
-        _held.Enqueue((
-            () => StartOf(call) == CallStart.Now,
-            () => Start(call, new Operation { Kind = kind, Flags = flags, Principal = principal, Key = key, Value = value })));
-    }
-
     /// <summary>Starts whatever has become possible, and closes the connection if it is finished.</summary>
     private void Advance()
     {
         if (_isAdvancing)
             return;
-        if (_backlog.Bytes > 0 || _held.Count > 0)
+        if (_backlog.Bytes > 0 || !_starts.IsEmpty)
             RunBacklog();
         if (Replies.Bytes > MaxOutputBytes)
             Peer.Close($"more than {MaxOutputBytes >> 20} MiB of replies were waiting for the client");
@@ -361,7 +324,7 @@ internal sealed class RespSession : IDisposable
         _isAdvancing = true;
         try
         {
-            while (StartHeld() && !input.IsEmpty && HasCapacity() && _parser.TryRead(ref input, isAnonymous: !Server.IsAuthenticated(State)))
+            while (PrepareNext(input) && _parser.TryRead(ref input, isAnonymous: !Server.IsAuthenticated(State)))
             {
                 if (!Direct.TryRepeat(_parser.Arguments, _parser.Encoded))
                     Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
@@ -387,14 +350,13 @@ internal sealed class RespSession : IDisposable
         }
     }
 
-    /// <returns>Whether no step is left.</returns>
-    private bool StartHeld()
-    {
-        while (_held.TryPeek(out (Func<bool> IsReady, Action Start) step) && step.IsReady())
-            _held.Dequeue().Start();
-        return _held.Count == 0;
-    }
+    /// <summary>Starts the held steps, and returns whether to read another command. An open window enforces the limits itself.</summary>
+    private bool PrepareNext(ReadOnlySpan<byte> input) =>
+        Direct.IsRepeating ? !input.IsEmpty : _starts.StartReady() && !input.IsEmpty && HasCapacity();
 
-    private bool HasCapacity() =>
-        !_isEnding && !_isExclusive && !IsOutputFull && Server.HasCapacity(Replies.Count, _order.Bytes);
+    private bool HasCapacity()
+    {
+        (int maxCommands, long maxBytes) = Server.PipelineLimits();
+        return !_isEnding && !_isExclusive && !IsOutputFull && Replies.Count < maxCommands && _order.Bytes < maxBytes;
+    }
 }

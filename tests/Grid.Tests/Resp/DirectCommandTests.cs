@@ -106,8 +106,21 @@ public sealed class DirectCommandTests : IDisposable
     public void A_get_follows_a_declined_one_of_its_shard()
     {
         _hosts[0].Submit(Op.Set("d", "uncommitted") with { Keyspace = "default" });
-        _client.Send("GET d", "GET h", "GET a");
-        Assert.Equal(["GET d", "GET h"], _rig.InFlight);
+        _client.Send("GET d", "GET h", "GET a", "SET a 5");
+        Assert.Equal(["GET d", "GET h", "SET a"], _rig.InFlight);
+        Assert.Equal("$-1 $-1 $-1 +OK", _client.Call());
+    }
+
+    [Theory]
+    [InlineData("SET a 1|SET c 2|SET b 3", "+OK", "SET c|SET b")]
+    [InlineData("SET a 1|SET d 2|SET b 3", "+OK", "SET d|SET b")]
+    [InlineData("STRLEN a|STRLEN c|STRLEN b", ":0", "STRLEN c|STRLEN b")]
+    public void Repeated_commands_become_calls_from_the_first_that_needs_another_silo(string commands, string replies, string calls)
+    {
+        _shards.Remove(_hosts[3].Host);
+        _client.Send(commands.Split('|'));
+        Assert.Equal(replies, _client.Read());
+        Assert.Equal(calls.Split('|'), _rig.InFlight);
     }
 
     [Fact]
@@ -188,6 +201,19 @@ public sealed class DirectCommandTests : IDisposable
         _hosts[2].WhileBusy(() => _client.Send("SET a 1", "INCR b", "SET a 2"));
         Assert.Equal("+OK", _client.Read());
         Assert.Equal(["INCR b", "SET a"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void A_command_waits_only_briefly_for_a_shard_that_another_thread_keeps()
+    {
+        Thread sender = new(() => _client.Send("SET a 1", "INCR b"));
+        _hosts[2].WhileBusy(() =>
+        {
+            sender.Start();
+            sender.Join();
+        });
+        Assert.Equal("+OK", _client.Read());
+        Assert.Equal(["INCR b"], _rig.InFlight);
     }
 
     [Fact]

@@ -28,25 +28,6 @@ public sealed class DirectGetTests : IDisposable
         Assert.Equal([32, 2, 1], _rig.DirectReads);
     }
 
-    [Theory]
-    [InlineData("SET a 5", "SET a")]
-    [InlineData("GET d", "GET d")]
-    public void A_get_does_not_overtake_a_call(string command, string call)
-    {
-        _client.Send("GET b", command, "GET a");
-        Assert.Equal("$1 2", _client.Read());
-        Assert.Equal([call, "GET a"], _rig.InFlight);
-    }
-
-    [Fact]
-    public void The_gets_after_a_declined_one_follow_it()
-    {
-        _rig.DeclinedKey = "e";
-        _client.Send("GET b", "GET e", "GET a", "SET a 5");
-        Assert.Equal(["GET e", "GET a", "SET a"], _rig.InFlight);
-        Assert.Equal("$1 2 $-1 $1 1 +OK", _client.Call());
-    }
-
     [Fact]
     public void A_get_follows_a_write_that_may_still_take_effect()
     {
