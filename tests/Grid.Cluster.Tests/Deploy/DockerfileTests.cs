@@ -78,7 +78,7 @@ public sealed class DockerfileTests
         Assert.True(File.Exists(Path.Combine(app, "Grid.Silo.xml")), "'grid config' describes settings from the documentation files.");
         Assert.True(IsReadyToRun(Path.Combine(app, "Grid.Silo.dll")), "Grid.Silo.dll holds no code compiled ahead.");
         Assert.True(IsReadyToRun(Path.Combine(app, "Orleans.Runtime.dll")), "Orleans.Runtime.dll holds no code compiled ahead.");
-        Assert.Contains("CallCountThreshold\": 1024", File.ReadAllText(Path.Combine(app, "grid.runtimeconfig.json")), StringComparison.Ordinal);
+        Assert.Contains("CallCountThreshold\": 4096", File.ReadAllText(Path.Combine(app, "grid.runtimeconfig.json")), StringComparison.Ordinal);
         string[] before = Directory.GetFiles(app, "*", SearchOption.AllDirectories);
         int[] ports = Ports.Free(3);
         string[] arguments = ["serve", $"--Silo:SiloPort={ports[0]}", $"--Silo:GatewayPort={ports[1]}", $"--Silo:HttpPort={ports[2]}", $"--Clustering:FirstSilo=127.0.0.1:{ports[0]}", "--Grid:ShardCount=4"];
