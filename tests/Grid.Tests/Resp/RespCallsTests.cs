@@ -33,7 +33,7 @@ public sealed class RespCallsTests : IDisposable
     public void Only_the_shard_of_a_call_has_one_until_its_reply()
     {
         byte[] key = "key"u8.ToArray();
-        ValueTask<SetResult> set = Keyspace.SetAsync(key, key);
+        ValueTask<SetResult> set = Keyspace.SetAsync(key, key, cancellationToken: TestContext.Current.CancellationToken);
         Assert.Equal([ShardHash.Shard(key, Shards)], ShardsWithCalls("ks"));
 
         _cluster.Get(set);
