@@ -130,6 +130,7 @@ public sealed class DirectCommandTests : IDisposable
         for (int i = 0; i < 30; i++)
             _client.Send([.. Enumerable.Range(0, 16).Select(member => $"ZADD a {i} {member}")]);
         Assert.Empty(_rig.InFlight);
+        Assert.Equal(0, _hosts[1].CpuTimeReads);
     }
 
     [Fact]

@@ -33,7 +33,7 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
             output => new ShardPrimary(Copy, Copy.TakeOwnership(), record, options, new SimRandom(1), output),
             this,
             commands ?? CommandHost.Default,
-            new ShardScheduling(() => Now, () => TimeSpan.FromMilliseconds(IsPreempted ? 0 : NowMs), Turns, Workers));
+            new ShardScheduling(() => Now, ReadCpuTime, Turns, Workers));
         if (starts)
             Start(replicas);
     }
@@ -53,6 +53,9 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
 
     /// <summary>Whether the time passes while other threads have the CPU.</summary>
     public bool IsPreempted { get; set; }
+
+    /// <summary>How often a call has checked its CPU time.</summary>
+    public int CpuTimeReads { get; private set; }
 
     public Instant Now => new(NowMs += MsPerClockRead, 1_700_000_000_000 + NowMs);
 
@@ -206,6 +209,12 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
         Host.Run(static (primary, _, now) => primary.Tick(now), 0);
         Turns.RunAll();
         Assert.Null(InternalError);
+    }
+
+    private TimeSpan ReadCpuTime()
+    {
+        CpuTimeReads++;
+        return TimeSpan.FromMilliseconds(IsPreempted ? 0 : NowMs);
     }
 }
 

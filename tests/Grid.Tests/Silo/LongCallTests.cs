@@ -83,6 +83,7 @@ public sealed class LongCallTests : IDisposable
         _rig.IsPreempted = true;
         HostCall call = _rig.Submit(Command("EVAL", "for i = 1, 1e5 do end return redis.call('append', 'k', 'a')", "1", "k"));
         Assert.Equal(0, _rig.Workers.Queued);
+        Assert.True(_rig.CpuTimeReads > 1);
         Finish();
         Assert.Equal(":1\r\n", call.Done.Only.Value);
     }
