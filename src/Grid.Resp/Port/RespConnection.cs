@@ -87,7 +87,7 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
         _session.Server.Counters.Add(PortCounter.InputBytes, input.Length);
         Task readable = _session.ReceiveAsync(input);
         if (_session.PipelineDelay > TimeSpan.Zero)
-            SocketLoop.NoteDelay(_session.PipelineDelay);
+            SocketLoop.NoteDelay(_session.State.Id, _session.PipelineDelay);
         return readable;
     }
 

@@ -50,8 +50,9 @@ public sealed class SocketLoop : IDisposable
     public double Load => _load.Current;
 
     /// <summary>Lets the loop of the current thread, if it has one, read less often; see <see cref="RoundPace"/>.</summary>
-    /// <param name="delay">How long the oldest of many requests of the connection that was just read has waited.</param>
-    public static void NoteDelay(TimeSpan delay) => _current?._rounds.NoteDelay(delay, Stopwatch.GetElapsedTime(0));
+    /// <param name="connection">The sequential number of the connection that was just read.</param>
+    /// <param name="delay">How long the oldest of its many requests has waited.</param>
+    public static void NoteDelay(long connection, TimeSpan delay) => _current?._rounds.NoteDelay(connection, delay, Stopwatch.GetElapsedTime(0));
 
     /// <summary>Watches a socket. Do not call this after <see cref="Dispose"/>.</summary>
     /// <returns>False if the socket is closed, or the system has reached its limit of watched sockets.</returns>
