@@ -35,9 +35,6 @@ internal struct RespScanner
 {
     public const int MaxLineBytes = 64 << 10;
 
-    /// <summary>The greatest number that <see cref="ReadShortLength"/> reads.</summary>
-    public const int MaxShortLength = 9999;
-
     private const int LineBreakBytes = 2;
 
     private ReusableBuffer? _line;
@@ -49,7 +46,7 @@ internal struct RespScanner
     /// <summary>Whether the next byte starts a line. Only then can the caller consume input with the static methods.</summary>
     public readonly bool IsAtLineStart => _bytesLeft == 0 && !_hasPartialLine;
 
-    /// <summary>Reads a line with a type and a number from 1 to <see cref="MaxShortLength"/> without searching for its end.</summary>
+    /// <summary>Reads a line with a type and a number from 1 to 9,999 without searching for its end.</summary>
     /// <returns>The size of the line, or 0 if the input starts with anything else.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int ReadShortLength(ReadOnlySpan<byte> input, RespType type, out int length)

@@ -93,20 +93,35 @@ internal sealed class RequestParser
             rest = rest[line..];
         }
 
-        PooledBuffer command = _command.Buffer;
-        while (_argumentsLeft > 0
-            && command.Length <= MaxCommandBytes - RespScanner.MaxShortLength
-            && RespScanner.ReadShortString(rest, out ReadOnlySpan<byte> argument) is > 0 and var size)
-        {
-            command.WriteBytes(argument);
-            _ranges.Add((command.Length - argument.Length, argument.Length));
-            rest = rest[size..];
-            _argumentsLeft--;
-        }
-
+        if (_argumentsLeft > 0)
+            rest = ReadShortArguments(rest);
         bool hasRead = rest.Length < input.Length;
         input = rest;
         return hasRead;
+    }
+
+    /// <summary>Reads complete arguments for as long as they fit in the buffer, and returns the remaining input.</summary>
+    private ReadOnlySpan<byte> ReadShortArguments(ReadOnlySpan<byte> input)
+    {
+        PooledBuffer command = _command.Buffer;
+        int start = command.Length;
+        Span<byte> free = command.GetSpan();
+        free = free[..Math.Clamp(MaxCommandBytes - start, 0, free.Length)];
+        int written = 0;
+        int left = _argumentsLeft;
+
+        // An argument is shorter here than in RESP.
+        while (left > 0 && RespScanner.ReadShortString(input, out ReadOnlySpan<byte> argument) is > 0 and var size && size <= free.Length - written)
+        {
+            written = BufferFields.WriteBytes(free, written, argument);
+            _ranges.Add((start + written - argument.Length, argument.Length));
+            input = input[size..];
+            left--;
+        }
+
+        command.Advance(written);
+        _argumentsLeft = left;
+        return input;
     }
 
     /// <returns>Whether the token completes a command.</returns>

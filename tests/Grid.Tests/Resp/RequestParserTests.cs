@@ -61,7 +61,7 @@ public sealed class RequestParserTests
     [Fact]
     public void Arguments_of_every_short_length_are_read()
     {
-        IEnumerable<int> lengths = Enumerable.Range(0, 1100).Concat(Enumerable.Range(RespScanner.MaxShortLength - 2, 5));
+        IEnumerable<int> lengths = Enumerable.Range(0, 1100).Concat(Enumerable.Range(9997, 5));
         foreach (string argument in lengths.Select(static length => new string('1', length)))
             Assert.Equal([argument], Parse(Encoding.Latin1.GetBytes($"*1\r\n${argument.Length}\r\n{argument}\r\n"), int.MaxValue));
     }
