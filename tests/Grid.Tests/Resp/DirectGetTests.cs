@@ -67,6 +67,16 @@ public sealed class DirectGetTests : IDisposable
     }
 
     [Fact]
+    public void Declined_gets_stay_within_the_size_limit_of_the_connection()
+    {
+        string key = new('a', 1000);
+        using RespRig rig = new(new GridOptions { ClientBytesMax = 900 }) { DeclinedKey = key };
+        rig.LocalShards.UnionWith(Enumerable.Range(0, 4));
+        rig.Connect().Send([.. Enumerable.Repeat($"GET {key}", 10)]);
+        Assert.Single(rig.InFlight);
+    }
+
+    [Fact]
     public void Generated_pipelines_get_the_same_replies_as_with_calls()
     {
         string[] commands =
