@@ -88,7 +88,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             transaction.Events = transaction.NeedsEvents && TryUseFormatLevel(FormatLevels.Extended) ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
             if (call.IsSequence)
-                CallEach(call.Keyspace, command, reply);
+                CommandSequence.Run(this, command, reply);
             else
                 Call(call.Keyspace, command, reply);
             if (transaction is { UniqueIndexes: { } unique, WrittenBytes: > 0 } && !HasYielded)
@@ -328,12 +328,6 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             transaction.CheckRemoteLimits(replyBytes);
         else
             transaction.Rollback();
-    }
-
-    private void CallEach(string keyspace, ReadOnlySpan<byte> sequence, RespWriter reply)
-    {
-        for (SpanReader commands = new(sequence); commands.Remaining > 0;)
-            Call(keyspace, commands.ReadBytes(), reply);
     }
 
     private void CallInShard(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)

@@ -10,6 +10,9 @@ internal delegate void CommandHandler(CommandContext context, CommandArguments a
 /// <summary>Adds the indexes of a command's keys to a list. It must tolerate invalid arguments.</summary>
 internal delegate void KeyFinder(CommandArguments arguments, List<int> indexes);
 
+/// <summary>Starts the searches that a sequence of commands will make in the collection of an entry. It must tolerate invalid arguments.</summary>
+internal delegate void SearchForecast(CommandContext context, Entry entry, CommandSequence commands);
+
 /// <summary>The permissions that a command needs on its keyspace.</summary>
 [Flags]
 internal enum KeyAccess
@@ -48,6 +51,9 @@ internal sealed record CommandSpec(string Name, int Arity, KeyAccess Access, Com
 
     /// <summary>Replaces <see cref="Keys"/> if the positions depend on the arguments.</summary>
     public KeyFinder? KeyFinder { get; init; }
+
+    /// <summary>Runs before a sequence of this command, only to make that faster.</summary>
+    public SearchForecast? SearchAhead { get; init; }
 
     public bool Accepts(int arguments) => Arity < 0 ? arguments >= -Arity : arguments == Arity;
 

@@ -9,8 +9,8 @@ internal static class HashCommands
 {
     public static CommandSpec[] All =>
     [
-        new("HSET", -4, KeyAccess.Write, static (c, a) => c.Reply.Integer(Put(c, a))),
-        new("HMSET", -4, KeyAccess.Write, SetMany),
+        new("HSET", -4, KeyAccess.Write, static (c, a) => c.Reply.Integer(Put(c, a))) { SearchAhead = SearchFields },
+        new("HMSET", -4, KeyAccess.Write, SetMany) { SearchAhead = SearchFields },
         new("HSETNX", 4, KeyAccess.Write, SetIfAbsent),
         new("HDEL", -3, KeyAccess.Write, static (c, a) => c.Reply.Integer(Hash.Open(c, a[1]).Remove(a.From(2)))),
         new("HGET", 3, KeyAccess.Read, static (c, a) => ReplyWithValue(c, Hash.Open(c, a[1]), a[2])),
@@ -52,6 +52,19 @@ internal static class HashCommands
         }
 
         return added;
+    }
+
+    private static void SearchFields(CommandContext context, Entry entry, CommandSequence commands)
+    {
+        if (entry.Type != EntryType.Hash || entry.Find(EntryType.Hash)?.SearchAhead() is not { } batch)
+            return;
+        for (int position = 0; commands.TryRead(out CommandArguments arguments);)
+        {
+            for (int i = 2; i < arguments.Count; i += 2)
+                batch.Add(position++, arguments[i]);
+        }
+
+        batch.Run();
     }
 
     private static void SetMany(CommandContext context, CommandArguments arguments)

@@ -1,6 +1,7 @@
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
+using Grid.Storage.Collections;
 
 namespace Grid.Commands.SortedSets;
 
@@ -31,7 +32,7 @@ internal static class SortedSetCommands
 
     public static CommandSpec[] All =>
     [
-        new("ZADD", -4, KeyAccess.Write, static (c, a) => Add(c, a, AddOptions.None)),
+        new("ZADD", -4, KeyAccess.Write, static (c, a) => Add(c, a, AddOptions.None)) { SearchAhead = SearchMembers },
         new("ZINCRBY", 4, KeyAccess.Write, static (c, a) => Add(c, a, AddOptions.Increment)),
         new("ZREM", -3, KeyAccess.Write, static (c, a) => c.Reply.Integer(SortedSet.Open(c, a[1]).Remove(a.From(2)))),
         new("ZCARD", 2, KeyAccess.Read, static (c, a) => c.Reply.Integer(SortedSet.Open(c, a[1]).Count)),
@@ -98,6 +99,40 @@ internal static class SortedSetCommands
             return AddResult.Unchanged;
         set.Update(rank, member, old, score);
         return AddResult.Updated;
+    }
+
+    /// <summary>Searches for the last member of each ZADD, and for its old and new score, in the order of <see cref="SortedSet.Update"/>.</summary>
+    private static void SearchMembers(CommandContext context, Entry entry, CommandSequence commands)
+    {
+        const int SearchesPerMember = 3;
+        if (entry.Type != EntryType.SortedSet || entry.Find(EntryType.SortedSet)?.SearchAhead() is not { } batch)
+            return;
+        Span<byte> key = stackalloc byte[SearchBatch.MaxKeyBytes];
+        int end = 0;
+        for (; commands.TryRead(out CommandArguments arguments); end += SearchesPerMember)
+        {
+            ReadOnlySpan<byte> member = arguments[arguments.Count - 1];
+            if (arguments.Count < 4 || member.Length > key.Length - SortedSetLayout.ScorePrefixBytes
+                || !NumberText.TryParse(arguments[arguments.Count - 2], out double score))
+            {
+                break;
+            }
+
+            batch.Add(end, SortedSetLayout.MemberKey(key, member));
+            batch.Add(end + 2, SortedSetLayout.ScoreKey(key, score, member));
+        }
+
+        batch.Run();
+        for (int position = 0; position < end; position += SearchesPerMember)
+        {
+            if (batch.TryGetStoredValue(position, out ReadOnlySpan<byte> memberKey, out ReadOnlySpan<byte> value))
+            {
+                Item item = new(memberKey, value);
+                batch.Add(position + 1, SortedSetLayout.ScoreKey(key, SortedSetLayout.ScoreOf(item), SortedSetLayout.MemberOf(item)), willRemove: true);
+            }
+        }
+
+        batch.Run();
     }
 
     /// <summary>Like <see cref="Enum.HasFlag"/>, which allocates until the JIT has optimized its caller.</summary>

@@ -111,6 +111,9 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         return state != EditedKey.Missing;
     }
 
+    /// <inheritdoc cref="OpenCollection.SearchAhead"/>
+    public SearchBatch? SearchAhead() => ApplyEdits() is null ? _draft.SearchAhead() : null;
+
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
         bool isFound = Find(key, out long rank);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 
@@ -65,14 +66,10 @@ internal sealed class PendingEdits
     {
         EditedKey state = isStored ? EditedKey.Stored : EditedKey.Missing;
         long current = rank;
-        foreach (ref readonly Edit edit in _edits.AsSpan(0, _count))
+        for (int next = SkipOthers(0, ref current); next < _count; next = SkipOthers(next + 1, ref current))
         {
-            // Most edits are elsewhere. A branch on their side would be mispredicted half the time.
-            if ((ulong)(current - edit.Rank) >= (ulong)edit.Width)
-            {
-                current += edit.Growth & ((edit.Rank - current) >> 63);
-            }
-            else if (edit.Growth < 0)
+            ref readonly Edit edit = ref _edits[next];
+            if (edit.Growth < 0)
             {
                 current = edit.Rank;
                 state = EditedKey.Missing;
@@ -91,6 +88,28 @@ internal sealed class PendingEdits
 
         rank = current;
         return state;
+    }
+
+    /// <summary>Moves a rank past the edits that don't affect it, and returns the index of the first one that does.</summary>
+    /// <remarks>This loop has its own method so that its variables stay in registers.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private int SkipOthers(int first, ref long rank)
+    {
+        long current = rank;
+        ReadOnlySpan<Edit> edits = _edits.AsSpan(first, _count - first);
+        int skipped = 0;
+        foreach (ref readonly Edit edit in edits)
+        {
+            if ((ulong)(current - edit.Rank) < (ulong)edit.Width)
+                break;
+
+            // A branch on the side of the edit would be mispredicted half the time.
+            current += edit.Growth & ((edit.Rank - current) >> 63);
+            skipped++;
+        }
+
+        rank = current;
+        return first + skipped;
     }
 
     private static int CompareInserted(ReadOnlySpan<byte> insert, ReadOnlySpan<byte> key)

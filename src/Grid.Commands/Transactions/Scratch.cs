@@ -10,6 +10,7 @@ internal sealed class Scratch
     private readonly ReusableBuffer _bytes = new();
     private readonly ReusableBuffer _key = new();
     private List<long> _ranks = [];
+    private List<(int, int)>? _argumentRanges;
     private NewKeys? _newKeys;
 
     /// <summary>Returns an empty buffer.</summary>
@@ -37,6 +38,9 @@ internal sealed class Scratch
         return _ranks;
     }
 
+    /// <summary>Returns a list for parsing a command.</summary>
+    public List<(int, int)> ArgumentRanges() => _argumentRanges ??= [];
+
     public NewKeys NewKeys() => _newKeys ??= new NewKeys();
 
     /// <summary>Releases memory that a large command used.</summary>
@@ -46,6 +50,8 @@ internal sealed class Scratch
         _key.Clear();
         if (_ranks.Capacity > MaxRetainedRanks)
             _ranks = [];
+        if (_argumentRanges?.Capacity > MaxRetainedRanks)
+            _argumentRanges = null;
         if (_newKeys?.Capacity > MaxRetainedRanks)
             _newKeys = null;
     }

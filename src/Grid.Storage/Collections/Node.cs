@@ -58,6 +58,29 @@ internal readonly unsafe struct Node(byte* start)
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int BlobAt(int index) => HasBlobs ? ReadBlob(index) : 0;
 
+    /// <summary>Prefetches the first bytes of the values and of the blob numbers.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void PrefetchFormats()
+    {
+        CacheHints.Prefetch(start + Header.ValuesStart, 1);
+        CacheHints.Prefetch(start + Header.BlobsStart, 1);
+    }
+
+    /// <summary>Prefetches a value, if all values have the same length.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void PrefetchValue(int index)
+    {
+        if (Values.Format < Column.Lengths)
+            CacheHints.Prefetch(ref Unsafe.Add(ref Values.Data, Values.OffsetOf(index)), 1);
+    }
+
+    /// <summary>Prefetches the bytes that inserting or removing a cell moves.</summary>
+    public void PrefetchFrom(int index)
+    {
+        byte* first = (byte*)Unsafe.AsPointer(ref Keys.Data) + Keys.OffsetOf(index);
+        CacheHints.Prefetch(first, (int)((start + Length - first) / CacheHints.LineBytes) + 1);
+    }
+
     /// <summary>Returns the ID of a child.</summary>
     public int ChildAt(int index) => (int)(Unsafe.ReadUnaligned<ulong>(Links + index) & ((1 << IdBits) - 1));
 

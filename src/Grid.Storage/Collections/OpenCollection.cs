@@ -29,6 +29,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
     private byte[] _handle = new byte[StoredCollection.TreeLength];
     private Tree _tree;
     private TreeReader _reader = new(default, heap);
+    private SearchBatch? _searches;
 
     public EntryType Type { get; private set; }
 
@@ -112,6 +113,16 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         bool isFound = IsSortedSet ? SortedSet.Find(key, out int row) : _packed.Find(key, out row);
         rank = row;
         return isFound;
+    }
+
+    /// <summary>Returns an empty batch for the keys that <see cref="Find"/> will get next, or null if it would save no time.</summary>
+    /// <remarks>The batch is valid until the next edit.</remarks>
+    public SearchBatch? SearchAhead()
+    {
+        if (!IsTree || _tree.Level == 0 || _tree.HasSharedMembers)
+            return null;
+        _reader.SearchAhead(_searches ??= new SearchBatch(heap));
+        return _searches;
     }
 
     /// <summary>Returns the item at a rank. Its spans are valid until the next edit or, for a stream's entry, the next read.</summary>

@@ -1,4 +1,6 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 
 namespace Grid.Storage.Collections;
@@ -24,83 +26,39 @@ internal readonly unsafe ref struct SearchKey
         Bytes = bytes;
     }
 
+    /// <summary>Refers to a key in a buffer of at least <see cref="HeadBytes"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public SearchKey(ref byte buffer, int length)
+    {
+        _head = Vector256.LoadUnsafe(ref buffer);
+        Bytes = MemoryMarshal.CreateReadOnlySpan(ref buffer, length);
+    }
+
     public ReadOnlySpan<byte> Bytes { get; }
 
     /// <summary>Returns the first index from <paramref name="low"/> on whose key isn't less. The node must have no blobs.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public int IndexIn(Node node, int low, out bool isEqual)
     {
-        Column keys = node.Keys;
-        byte* data = (byte*)Unsafe.AsPointer(ref keys.Data);
-        int index = keys.Format == Column.Offsets
-            ? LowerBound(new VariableKeys(data, node.Count), low, node.Count)
-            : LowerBound(new FixedKeys(data, keys.Format), low, node.Count);
-        isEqual = index < node.Count && keys.IndexedAt(index).SequenceEqual(Bytes);
-        return index;
+        NodeSearch search = new(node, low);
+        while (!search.IsOver)
+            search.Step(this);
+        isEqual = search.IsEqual;
+        return search.Index;
     }
 
+    /// <summary>Compares a stored key with this one, if they differ in a byte of their heads.</summary>
+    /// <param name="stored">The stored key.</param>
+    /// <param name="length">Its length.</param>
+    /// <param name="lessMask">-1 if it is less, and otherwise 0.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int LowerBound<TKeys>(TKeys keys, int low, int end)
-        where TKeys : struct, IKeys
+    public bool TryCompareHeads(byte* stored, uint length, out int lessMask)
     {
-        // The result is one of the next candidates, the last of which is never compared.
-        for (int candidates = end - low + 1; candidates > 1;)
-        {
-            int half = candidates >> 1;
-            byte* stored = keys.At(low + half - 1, out int length);
-            low += half & MaskIfLess(stored, length);
-            candidates -= half;
-        }
-
-        return low;
-    }
-
-    /// <summary>Returns -1 if a stored key is less than this one, and otherwise 0.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private int MaskIfLess(byte* stored, int length)
-    {
-        Vector256<byte> head = Vector256.Load(stored);
-        uint differences = ~Vector256.Equals(head, _head).ExtractMostSignificantBits();
-        uint lower = Vector256.LessThan(head, _head).ExtractMostSignificantBits();
-        int isShorter = (length - Bytes.Length) >> 31;
-        int shared = Bytes.Length + ((length - Bytes.Length) & isShorter);
-        if (shared >= HeadBytes && differences == 0)
-            return new ReadOnlySpan<byte>(stored, length).SequenceCompareTo(Bytes) >> 31;
-
-        // At the end of the shorter key, the lengths decide. The lowest bit that is left is that of the first difference.
-        ulong end = 1UL << (HeadBytes + ((shared - HeadBytes) & ((shared - HeadBytes) >> 31)));
-        ulong deciding = differences | end;
-        ulong isLower = (lower & (end - 1)) | (end & (ulong)(long)isShorter);
-        return (int)(-(long)(deciding & (0 - deciding) & isLower) >> 63);
-    }
-
-    private interface IKeys
-    {
-        byte* At(int index, out int length);
-    }
-
-    private readonly struct FixedKeys(byte* data, int keyBytes) : IKeys
-    {
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public byte* At(int index, out int length)
-        {
-            length = keyBytes;
-            return data + (index * keyBytes);
-        }
-    }
-
-    /// <summary>Keys in the format <see cref="Column.Offsets"/>, whose table ends where they begin.</summary>
-    private readonly struct VariableKeys(byte* data, int count) : IKeys
-    {
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public byte* At(int index, out int length)
-        {
-            ushort* end = (ushort*)data - count + index;
-
-            // The first key starts at 0, whatever precedes the table.
-            int start = Unsafe.ReadUnaligned<ushort>(end - 1) & (-index >> 31);
-            length = Unsafe.ReadUnaligned<ushort>(end) - start;
-            return data + start;
-        }
+        uint same = (uint)BitOperations.TrailingZeroCount(~Vector256.Equals(Vector256.Load(stored), _head).ExtractMostSignificantBits());
+        lessMask = 0;
+        if (same >= length || same >= (uint)Bytes.Length || same == HeadBytes)
+            return false;
+        lessMask = (stored[same] - Unsafe.Add(ref MemoryMarshal.GetReference(Bytes), same)) >> 31;
+        return true;
     }
 }

@@ -26,6 +26,9 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     private ColumnCursor _cursor;
     private int _firstCodedByte;
 
+    /// <summary>The results of the searches that are expected next, if any.</summary>
+    private SearchBatch? _ahead;
+
     /// <summary>The decoded values and keys that were read. When it is full, it is left to the spans that still refer to it.</summary>
     private byte[] _texts = [];
     private int _textLength;
@@ -35,26 +38,18 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
     /// <param name="rank">The number of items with a lower key.</param>
     public bool Find(ReadOnlySpan<byte> key, out long rank)
     {
-        SearchKey wanted = new(key);
-        Node node = FindLeaf(wanted, out long before);
-        Enter(node, before);
-
-        // Score items mostly differ in the part that the leaf holds.
-        if (_hasBlobs && tree.HasSharedMembers && key is [SortedSetLayout.MemberTag, ..])
-        {
-            int index = heap.Blobs.Members.FindByHash(node, key[SortedSetLayout.MemberPrefixBytes..]);
-            if (index >= 0)
-            {
-                rank = before + index;
-                return true;
-            }
-
-            if (tree.IsCold(0))
-                heap.Blobs.PrefetchMembers(node);
-        }
-
-        rank = before + Search(node, 0, wanted, out bool isFound);
+        if (_ahead is null || !_ahead.TryTake(key, out Node leaf, out long before, out int index, out bool isFound))
+            return Descend(key, out rank);
+        Enter(leaf, before);
+        rank = before + index;
         return isFound;
+    }
+
+    /// <summary>Empties a batch, and makes <see cref="Find"/> use its results until the next <see cref="Reset"/>.</summary>
+    public void SearchAhead(SearchBatch batch)
+    {
+        batch.Reset(tree);
+        _ahead = batch;
     }
 
     /// <summary>Returns the number of the shared member of a sorted set's item, or 0 if there is none.</summary>
@@ -77,6 +72,7 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
         tree = changed;
         _leafCount = 0;
         _textLength = 0;
+        _ahead = null;
     }
 
     /// <remarks>The common case makes no call, so it needs no stack frame.</remarks>
@@ -130,6 +126,30 @@ internal unsafe struct TreeReader(Tree tree, NodeHeap heap)
         At(rank).Write(items);
         _textLength = 0;
         return 1;
+    }
+
+    private bool Descend(ReadOnlySpan<byte> key, out long rank)
+    {
+        SearchKey wanted = new(key);
+        Node node = FindLeaf(wanted, out long before);
+        Enter(node, before);
+
+        // Score items mostly differ in the part that the leaf holds.
+        if (_hasBlobs && tree.HasSharedMembers && key is [SortedSetLayout.MemberTag, ..])
+        {
+            int index = heap.Blobs.Members.FindByHash(node, key[SortedSetLayout.MemberPrefixBytes..]);
+            if (index >= 0)
+            {
+                rank = before + index;
+                return true;
+            }
+
+            if (tree.IsCold(0))
+                heap.Blobs.PrefetchMembers(node);
+        }
+
+        rank = before + Search(node, 0, wanted, out bool isFound);
+        return isFound;
     }
 
     /// <summary>Serializes the consecutive items with shared members from an index of the leaf on, and returns their number.</summary>

@@ -40,6 +40,53 @@ public sealed class CollectionSearchTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(0, 0, 9)]
+    [InlineData(0, 9, 9)]
+    [InlineData(23, 9, 9)]
+    [InlineData(27, 0, 9)]
+    [InlineData(SearchBatch.MaxKeyBytes - 9, 0, 9)]
+    public void A_batch_has_the_results_of_the_model(int prefix, int minLength, int maxLength)
+    {
+        string NewKey() => new string('p', prefix) + _random.GetString("\0ab\u00FF", _random.Next(minLength, maxLength + 1));
+        string[] stored = [.. Enumerable.Range(0, 40_000).Select(_ => NewKey()).Distinct().Order(StringComparer.Ordinal)];
+        _rig.Run(["HSET", "key", .. stored.SelectMany(static key => new[] { key, "value" })]);
+        Assert.Equal("", _rig.Run(context =>
+        {
+            for (int count = 1; count <= SearchBatch.MaxKeys; count++)
+            {
+                SearchBatch batch = context.Open("key"u8).Find(EntryType.Hash)!.SearchAhead()!;
+                string[] keys = [.. Enumerable.Range(0, count).Select(i => i % 2 == 0 ? stored[_random.Next(stored.Length)] : NewKey())];
+                foreach ((int position, string key) in keys.Index())
+                    batch.Add(position, Bytes(key));
+                batch.Run();
+                foreach (string key in keys)
+                {
+                    int expected = Array.BinarySearch(stored, key, StringComparer.Ordinal);
+                    Assert.True(batch.TryTake(Bytes(key), out _, out long before, out int index, out bool isFound));
+                    Assert.Equal(expected, isFound ? before + index : ~(before + index));
+                }
+            }
+        }));
+    }
+
+    [Fact]
+    public void The_results_of_a_batch_are_not_used_after_the_draft_has_changed()
+    {
+        _rig.Run(["HSET", "key", .. Enumerable.Range(1000, 2000).SelectMany(static field => new[] { $"{field}", "value" })]);
+        Assert.Equal("", _rig.Run(context =>
+        {
+            Collection items = context.Open("key"u8).Find(EntryType.Hash)!;
+            SearchBatch batch = items.SearchAhead()!;
+            batch.Add(0, "2000"u8);
+            batch.Run();
+            items.RemoveRange(0, 10);
+            Assert.Equal("1010"u8, items[0].Key);
+            Assert.True(items.Find("2000"u8, out long rank));
+            Assert.Equal(990, rank);
+        }));
+    }
+
     [Fact]
     public void Giving_members_new_scores_copies_no_node()
     {

@@ -64,12 +64,12 @@ internal sealed class CommandRig : IShardRules, IDisposable
     /// <summary>Runs a command and returns its reply in RESP.</summary>
     public string Run(params ReadOnlySpan<string> arguments) => Encoding.Latin1.GetString(Run(Encode(arguments)));
 
-    public byte[] Run(ReadOnlySpan<byte> command)
+    public byte[] Run(ReadOnlySpan<byte> command, bool isSequence = false)
     {
         Transaction transaction = Begin();
         try
         {
-            byte[] reply = Evaluate(command);
+            byte[] reply = Evaluate(command, isSequence);
             Commit();
             return reply;
         }
@@ -86,10 +86,11 @@ internal sealed class CommandRig : IShardRules, IDisposable
         return _context.Transaction;
     }
 
-    public byte[] Evaluate(ReadOnlySpan<byte> command)
+    public byte[] Evaluate(ReadOnlySpan<byte> command, bool isSequence = false)
     {
         PooledBuffer reply = PooledBuffer.Rent(64);
-        _context.Run(new CommandCall(Host, Keyspace, Principal), command, new RespWriter(reply, IsResp3), seed: 0);
+        CommandCall call = new(Host, Keyspace, Principal) { IsSequence = isSequence };
+        _context.Run(call, command, new RespWriter(reply, IsResp3), seed: 0);
         return Take(reply);
     }
 
