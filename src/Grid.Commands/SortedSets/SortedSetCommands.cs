@@ -128,7 +128,8 @@ internal static class SortedSetCommands
             if (batch.TryGetStoredValue(position, out ReadOnlySpan<byte> memberKey, out ReadOnlySpan<byte> value))
             {
                 Item item = new(memberKey, value);
-                batch.Add(position + 1, SortedSetLayout.ScoreKey(key, SortedSetLayout.ScoreOf(item), SortedSetLayout.MemberOf(item)), willRemove: true);
+                ReadOnlySpan<byte> oldKey = SortedSetLayout.ScoreKey(key, SortedSetLayout.ScoreOf(item), SortedSetLayout.MemberOf(item));
+                batch.Add(position + 1, oldKey, willRemove: true);
             }
         }
 

@@ -70,6 +70,37 @@ public sealed class CollectionSearchTests : IDisposable
         }));
     }
 
+    /// <summary>Separators between keys with a long common prefix are blobs, which a batch can't compare.</summary>
+    [Theory]
+    [InlineData(3000)]
+    [InlineData(3085)]
+    [InlineData(3170)]
+    public void A_short_key_is_found_below_long_separators(int kept)
+    {
+        static string[] Numbered(string prefix, int count) => [.. Enumerable.Range(1000, count).Select(number => $"{prefix}{number}")];
+        string[] low = Numbered("a", 500);
+        string[] middle = Numbered(new string('b', 2 * Cell.MaxKeyBytes), 4000);
+        string[] high = Numbered("c", 500);
+        _rig.Run(["HSET", "key", .. low.Concat(middle).Concat(Numbered("d", 500)).SelectMany(static key => new[] { key, "value" })]);
+
+        // The leaf after the last long separator loses its blobs, and is then split.
+        _rig.Run(["HDEL", "key", .. middle[kept..]]);
+        _rig.Run(["HSET", "key", .. high.SelectMany(static key => new[] { key, "value" })]);
+        string[] keys = [.. low, .. middle[..kept], .. high];
+        Assert.Equal("", _rig.Run(context =>
+        {
+            Collection items = context.Open("key"u8).Find(EntryType.Hash)!;
+            foreach ((int expected, string key) in keys.Index())
+            {
+                SearchBatch batch = items.SearchAhead()!;
+                batch.Add(0, Bytes(key));
+                batch.Run();
+                Assert.True(items.Find(Bytes(key), out long rank));
+                Assert.Equal(expected, rank);
+            }
+        }));
+    }
+
     [Fact]
     public void The_results_of_a_batch_are_not_used_after_the_draft_has_changed()
     {
