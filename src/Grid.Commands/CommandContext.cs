@@ -358,7 +358,9 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
         finally
         {
             (Keyspace, Reply) = (outerKeyspace, outerReply);
-            _arguments[--_depth] = ranges.Capacity > MaxRetainedArguments ? null : ranges;
+            _depth--;
+            if (ranges.Capacity > MaxRetainedArguments)
+                _arguments[_depth] = null;
         }
     }
 

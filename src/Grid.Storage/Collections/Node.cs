@@ -111,25 +111,32 @@ internal readonly unsafe struct Node(byte* start)
     /// <param name="items">The number of items under this node.</param>
     public int ChildAtRank(ref long rank, long items)
     {
-        int index;
+        int index = Count - 1;
+        items -= ItemsAt(index);
+        if (rank >= items)
+        {
+            rank -= items;
+            return index;
+        }
+
         long rest = rank;
         if (rest < items / 2)
         {
             for (index = 0; index + BlockLinks < Count && ItemsInBlock(index) is var block && rest >= block; index += BlockLinks)
                 rest -= block;
-            for (; rest >= ItemsAt(index); index++)
-                rest -= ItemsAt(index);
-            rank = rest;
-            return index;
+        }
+        else
+        {
+            for (; index >= BlockLinks && items > rest; index -= BlockLinks)
+                items -= ItemsInBlock(index - BlockLinks);
+            (index, rest) = items > rest ? (0, rest) : (index, rest - items);
         }
 
-        index = Count;
-        for (; index > BlockLinks && ItemsInBlock(index - BlockLinks) is var block && items - block > rest; index -= BlockLinks)
-            items -= block;
-        do
-            items -= ItemsAt(--index);
-        while (items > rest);
-        rank = rest - items;
+        // The child is one of the next eight. A sum can include 24 bytes after the last link, but then exceeds the rank anyway.
+        Skip(4, ItemsAt(index) + ItemsAt(index + 1) + ItemsAt(index + 2) + ItemsAt(index + 3), ref index, ref rest);
+        Skip(2, ItemsAt(index) + ItemsAt(index + 1), ref index, ref rest);
+        Skip(1, ItemsAt(index), ref index, ref rest);
+        rank = rest;
         return index;
     }
 
@@ -201,6 +208,15 @@ internal readonly unsafe struct Node(byte* start)
             int blob = cells[index].Blob;
             blobs.Add(new ReadOnlySpan<byte>(&blob, cells[index].BlobBytes));
         }
+    }
+
+    /// <summary>Skips some children unless they hold the rank. A branch would be mispredicted half the time.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void Skip(int children, long items, ref int index, ref long rank)
+    {
+        long mask = (items - 1 - rank) >> 63;
+        index += children & (int)mask;
+        rank -= items & mask;
     }
 
     private int ReadBlob(int index)
