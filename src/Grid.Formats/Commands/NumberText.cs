@@ -50,13 +50,6 @@ internal static class NumberText
     /// <summary>Parses a decimal number or an infinity. Rejects NaN, spaces, and finite text that overflows.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double number)
     {
-        // Most scores are integers, which parse in a third of the time and round to the same number. A zero could be negative.
-        if (TryParseLeniently(text, out long integer) && integer != 0)
-        {
-            number = integer;
-            return true;
-        }
-
         ReadOnlySpan<byte> unsigned = text is [(byte)'-' or (byte)'+', .. var rest] ? rest : text;
         if (Ascii.EqualsIgnoreCase(unsigned, "inf"u8) || Ascii.EqualsIgnoreCase(unsigned, "infinity"u8))
         {
