@@ -69,6 +69,23 @@ public sealed class CommandSequenceTests : IDisposable
         EntryType.SortedSet,
         [MemberKey("7"), ScoreKey(7, "7"), ScoreKey(1.5, "7"), MemberKey("new"), ScoreKey(2, "new"), MemberKey("9"), ScoreKey(9, "9")]);
 
+    /// <summary>The replies are the same without a batch. But a key after the expected ones is in reach only if those were taken.</summary>
+    [Theory]
+    [InlineData("HSET key 1 a|HSET key new b|HSET key 3 c|HSET key 4 d", nameof(EntryType.Hash), 4)]
+    [InlineData("ZADD key 1.5 7|ZADD key 2 new|ZADD key 30 9", nameof(EntryType.SortedSet), 9)]
+    public void The_commands_of_a_sequence_take_the_results_of_its_batch(string commands, string type, int positions)
+    {
+        Fill(commands.Split(' ')[0]);
+        Transaction transaction = _rig.Begin();
+        SearchBatch batch = transaction.Open(_rig.Keyspace, "key"u8).Find(Enum.Parse<EntryType>(type))!.SearchAhead()!;
+        _rig.Evaluate(Join(commands), isSequence: true);
+        batch.Add(positions + SearchBatch.MaxSkipped, "last"u8);
+        batch.Run();
+        bool isInReach = batch.TryTake("last"u8, out _, out _, out _, out _);
+        transaction.End();
+        Assert.True(isInReach);
+    }
+
     private static byte[] MemberKey(string member) => SortedSetLayout.MemberKey(new byte[SearchBatch.MaxKeyBytes], Bytes(member)).ToArray();
 
     private static byte[] ScoreKey(double score, string member) =>
