@@ -13,17 +13,11 @@ namespace Grid.Commands;
 /// <remarks>Reusable and not thread-safe.</remarks>
 internal sealed partial class CommandContext(Transaction transaction) : IWorkObserver
 {
-    private const int MaxDepth = 4;
-    private const int MaxRetainedArguments = 1024;
     private const int MaxKeyspaceNameBytes = 256;
-
-    /// <summary>The work that any command counts as.</summary>
-    private const int StepsPerCommand = 16;
 
     /// <summary>A call that announces this much work at once does not start it on a shared thread.</summary>
     private const int LongWorkSteps = 1 << 16;
 
-    private readonly List<(int Start, int Length)>?[] _arguments = new List<(int, int)>?[MaxDepth];
     private readonly CallMemory _memory = new();
     private CommandCall _call;
     private int _depth;
@@ -88,7 +82,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             transaction.Events = transaction.NeedsEvents && TryUseFormatLevel(FormatLevels.Extended) ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
             if (call.IsSequence)
-                CommandSequence.Run(this, command, reply);
+                CallSequence(command, reply);
             else
                 Call(call.Keyspace, command, reply);
             if (transaction is { UniqueIndexes: { } unique, WrittenBytes: > 0 } && !HasYielded)
@@ -328,40 +322,6 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             transaction.CheckRemoteLimits(replyBytes);
         else
             transaction.Rollback();
-    }
-
-    private void CallInShard(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
-    {
-        transaction.NoteWork(StepsPerCommand);
-        transaction.CountGuess();
-        if (_depth == MaxDepth)
-            throw CommandException.Limit($"a call can nest commands at most {MaxDepth} deep");
-        if (++_commands > transaction.Limits.MaxCommands)
-            throw CommandException.Limit($"a call can run at most {transaction.Limits.MaxCommands} commands; split it, or raise Grid:MaxCallCommands");
-        (string outerKeyspace, RespWriter outerReply) = (Keyspace, Reply);
-        List<(int, int)> ranges = _arguments[_depth] ??= [];
-        _depth++;
-        try
-        {
-            CommandArguments arguments = CommandArguments.Parse(command, ranges);
-            CommandSpec spec = Find(arguments);
-            Demand(keyspace, spec.Access);
-            if (spec.FormatLevel != 0)
-                DemandFormatLevel(spec.FormatLevel, spec.Name);
-            (Keyspace, Reply) = (keyspace, reply);
-            long written = transaction.WrittenBytes;
-            spec.Handler(this, arguments);
-            transaction.Events?.OnCompleted(spec.Name, arguments);
-            if ((spec.Access & (KeyAccess.Write | KeyAccess.Delete)) != 0)
-                _exemption = LimitExemptions.After(_exemption, spec.Exemption, hasWritten: transaction.WrittenBytes != written);
-        }
-        finally
-        {
-            (Keyspace, Reply) = (outerKeyspace, outerReply);
-            _depth--;
-            if (ranges.Capacity > MaxRetainedArguments)
-                _arguments[_depth] = null;
-        }
     }
 
     private CommandException Yield()

@@ -1,35 +1,39 @@
+using System.Runtime.InteropServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Commands;
 
 namespace Grid.Commands;
 
-/// <summary>Reads the commands of a <see cref="CommandCall.IsSequence">sequence</see>, which have the same name and key.</summary>
-/// <param name="encoded">The commands, each after its length.</param>
-/// <param name="ranges">Working memory.</param>
-internal ref struct CommandSequence(ReadOnlySpan<byte> encoded, List<(int, int)> ranges)
+/// <summary>The commands of a <see cref="CommandCall.IsSequence">sequence</see>, which have the same name and key.</summary>
+internal readonly ref struct CommandSequence
 {
-    private SpanReader _rest = new(encoded);
+    private readonly ReadOnlySpan<byte> _encoded;
+    private readonly ReadOnlySpan<(int Start, int Length)> _arguments;
 
-    /// <summary>Runs the commands of a sequence in order.</summary>
-    public static void Run(CommandContext context, ReadOnlySpan<byte> encoded, RespWriter reply)
+    /// <summary>The index of each command's first argument, and then the number of all arguments.</summary>
+    private readonly ReadOnlySpan<int> _starts;
+
+    /// <param name="encoded">The commands, each after its length.</param>
+    /// <param name="arguments">An empty list, which must not change while the sequence is in use.</param>
+    /// <param name="starts">Another such list.</param>
+    /// <exception cref="MalformedException">A command is empty or incomplete.</exception>
+    public CommandSequence(ReadOnlySpan<byte> encoded, List<(int, int)> arguments, List<int> starts)
     {
-        CommandSequence all = new(encoded, context.Transaction.Scratch.ArgumentRanges());
-        CommandSequence first = all;
-        if (first.TryRead(out CommandArguments arguments) && context.Find(arguments) is { SearchAhead: { } searchAhead } spec)
+        starts.Add(0);
+        for (SpanReader commands = new(encoded); commands.Remaining > 0;)
         {
-            context.Demand(context.Keyspace, spec.Access);
-            searchAhead(context, context.Open(arguments[1]), all);
+            int length = commands.ReadBytes().Length;
+            CommandArguments.Split(encoded[..commands.Position], commands.Position - length, arguments);
+            starts.Add(arguments.Count);
         }
 
-        for (SpanReader commands = new(encoded); commands.Remaining > 0;)
-            context.Call(context.Keyspace, commands.ReadBytes(), reply);
+        _encoded = encoded;
+        _arguments = CollectionsMarshal.AsSpan(arguments);
+        _starts = CollectionsMarshal.AsSpan(starts);
     }
 
-    /// <summary>Reads the next command, whose arguments aren't checked. They are valid until the next call.</summary>
-    public bool TryRead(out CommandArguments arguments)
-    {
-        bool hasMore = _rest.Remaining > 0;
-        arguments = hasMore ? CommandArguments.Parse(_rest.ReadBytes(), ranges) : default;
-        return hasMore;
-    }
+    public int Count => _starts.Length - 1;
+
+    /// <summary>Returns a command, whose arguments aren't checked.</summary>
+    public CommandArguments this[int index] => new(_encoded, _arguments[_starts[index].._starts[index + 1]]);
 }

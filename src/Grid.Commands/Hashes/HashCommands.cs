@@ -58,8 +58,9 @@ internal static class HashCommands
     {
         if (entry.Type != EntryType.Hash || entry.Find(EntryType.Hash)?.SearchAhead() is not { } batch)
             return;
-        for (int position = 0; commands.TryRead(out CommandArguments arguments);)
+        for (int command = 0, position = 0; command < commands.Count; command++)
         {
+            CommandArguments arguments = commands[command];
             for (int i = 2; i < arguments.Count; i += 2)
                 batch.Add(position++, arguments[i]);
         }

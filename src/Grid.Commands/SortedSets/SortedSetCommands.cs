@@ -109,8 +109,9 @@ internal static class SortedSetCommands
             return;
         Span<byte> key = stackalloc byte[SearchBatch.MaxKeyBytes];
         int end = 0;
-        for (; commands.TryRead(out CommandArguments arguments); end += SearchesPerMember)
+        for (int command = 0; command < commands.Count; command++, end += SearchesPerMember)
         {
+            CommandArguments arguments = commands[command];
             ReadOnlySpan<byte> member = arguments[arguments.Count - 1];
             if (arguments.Count < 4 || member.Length > key.Length - SortedSetLayout.ScorePrefixBytes
                 || !NumberText.TryParse(arguments[arguments.Count - 2], out double score))

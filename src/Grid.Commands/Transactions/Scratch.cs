@@ -11,6 +11,7 @@ internal sealed class Scratch
     private readonly ReusableBuffer _key = new();
     private List<long> _ranks = [];
     private List<(int, int)>? _argumentRanges;
+    private List<int>? _commandStarts;
     private NewKeys? _newKeys;
 
     /// <summary>Returns an empty buffer.</summary>
@@ -38,8 +39,13 @@ internal sealed class Scratch
         return _ranks;
     }
 
-    /// <summary>Returns a list for parsing a command.</summary>
-    public List<(int, int)> ArgumentRanges() => _argumentRanges ??= [];
+    /// <summary>Splits the sequence of a call. Its commands don't invalidate it.</summary>
+    public CommandSequence Sequence(ReadOnlySpan<byte> encoded)
+    {
+        (_argumentRanges ??= []).Clear();
+        (_commandStarts ??= []).Clear();
+        return new CommandSequence(encoded, _argumentRanges, _commandStarts);
+    }
 
     public NewKeys NewKeys() => _newKeys ??= new NewKeys();
 

@@ -25,7 +25,15 @@ internal readonly ref struct CommandArguments(ReadOnlySpan<byte> bytes, ReadOnly
     public static CommandArguments Parse(ReadOnlySpan<byte> encoded, List<(int Start, int Length)> ranges)
     {
         ranges.Clear();
-        int position = 0;
+        Split(encoded, 0, ranges);
+        return new CommandArguments(encoded, CollectionsMarshal.AsSpan(ranges));
+    }
+
+    /// <summary>Adds the ranges of the arguments from <paramref name="position"/> to the end of the bytes.</summary>
+    /// <exception cref="MalformedException">The command is empty or incomplete.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void Split(ReadOnlySpan<byte> encoded, int position, List<(int Start, int Length)> ranges)
+    {
         do
         {
             // A reader would keep its position in memory, so it handles only long arguments and errors.
@@ -36,7 +44,6 @@ internal readonly ref struct CommandArguments(ReadOnlySpan<byte> bytes, ReadOnly
             position = range.Start + range.Length;
         }
         while (position < encoded.Length);
-        return new CommandArguments(encoded, CollectionsMarshal.AsSpan(ranges));
     }
 
     /// <summary>Returns whether an argument is the given ASCII keyword, ignoring case.</summary>

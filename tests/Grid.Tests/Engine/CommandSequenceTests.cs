@@ -106,7 +106,7 @@ public sealed class CommandSequenceTests : IDisposable
         {
             Entry entry = context.Open("key"u8);
             SearchBatch batch = entry.Find(type)!.SearchAhead()!;
-            CommandTable.Standard.Find(Bytes(name))!.SearchAhead!(context, entry, new CommandSequence(Join(commands), []));
+            CommandTable.Standard.Find(Bytes(name))!.SearchAhead!(context, entry, new CommandSequence(Join(commands), [], []));
             Assert.All(keys, key => Assert.True(batch.TryTake(key, out _, out _, out _, out _)));
         }));
     }

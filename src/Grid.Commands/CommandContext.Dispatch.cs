@@ -1,0 +1,97 @@
+using System.Runtime.CompilerServices;
+using Grid.Commands.Transactions;
+using Grid.Formats.Commands;
+
+namespace Grid.Commands;
+
+/// <content>Checks commands and calls their handlers.</content>
+internal sealed partial class CommandContext
+{
+    private const int MaxDepth = 4;
+    private const int MaxRetainedArguments = 1024;
+
+    /// <summary>The work that any command counts as.</summary>
+    private const int StepsPerCommand = 16;
+
+    private readonly List<(int Start, int Length)>?[] _arguments = new List<(int, int)>?[MaxDepth];
+
+    private void CallInShard(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
+    {
+        CountCommand();
+        if (_depth == MaxDepth)
+            throw CommandException.Limit($"a call can nest commands at most {MaxDepth} deep");
+        (string outerKeyspace, RespWriter outerReply) = (Keyspace, Reply);
+        List<(int, int)> ranges = _arguments[_depth] ??= [];
+        _depth++;
+        try
+        {
+            CommandArguments arguments = CommandArguments.Parse(command, ranges);
+            CommandSpec spec = Admit(keyspace, arguments);
+            (Keyspace, Reply) = (keyspace, reply);
+            Invoke(spec, arguments);
+        }
+        finally
+        {
+            (Keyspace, Reply) = (outerKeyspace, outerReply);
+            _depth--;
+            if (ranges.Capacity > MaxRetainedArguments)
+                _arguments[_depth] = null;
+        }
+    }
+
+    /// <summary>Runs the commands of a sequence in order. They have one name, so only the first needs to be admitted.</summary>
+    private void CallSequence(ReadOnlySpan<byte> encoded, RespWriter reply)
+    {
+        CommandSequence commands = transaction.Scratch.Sequence(encoded);
+        CommandSpec spec = Admit(Keyspace, commands[0]);
+        spec.SearchAhead?.Invoke(this, Open(commands[0][1]), commands);
+        Reply = reply;
+        _depth++;
+        try
+        {
+            for (int i = 0; i < commands.Count; i++)
+            {
+                CountCommand();
+                CommandArguments arguments = commands[i];
+                Invoke(spec.Accepts(arguments.Count) ? spec : throw CommandException.WrongArity(spec.Name), arguments);
+            }
+        }
+        finally
+        {
+            Reply = default;
+            _depth--;
+        }
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void CountCommand()
+    {
+        transaction.NoteWork(StepsPerCommand);
+        transaction.CountGuess();
+        if (++_commands > transaction.Limits.MaxCommands)
+            throw TooManyCommands();
+    }
+
+    private CommandException TooManyCommands() =>
+        CommandException.Limit($"a call can run at most {transaction.Limits.MaxCommands} commands; split it, or raise Grid:MaxCallCommands");
+
+    /// <summary>Returns the command that some arguments name, if the caller and the cluster can run it.</summary>
+    private CommandSpec Admit(string keyspace, CommandArguments arguments)
+    {
+        CommandSpec spec = Find(arguments);
+        Demand(keyspace, spec.Access);
+        if (spec.FormatLevel != 0)
+            DemandFormatLevel(spec.FormatLevel, spec.Name);
+        return spec;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void Invoke(CommandSpec spec, CommandArguments arguments)
+    {
+        long written = transaction.WrittenBytes;
+        spec.Handler(this, arguments);
+        transaction.Events?.OnCompleted(spec.Name, arguments);
+        if ((spec.Access & (KeyAccess.Write | KeyAccess.Delete)) != 0)
+            _exemption = LimitExemptions.After(_exemption, spec.Exemption, hasWritten: transaction.WrittenBytes != written);
+    }
+}
