@@ -41,8 +41,8 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
         new(OursEmbedded, null, [PeersSetup.Production],
             static (setup, folder, cancellation) => GridPeer.StartAsync(setup with { Load = PeersLoad.Applications }, folder, cancellation)),
 
-        // The same calls from Redis clients.
-        new(OursThroughResp, null, [PeersSetup.Production], GridPeer.StartAsync) { ThroughRespOf = Ours },
+        // The same calls from Redis clients. They need their own cluster, because their silo attracts the primaries.
+        new(OursThroughResp, null, [PeersSetup.Production], GridPeer.StartAsync) { IsCalledThroughResp = true },
 
         // The baseline that shows the cost of a data directory.
         new("grid-in-memory", null, [PeersSetup.ReplicatedOnDisk],
@@ -71,11 +71,8 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
     /// <summary>Whether the server differs from another one only in how it acknowledges sets.</summary>
     public bool IsOnlyForSets { get; init; }
 
-    /// <summary>
-    /// The name of an earlier peer whose processes this one calls through their Redis port, or null. Sharing them avoids an idle cluster
-    /// that would take CPU time from the other servers. If that peer is not selected, this one starts the processes.
-    /// </summary>
-    public string? ThroughRespOf { get; init; }
+    /// <summary>Whether Redis clients call the server instead of its own.</summary>
+    public bool IsCalledThroughResp { get; init; }
 
     /// <summary>Returns whether the server takes part in a row.</summary>
     public bool Supports(PeersRow row) => Setups.Contains(row.Setup) && (row.IsSet || !IsOnlyForSets);

@@ -7,10 +7,7 @@ using StackExchange.Redis;
 namespace Grid.Harness.Bench.Peers;
 
 /// <summary>Owns one server under test and runs workloads against it.</summary>
-/// <param name="options">The options of the run.</param>
-/// <param name="peer">The server.</param>
-/// <param name="shared">The running processes of <see cref="Peer.ThroughRespOf"/>, or null to start new ones.</param>
-internal sealed class PeerRunner(PeersOptions options, Peer peer, IPeerServer? shared = null) : IAsyncDisposable
+internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDisposable
 {
     /// <summary>The length of a .NET server's JIT warm-up, in multiples of <see cref="PeersOptions.WarmUp"/>: per row, and at least in total.</summary>
     private const int JitWarmUpsPerRow = 2, MinJitWarmUps = 10;
@@ -33,14 +30,11 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer, IPeerServer? s
     /// <summary>Starts the server and writes all keys. A .NET server then runs every row's operations, so that they get compiled.</summary>
     public Task StartAsync(PeersSetup setup, IReadOnlyList<PeersRow> rows, CancellationToken cancellation) => GuardAsync(async () =>
     {
-        if (peer.ThroughRespOf is null)
+        _server = await peer.StartAsync(setup, _folder, cancellation);
+        if (peer.IsCalledThroughResp)
         {
-            _server = await peer.StartAsync(setup, _folder, cancellation);
-        }
-        else
-        {
-            _host = shared is null ? await peer.StartAsync(setup, _folder, cancellation) : null;
-            _server = RedisPeer.ClientsOf(shared ?? _host!);
+            _host = _server;
+            _server = RedisPeer.ClientsOf(_host);
         }
 
         await Driver.PreloadAsync(rows[0], setup.HasCollections ? CollectionData.Count : options.Keys, cancellation);

@@ -30,8 +30,7 @@ internal sealed class PeersBench(PeersOptions options, Action<string> progress)
             foreach (Peer peer in options.Peers.Where(peer => rows.Any(peer.Supports)))
             {
                 progress($"starting and warming up {peer.Name}");
-                IPeerServer? shared = runners.Find(runner => runner.Peer.Name == peer.ThroughRespOf)?.Server;
-                runners.Add(new PeerRunner(options, peer, shared));
+                runners.Add(new PeerRunner(options, peer));
                 await runners[^1].StartAsync(setup, rows, cancellation);
                 _versions[peer.Name] = runners[^1].Server.Version;
             }
