@@ -14,8 +14,8 @@ using Grid.Transport;
 namespace Grid.Node.Primaries;
 
 /// <summary>
-/// Runs a shard's primary for one term. Every request reaches the shard through <see cref="Submit"/> or <see cref="Read"/>, whether it
-/// came from a socket, a grain call, the Redis port or the application.
+/// Runs a shard's primary for one term. Every request reaches the shard through this host, whether it came from a socket, a grain
+/// call, the Redis port or the application.
 /// </summary>
 /// <remarks>
 /// <para>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
@@ -46,23 +47,23 @@ internal static class LeasedRead
         return false;
     }
 
-    /// <summary>Reads a key and appends the result. Callable from any thread.</summary>
+    /// <summary>Looks up a key. Callable from any thread.</summary>
     /// <param name="copy">The copy of the key's shard.</param>
     /// <param name="keyspace">The keyspace from <see cref="TryBegin"/>.</param>
     /// <param name="backed">The keyspace's backing store, or null. Only the state machine can load or refresh a key.</param>
-    /// <param name="kind">A get or a peek.</param>
     /// <param name="key">The key.</param>
     /// <param name="hash">Its hash.</param>
     /// <param name="now">A time after the request arrived.</param>
-    /// <param name="reply">Receives the result, unless the read is declined.</param>
+    /// <param name="entry">The entry, if it is found. Decline the read if it has changed after its value was copied.</param>
     /// <returns>The status of the result, or <see cref="DirectReadReader.Declined"/>.</returns>
-    public static OperationStatus Execute(
-        ShardCopy copy, Keyspace? keyspace, BackedKeyspace? backed, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now,
-        PooledBuffer reply)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static OperationStatus Find(
+        ShardCopy copy, Keyspace? keyspace, BackedKeyspace? backed, scoped ReadOnlySpan<byte> key, ulong hash, Instant now,
+        out SharedEntry entry)
     {
+        entry = default;
         if (copy.Store.WriteLocks.MayContain(hash))
             return DirectReadReader.Declined;
-        SharedEntry entry = default;
         SharedLookup lookup = keyspace is null ? SharedLookup.NotFound : keyspace.LookupShared(key, hash, out entry);
         bool isFound = lookup == SharedLookup.Found;
         if (isFound ? entry.IsExpiredAt(now.UnixMs) || entry.Value.Length > MaxValueBytes : lookup != SharedLookup.NotFound)
@@ -75,7 +76,19 @@ internal static class LeasedRead
         ulong dependsOn = isFound ? entry.Version : keyspace?.RemovedAt ?? 0;
         if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || now.MonotonicMs >= copy.FreshUntilMs)
             return DirectReadReader.Declined;
+        return isFound ? OperationStatus.Ok : OperationStatus.NotFound;
+    }
 
+    /// <summary>Does <see cref="Find"/> for a get or a peek, and appends its <see cref="OperationResult"/> unless it is declined.</summary>
+    public static OperationStatus Execute(
+        ShardCopy copy, Keyspace? keyspace, BackedKeyspace? backed, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now,
+        PooledBuffer reply)
+    {
+        OperationStatus status = Find(copy, keyspace, backed, key, hash, now, out SharedEntry entry);
+        if (status == DirectReadReader.Declined)
+            return status;
+
+        bool isFound = status == OperationStatus.Ok;
         int start = reply.Length;
         OperationResult result = new() { Status = OperationStatus.NotFound };
         if (isFound)

@@ -5,6 +5,7 @@ using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Node.Telemetry;
+using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Resp.Sessions;
@@ -161,14 +162,21 @@ internal sealed class DirectRun
         ref Target target = ref _targets[_answered];
         if (_hasStepped && !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
             return false;
-        PooledBuffer result = EmptyResult();
         ReadOnlySpan<byte> key = _window.KeyOf(_window.Commands[_answered]);
-        OperationStatus status = host.Read(target.Keyspace, _backed, OperationKind.Get, key, target.Hash, now, result);
+        OperationStatus status = LeasedRead.Find(host.Copy, target.Keyspace, _backed, key, target.Hash, now, out SharedEntry entry);
         if (status == DirectReadReader.Declined)
             return false;
-        target.Keyspace?.CountSharedRead(target.Hash, status == OperationStatus.Ok);
-        SpanReader reader = new(result.Span);
-        Reply(OperationKind.Get, OperationResult.Read(ref reader), count: 1);
+        int start = _replies.Buffer.Length;
+        bool isFound = status == OperationStatus.Ok;
+        DirectCommands.WriteValue(_replies, isFound, entry.Value);
+        if (isFound && !entry.IsUnchanged)
+        {
+            _replies.Buffer.Truncate(start);
+            return false;
+        }
+
+        target.Keyspace?.CountSharedRead(target.Hash, isFound);
+        NoteReply(start, status);
         return true;
     }
 

@@ -30,10 +30,17 @@ internal sealed class DirectCommands(RespSession session)
     /// <summary>Writes the reply for the result of a get, a set or a command that its shard has not rejected.</summary>
     public static void WriteReply(RespWriter reply, OperationKind kind, in OperationResult result)
     {
-        if (kind != OperationKind.Get)
+        if (kind == OperationKind.Get)
+            WriteValue(reply, result.Status == OperationStatus.Ok, result.Value);
+        else
             reply.Raw(kind == OperationKind.Set ? "+OK\r\n"u8 : result.Value);
-        else if (result.Status == OperationStatus.Ok)
-            reply.Bulk(result.Value);
+    }
+
+    /// <summary>Writes the reply for a get.</summary>
+    public static void WriteValue(RespWriter reply, bool isFound, ReadOnlySpan<byte> value)
+    {
+        if (isFound)
+            reply.Bulk(value);
         else
             reply.Null();
     }
@@ -75,7 +82,8 @@ internal sealed class DirectCommands(RespSession session)
         bool isObserved = state.Tracker is not null || server.Monitor.IsOn;
         _repeatable = command.Spec is { KeyFinder: null, Keys: (1, 1, _) } && !isObserved ? command : null;
         _argumentCount = argumentCount;
-        Add(_window, command, shard, isCall, operation, encoded);
+        _window.Add(command, shard, isCall, _window.IsContinuedBy(command, operation.Key), operation, encoded);
+        FlushIfFull();
         return true;
     }
 
@@ -91,7 +99,8 @@ internal sealed class DirectCommands(RespSession session)
 
         // Any command other than a get ends the window when its shard declines it.
         DirectWindow window = _window!;
-        int shard = session.Server.Data.ShardOf(window.Keyspace, key);
+        bool continuesSequence = window.IsContinuedBy(command, key);
+        int shard = continuesSequence ? window.Commands[^1].Shard : session.Server.Data.ShardOf(window.Keyspace, key);
         OperationKind kind = window.Commands[^1].Kind;
         bool isCall = kind == OperationKind.Get && !session.Server.Local.CanExecute(shard, isWrite: false);
         ReadOnlySpan<byte> value = kind switch
@@ -101,7 +110,8 @@ internal sealed class DirectCommands(RespSession session)
             _ => encoded,
         };
         _repeats++;
-        Add(window, command, shard, isCall, new Operation { Kind = kind, Key = key, Value = value }, encoded);
+        window.Add(command, shard, isCall, continuesSequence, new Operation { Kind = kind, Key = key, Value = value }, encoded);
+        FlushIfFull();
         return true;
     }
 
@@ -112,10 +122,9 @@ internal sealed class DirectCommands(RespSession session)
             Execute(_window);
     }
 
-    private void Add(DirectWindow window, RespCommand command, int shard, bool isCall, in Operation operation, ReadOnlySpan<byte> encoded)
+    private void FlushIfFull()
     {
-        window.Add(command, shard, isCall, operation, encoded);
-        if (window.IsFull)
+        if (_window!.IsFull)
             Flush();
     }
 

@@ -107,8 +107,14 @@ internal sealed class DirectWindow
         _spare = this;
     }
 
+    /// <summary>Returns whether the next command would continue the sequence of the last one, and so has its shard.</summary>
+    public bool IsContinuedBy(RespCommand command, ReadOnlySpan<byte> key) => _count > 0
+        && command.Has(CommandTraits.Sequence)
+        && _commands[_count - 1].Index == command.Index
+        && KeyOf(_commands[_count - 1]).SequenceEqual(key);
+
     /// <summary>Copies a command. The key and value of its operation must be parts of <paramref name="encoded"/>.</summary>
-    public void Add(RespCommand command, int shard, bool isCall, in Operation operation, ReadOnlySpan<byte> encoded)
+    public void Add(RespCommand command, int shard, bool isCall, bool continuesSequence, in Operation operation, ReadOnlySpan<byte> encoded)
     {
         PooledBuffer buffer = _bytes.Buffer;
         int start = buffer.Length;
@@ -116,10 +122,6 @@ internal sealed class DirectWindow
         int encodedStart = buffer.Length - encoded.Length;
         encoded.Overlaps(operation.Key, out int keyOffset);
         encoded.Overlaps(operation.Value, out int valueOffset);
-        bool continuesSequence = _count > 0
-            && command.Has(CommandTraits.Sequence)
-            && _commands[_count - 1].Index == command.Index
-            && KeyOf(_commands[_count - 1]).SequenceEqual(operation.Key);
         _commands[_count++] = new DirectCommand
         {
             Index = command.Index,

@@ -324,7 +324,7 @@ internal sealed class RespSession : IDisposable
         _isAdvancing = true;
         try
         {
-            while (PrepareNext(input) && _parser.TryRead(ref input, isAnonymous: !Server.IsAuthenticated(State)))
+            while (PrepareNext(input) && _parser.TryRead(ref input, isAnonymous: !Direct.IsRepeating && !Server.IsAuthenticated(State)))
             {
                 if (!Direct.TryRepeat(_parser.Arguments, _parser.Encoded))
                     Server.Dispatch(this, _parser.Arguments, _parser.Encoded);

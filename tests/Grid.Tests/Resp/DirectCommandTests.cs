@@ -3,8 +3,11 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
+using Grid.Replication.Primary;
+using Grid.Replication.Time;
 using Grid.Resp.Data;
 using Grid.Silo.Telemetry;
+using Grid.Storage;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Silo;
 using Microsoft.Extensions.DependencyInjection;
@@ -236,6 +239,33 @@ public sealed class DirectCommandTests : IDisposable
         _rig.RunAll();
         _client.Send("GET c");
         Assert.Equal(["GET c"], _rig.InFlight);
+    }
+
+    [Fact]
+    public async Task A_get_never_returns_a_value_that_is_being_overwritten()
+    {
+        const int Writes = 6000;
+        byte[][] values = [.. "xy".Select(static letter => Enumerable.Repeat((byte)letter, 8000).ToArray())];
+        Assert.Equal("+OK", _client.Call("SET a 1"));
+        long before = _hosts[1].Copy.Log.EndOffset;
+        Task writing = Task.Factory.StartNew(Overwrite, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+        int torn = 0;
+        while (!writing.IsCompleted)
+            torn += _client.Call("GET a") is var reply && reply.Contains('x') && reply.Contains('y') ? 1 : 0;
+
+        await writing;
+        Assert.Equal(0, torn);
+        Assert.Equal(before + Writes, _hosts[1].Copy.Log.EndOffset);
+
+        void Overwrite()
+        {
+            for (int i = 0; i < Writes; i++)
+                _hosts[1].Host.RunDirectly(Set, values[i % values.Length], _hosts[1].Now);
+        }
+
+        static bool Set(ShardPrimary primary, byte[] value, Instant now) =>
+            primary.TrySetDirectly(KeyspaceRouting.Initial, "default", "a"u8, KeyHash.Compute("a"u8), value, now);
     }
 
     [Fact]
