@@ -56,6 +56,9 @@ internal sealed class RespFeature : IAsyncDisposable
     /// <summary>The listener.</summary>
     public RespPort Port => _port.Value;
 
+    /// <summary>The number of operations that the port has sent to primaries since its statistics were reset.</summary>
+    public long OperationCount => _server.IsValueCreated ? Server.Counters[PortCounter.Operations] : 0;
+
     public async ValueTask DisposeAsync()
     {
         if (_port.IsValueCreated)

@@ -279,6 +279,13 @@ public sealed partial class GridOptions
     [Setting]
     public bool Rebalance { get; set; } = true;
 
+    /// <summary>
+    /// Whether the primaries move to a silo whose Redis port receives most of the cluster's operations, which then needs to forward fewer.
+    /// The setting on the silo that leads the rebalance applies.
+    /// </summary>
+    [Setting]
+    public bool PrimaryAffinity { get; set; } = true;
+
     /// <summary>How long rebalancing waits after the last membership change, in milliseconds.</summary>
     [Setting(Least = 0, Most = 3_600_000)]
     public int RebalanceDelayMs { get; set; } = 5000;

@@ -83,6 +83,7 @@ Grid:PollTimeoutMs: reload
 Grid:RecordStorage: restart
 Grid:Weight: reload
 Grid:Rebalance: reload
+Grid:PrimaryAffinity: reload
 Grid:RebalanceDelayMs: reload
 Grid:MovesMax: reload
 Grid:DrainMs: restart

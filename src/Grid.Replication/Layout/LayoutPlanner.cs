@@ -12,7 +12,7 @@ namespace Grid.Replication.Layout;
 /// A direct move from the fullest silo to the emptiest is often impossible, because the target already has the shard or shares a zone with
 /// another copy. The planner then looks for a path on which each silo passes one copy to the next (<see cref="LayoutBalance"/>).
 /// </para>
-/// <para>A primary that an operator has pinned stays in place, and the rest is balanced around it.</para>
+/// <para>Primaries that an operator has pinned or a silo attracts stay in place, and the rest is balanced around them.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LayoutPlanner
@@ -42,7 +42,11 @@ public static class LayoutPlanner
 
         LayoutPrimaries primaries = new(copies, present);
         if (balance)
+        {
+            primaries.Attract();
             LayoutBalance.Even(targets, primaries);
+        }
+
         return [.. Enumerable.Range(0, present.Count).Select(PlacesOf)];
 
         ShardPlaces PlacesOf(int shard) =>

@@ -28,12 +28,25 @@ internal sealed class LayoutPrimaries : ILayoutLoad
 
     public int Of(int shard) => _primary[shard];
 
+    /// <summary>Gives the silo that attracts primaries those of all its copies, except for the pinned ones.</summary>
+    public void Attract()
+    {
+        int silo = Array.FindIndex(_copies.Silos, static silo => silo.AttractsPrimaries);
+        for (int shard = 0; silo >= 0 && shard < _primary.Length; shard++)
+        {
+            if (_copies.Has(silo, shard) && !_copies.IsPinned(_primary[shard], shard))
+                Set(shard, silo);
+        }
+    }
+
     /// <inheritdoc/>
     public int LoadOf(int silo) => _shardsOf[silo].Count;
 
     /// <inheritdoc/>
     public void FindTargets(int from, ReadOnlySpan<bool> isExcluded, List<int> targets)
     {
+        if (_copies.Silos[from].AttractsPrimaries)
+            return;
         foreach (int shard in _shardsOf[from])
         {
             if (_copies.IsPinned(from, shard))

@@ -22,6 +22,9 @@ public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, b
     /// <summary>The shards of which the silo has an outdated copy, so that moving them there is cheap. Null for none.</summary>
     internal int[]? Spares { get; init; }
 
+    /// <summary>Whether the silo should have the primary of every shard of which it has a copy; see <see cref="PrimaryAffinity"/>.</summary>
+    internal bool AttractsPrimaries { get; init; }
+
     /// <summary>
     /// Returns the silos that can receive copies, which are those that are neither draining nor leaving. If there are none and some silo is
     /// leaving, returns the drained silos, because a misplaced copy is better than a lost one.

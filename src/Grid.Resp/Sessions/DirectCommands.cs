@@ -204,6 +204,7 @@ internal sealed class DirectCommands(RespSession session)
             if (answered == 0 || (i + 1 < executed.Length && executed[i + 1].Index == command.Index))
                 continue;
             server.SlowLog.Observe(session, server.Commands.Indexed[command.Index].Name, session.State.ActiveAt, answered);
+            server.Counters.Add(PortCounter.Operations, answered);
             answered = 0;
         }
     }

@@ -10,6 +10,7 @@ internal enum PortCounter
 {
     Connections,
     RejectedConnections,
+    Operations,
     InputBytes,
     OutputBytes,
 }

@@ -42,6 +42,7 @@ internal sealed class StartQueue(RespServer server, CommandOrder order)
     private void Start(ShardCall call, in Operation operation)
     {
         order.Add(call);
+        server.Counters.Add(PortCounter.Operations);
         if (call.IsWrite && call.Session.State.Tracker is { Options.IsNoLoop: true } tracker)
             tracker.OwnWrites.OnStarted(call);
         if (call.HasTrackedScript)

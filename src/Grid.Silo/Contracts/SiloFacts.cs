@@ -50,6 +50,9 @@ internal readonly record struct SiloFacts(
     /// <summary>The silos that the others should watch because they are silent; null without a <see cref="Revision"/>.</summary>
     [Id(16)] public string[]? Suspects { get; init; }
 
+    /// <summary>The silo's traffic counters; null in a broadcast and from version 0.3.0.</summary>
+    [Id(17)] public SiloTraffic? Traffic { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.

@@ -6,9 +6,11 @@ using Grid.Following;
 using Grid.Following.Links;
 using Grid.Regions;
 using Grid.Resp;
+using Grid.Silo.Contracts;
 using Grid.Silo.Resp;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Features;
@@ -35,6 +37,7 @@ internal static class OptionalFeatures
         services.AddKeyedSingleton<object>(Feature.Regions, CreateRegions);
 
         services.AddSingleton<ICommandProvider, FeatureCommands>();
+        services.TryAddSingleton<ITrafficMeter, TrafficMeter>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, RespLifetime>();
         services.AddGrainService<RespPeerService>();
         services.AddLoop<FollowRunners>();

@@ -152,7 +152,7 @@ internal sealed class GridSiloService(
 
     public ValueTask<SiloExamination> ExamineAsync() => OffTurn(examiner.Examine);
 
-    public ValueTask<SiloFacts> GetFactsAsync() => new(siloFacts.Report() with { PageBytes = host.PageBytes });
+    public ValueTask<SiloFacts> GetFactsAsync() => new(siloFacts.Answer());
 
     public ValueTask<IReadOnlyList<ClusterEvent>> GetEventsAsync(EventQuery query) => new(events.Get(query));
 

@@ -17,7 +17,9 @@ namespace Grid.Silo.Rebalancing;
 /// Moves the cluster toward its target layout, a few shards at a time. One silo leads. Two leaders at once are harmless, because they only
 /// set the desired placement, and the primary never reduces the number of copies to reach it.
 /// </summary>
-/// <remarks>Once the layout has settled, the leader neither polls nor plans. The other silos notify it when their placement changes.</remarks>
+/// <remarks>
+/// Once the layout has settled, the leader neither plans nor polls the placement. The other silos notify it when theirs changes.
+/// </remarks>
 internal sealed partial class Rebalancer(
     SiloMembership membership,
     SiloFactsCache siloFacts,
@@ -49,6 +51,7 @@ internal sealed partial class Rebalancer(
     private readonly Dictionary<int, (long Epoch, long SinceMs)> _since = [];
     private readonly WakeTimer _wake = new(time);
     private readonly RebalancePlan _plan = new();
+    private readonly AffinityWatch _affinity = new(siloFacts, events, time);
     private (MembershipVersion Members, long Suspensions) _seen;
     private long _changedAtMs;
     private long _handingOverSinceMs;
@@ -110,6 +113,7 @@ internal sealed partial class Rebalancer(
     private async Task FollowAsync(string? leader)
     {
         _plan.Forget();
+        _affinity.Forget();
         _since.Clear();
         Volatile.Write(ref _status, null);
         Volatile.Write(ref _settledOn, null);
@@ -137,7 +141,8 @@ internal sealed partial class Rebalancer(
 
         // Read these first, so that a change during this inspection causes another one.
         GridOptions options = settings.Current;
-        Inputs inputs = new(view, options, siloFacts.Changes, siloFacts.Report().Revision, siloFacts.Placement.ReadRevision());
+        string? affinity = await _affinity.UpdateAsync(options);
+        Inputs inputs = new(view, options, affinity, siloFacts.Changes, siloFacts.Report().Revision, siloFacts.Placement.ReadRevision());
         if (inputs == _settledOn)
             return false;
         Volatile.Write(ref _settledOn, null);
@@ -149,11 +154,12 @@ internal sealed partial class Rebalancer(
         // Make only mandatory moves while a silo is leaving, because the machines and the grain directory are busy and other moves would
         // delay writes further. Fair shares also cannot be computed while a silo is unresponsive or expected to return with its copies.
         bool isQuiet = isComplete && !awaited.IsAny(nowMs) && nowMs - _changedAtMs >= options.RebalanceDelayMs && !siloFacts.Active.Any(static silo => silo.Leaving);
-        LayoutSilo[] layout = [.. siloFacts.Active.Select(facts => facts.ToLayout() with { Spares = spares.GetValueOrDefault(facts.Silo) })];
+        LayoutSilo[] layout = [.. siloFacts.Active.Select(facts =>
+            facts.ToLayout() with { Spares = spares.GetValueOrDefault(facts.Silo), AttractsPrimaries = facts.Silo == affinity })];
         _plan.EnoughCopies = options.MinInSync + 1;
         IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps = _plan.Next(present, options.Replicas, layout, options.Rebalance && isQuiet, options.MovesMax, nowMs);
         string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : isQuiet ? "Settled" : "Waiting";
-        Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs));
+        Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs) with { Affinity = affinity });
         await Task.WhenAll(steps.Select(step => TakeAsync(step.Shard, step.Step)));
         await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && _plan.Left == 0)).SelectMany(ReleaseSpares));
         bool isBusy = _plan.Left > 0 || !isQuiet;
@@ -268,7 +274,8 @@ internal sealed partial class Rebalancer(
     private static string Moving(int shard) => string.Create(CultureInfo.InvariantCulture, $"rebalance, shard {shard}");
 
     /// <summary>Identifies everything that a plan depends on.</summary>
-    private sealed record Inputs(SiloMembership.View View, GridOptions Options, long Reports, long OwnFacts, long OwnPlacement);
+    private sealed record Inputs(
+        SiloMembership.View View, GridOptions Options, string? Affinity, long Reports, long OwnFacts, long OwnPlacement);
 
     [LoggerMessage(EventId = 2517, Level = LogLevel.Warning, Message = "The rebalancer failed to read the cluster layout; retrying")]
     private partial void LogFailed(Exception failure);

@@ -144,6 +144,30 @@ public sealed class LayoutPlannerTests
         iter: Rounds);
 
     [Fact]
+    public void A_silo_that_attracts_primaries_gets_the_unpinned_ones_of_its_copies_and_no_other_copy() => Clusters.Sample(
+        cluster =>
+        {
+            ShardPlaces[] placed = [.. Disorder(cluster).Select((shard, i) => shard with { Pinned = i % 3 == 0 })];
+            string attracting = cluster.Silos[(int)(cluster.Seed % (ulong)cluster.Silos.Length)].Silo;
+            LayoutSilo[] silos = [.. cluster.Silos.Select(silo => silo with { AttractsPrimaries = silo.Silo == attracting })];
+            ShardPlaces[] balanced = LayoutPlanner.Plan(placed, cluster.Replicas, cluster.Silos);
+            ShardPlaces[] plan = LayoutPlanner.Plan(placed, cluster.Replicas, silos);
+            for (int shard = 0; shard < plan.Length; shard++)
+            {
+                Assert.Equal(balanced[shard].Copies.Order(), plan[shard].Copies.Order());
+                if (placed[shard].Pinned && silos.Any(silo => silo.Silo == placed[shard].Primary))
+                    Assert.Equal(placed[shard].Primary, plan[shard].Primary);
+                else
+                    Assert.Equal(plan[shard].Copies.Contains(attracting), plan[shard].Primary == attracting);
+            }
+
+            ShardPlaces[] reached = [.. plan.Zip(placed, static (now, was) => now with { Pinned = was.Pinned && was.Primary == now.Primary })];
+            Same(plan, LayoutPlanner.Plan(reached, cluster.Replicas, silos));
+            Same(balanced, LayoutPlanner.Plan(balanced, cluster.Replicas, silos, balance: false));
+        },
+        iter: Rounds);
+
+    [Fact]
     public void Primaries_that_piled_up_on_the_first_silo_are_spread()
     {
         ShardPlaces[] piled = [.. Enumerable.Range(0, 64).Select(_ => new ShardPlaces("s0", ["s0"]))];

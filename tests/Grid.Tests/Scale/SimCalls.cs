@@ -55,7 +55,7 @@ internal sealed class SimCalls(SimCluster cluster, SimNode node) : IGridSiloServ
     private object CallSilo(SimNode to, string method, object?[] arguments) => method switch
     {
         nameof(IGridSiloService.GreetAsync) => Call(to, Causes.Heartbeats, () => to.Membership.Current.Version),
-        nameof(IGridSiloService.GetFactsAsync) => Call(to, Causes.Reports, () => OnWire(to, to.Facts.Report())),
+        nameof(IGridSiloService.GetFactsAsync) => Call(to, Causes.Reports, () => OnWire(to, to.Facts.Answer())),
         nameof(IGridSiloService.NoteFactsAsync) => new ValueTask(Call(to, Causes.Reports, () => Note(to, (SiloFacts)arguments[0]!)).AsTask()),
         nameof(IGridSiloService.GetReignsAsync) => Call(to, Causes.Routing, to.Silo.Front.Shards.Shards),
         nameof(IGridSiloService.GetReignsOfAsync) when !to.IsEarlierVersion => Call<int[]>(to.Silo, Causes.Routing, respond =>
@@ -76,7 +76,7 @@ internal sealed class SimCalls(SimCluster cluster, SimNode node) : IGridSiloServ
 
     /// <summary>Removes the fields that version 0.3.0 neither sends nor reads. Both silos then poll, as that version does.</summary>
     private SiloFacts OnWire(SimNode other, SiloFacts facts) => node.IsEarlierVersion || other.IsEarlierVersion
-        ? facts with { Revision = 0, Shards = null, Suspects = null, SupportedFormatLevel = FormatLevels.Extended }
+        ? facts with { Revision = 0, Shards = null, Suspects = null, Traffic = null, SupportedFormatLevel = FormatLevels.Extended }
         : facts;
 
     private ValueTask<string?> CallShard(int shard, string method, object?[] arguments)

@@ -29,7 +29,7 @@ namespace Grid.Tests.Scale;
 
 /// <summary>Runs the product's control plane services for one simulated silo.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The services hold only virtual timers, and end with the silo's events.")]
-internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns
+internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, ITrafficMeter
 {
     private static readonly TimeSpan SupervisorPeriod = TimeSpan.FromSeconds(1);
 
@@ -84,6 +84,14 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns
     public SiloAddress GatewayAddress => SiloAddress;
 
     public IReadOnlyCollection<string> Suspended => Membership.Current.Suspended;
+
+    /// <summary>The number of operations that the silo's Redis port has sent.</summary>
+    public long Received { get; set; }
+
+    /// <summary>The number of operations that its primaries have executed.</summary>
+    public long Executed { get; set; }
+
+    SiloTraffic ITrafficMeter.Read() => new(Silo.World.NowMs, Received, Executed, CpuMs: 0);
 
     /// <summary>Joins the cluster and starts the loops.</summary>
     public void Join() => Run(Causes.Membership, async () =>
@@ -215,7 +223,7 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns
         ServiceCollection services = new();
         services.AddSingleton(typeof(ILogger<>), typeof(NullLogger<>));
         services.AddSingleton(time).AddSingleton<ILocalSiloDetails>(this).AddSingleton<IClusterMembershipService>(Agent);
-        services.AddSingleton<IGridSiloServiceClient>(calls).AddSingleton(calls.Grains);
+        services.AddSingleton<IGridSiloServiceClient>(calls).AddSingleton(calls.Grains).AddSingleton<ITrafficMeter>(this);
         services.AddSingleton(Membership).AddSingleton(Silo.World.Pages).AddSingleton(Silo.Front.Shards);
         services.AddSingleton(Options.Create(_cluster.Options)).AddSingleton(Options.Create(_cluster.MembershipOptions));
         services.AddSingleton(Options.Create(new GridZoneOptions { Zone = $"zone-{Zone}" }));

@@ -60,4 +60,7 @@ public sealed record RebalanceStatus
 
     /// <summary>The estimated remaining time in milliseconds, or null if it is unknown.</summary>
     [Id(6)] public long? RemainingMs { get; init; }
+
+    /// <summary>The address of the silo that attracts the primaries (Grid:PrimaryAffinity), or null if they are balanced.</summary>
+    [Id(7)] public string? Affinity { get; init; }
 }

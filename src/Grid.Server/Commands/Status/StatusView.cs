@@ -50,6 +50,8 @@ internal sealed class StatusView(bool all)
             parts.Add(new Markup(Markup.Escape($"Last full syncs: {decided}.")));
         if (status.Rebalance is { } rebalance)
             parts.Add(new Markup(Markup.Escape(Rebalance(rebalance))));
+        if (status.Rebalance?.Affinity is { } affinity)
+            parts.Add(new Markup(Markup.Escape(Affinity(names.GetValueOrDefault(affinity, affinity)))));
         if (RecordsLine.Of(status) is { } records)
             parts.Add(new Markup(records.Severity switch { RecordsLine.Good => Markup.Escape(records.Text), RecordsLine.Warn => $"[yellow]{Markup.Escape(records.Text)}[/]", _ => $"[red]{Markup.Escape(records.Text)}[/]" }));
         parts.AddRange(status.Warnings.Select(warning => new Markup($"[yellow]! {Markup.Escape(warning)}[/]")));
@@ -141,6 +143,9 @@ internal sealed class StatusView(bool all)
         { CopiesMissing: > 0 } => string.Create(CultureInfo.InvariantCulture, $"[yellow]{disk.CopiesMissing} pending[/]"),
         _ => disk.UsedBytes is { } used ? Amounts.Bytes(used) : "yes",
     };
+
+    private static string Affinity(string silo) =>
+        $"Silo {silo} attracts the primaries, because its Redis port receives most operations (Grid:PrimaryAffinity).";
 
     private static string Rebalance(RebalanceStatus rebalance)
     {

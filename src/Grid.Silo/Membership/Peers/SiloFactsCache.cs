@@ -32,6 +32,7 @@ internal sealed partial class SiloFactsCache(
     SiloStalls stalls,
     AwaitedSilos awaited,
     CopyDisk disk,
+    ITrafficMeter traffic,
     IOptions<GridZoneOptions> zone,
     ILogger<SiloFactsCache> logger,
     TimeProvider time) : SiloLoop, ISiloReports
@@ -126,6 +127,23 @@ internal sealed partial class SiloFactsCache(
             _reported = current with { Revision = _reported.Revision + (isSame ? 0 : 1) };
             return _reported;
         }
+    }
+
+    /// <summary>Returns the response to a poll, which also has the facts that change too often to be sent.</summary>
+    public SiloFacts Answer() => Report() with { PageBytes = host.PageBytes, Traffic = traffic.Read() };
+
+    /// <summary>Returns the counters of the active silos as of their last polls, or null unless all of them have reported any.</summary>
+    public TrafficSample[]? ReadTraffic()
+    {
+        List<TrafficSample> samples = [];
+        foreach (string silo in membership.Current.Active)
+        {
+            if ((silo == host.Silo ? traffic.Read() : Find(silo)?.Traffic) is not { } counters)
+                return null;
+            samples.Add(counters.ToSample(silo));
+        }
+
+        return [.. samples];
     }
 
     /// <summary>Records the facts that another silo has sent. That counts as a change, because it also stands for one of placement.</summary>
@@ -271,7 +289,7 @@ internal sealed partial class SiloFactsCache(
             before = Find(facts.Silo);
             if (facts.Revision < before?.Revision)
                 return false;
-            _known[facts.Silo] = facts;
+            _known[facts.Silo] = facts with { Traffic = facts.Traffic ?? before?.Traffic };
             awaited.Note(facts);
             heartbeat.Plan.OnReport(facts.Silo, facts.Suspects, time.NowMs);
         }
