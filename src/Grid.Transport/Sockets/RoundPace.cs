@@ -5,7 +5,7 @@ namespace Grid.Transport.Sockets;
 /// <summary>Decides how long a <see cref="SocketLoop"/> pauses between two rounds, as a network card spaces its interrupts.</summary>
 /// <remarks>
 /// Some clients send each command of a pipeline on its own. A loop that reads them at once makes several system calls for each. That is
-/// harmless while a CPU is idle. When none is, and replies are late anyway, fewer and larger rounds serve everyone sooner. Not thread-safe.
+/// harmless while a CPU is idle. When none is, fewer and larger rounds serve everyone sooner. Not thread-safe.
 /// </remarks>
 /// <param name="readIdleTime">See <see cref="IdleCpuMeter"/>.</param>
 internal sealed class RoundPace(Func<TimeSpan?> readIdleTime)
@@ -35,9 +35,9 @@ internal sealed class RoundPace(Func<TimeSpan?> readIdleTime)
     private ulong _connections;
     private TimeSpan _countEnd;
 
-    /// <summary>Records that a connection has sent more input while many of its requests have waited for up to a time.</summary>
+    /// <summary>Records that a connection with a deep pipeline has sent more input.</summary>
     /// <param name="connection">The connection's sequential number.</param>
-    /// <param name="delay">That time.</param>
+    /// <param name="delay">How long its requests wait anyway.</param>
     /// <param name="now">The current time on any monotonic clock.</param>
     public void NoteDelay(long connection, TimeSpan delay, TimeSpan now)
     {

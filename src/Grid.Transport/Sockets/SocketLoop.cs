@@ -51,7 +51,7 @@ public sealed class SocketLoop : IDisposable
 
     /// <summary>Lets the loop of the current thread, if it has one, read less often; see <see cref="RoundPace"/>.</summary>
     /// <param name="connection">The sequential number of the connection that was just read.</param>
-    /// <param name="delay">How long the oldest of its many requests has waited.</param>
+    /// <param name="delay">How long its many requests wait anyway.</param>
     public static void NoteDelay(long connection, TimeSpan delay) => _current?._rounds.NoteDelay(connection, delay, Stopwatch.GetElapsedTime(0));
 
     /// <summary>Watches a socket. Do not call this after <see cref="Dispose"/>.</summary>
