@@ -2,8 +2,8 @@ namespace Grid.Replication.Layout;
 
 /// <summary>Decides whether one silo should have the primaries, because its Redis port receives most of the cluster's operations.</summary>
 /// <remarks>
-/// A port forwards an operation to another silo's primary at a higher cost than that of executing it, unless the operation is expensive.
-/// Each change hands over most shards, so it needs several windows of evidence. A cluster without traffic stays as it is. Not thread-safe.
+/// That saves each operation a round trip between silos, but one silo then executes all of them. Each change hands over most shards, so it
+/// needs several windows of evidence. A cluster without traffic stays as it is. Not thread-safe.
 /// </remarks>
 internal sealed class PrimaryAffinity
 {
