@@ -19,10 +19,7 @@ public static class ShardHash
     public static int Shard(ReadOnlySpan<byte> key, int shardCount)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(shardCount, 1);
-        ulong hash = Hash(key);
-
-        // The usual counts are powers of two, which need no division.
-        return (int)(int.IsPow2(shardCount) ? hash & (uint)(shardCount - 1) : hash % (uint)shardCount);
+        return ShardOfHash(Hash(key), shardCount);
     }
 
     /// <summary>Returns the hash of <paramref name="key"/>, or of its tag if it has one.</summary>
@@ -30,4 +27,8 @@ public static class ShardHash
 
     /// <summary>Gets the tag of <paramref name="key"/> and returns whether it has one.</summary>
     public static bool TryGetTag(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> tag) => HashTag.TryGet(key, out tag);
+
+    /// <summary>Returns the shard for a <see cref="Hash"/>. The usual counts are powers of two, which need no division.</summary>
+    internal static int ShardOfHash(ulong hash, int shardCount) =>
+        (int)(int.IsPow2(shardCount) ? hash & (uint)(shardCount - 1) : hash % (uint)shardCount);
 }

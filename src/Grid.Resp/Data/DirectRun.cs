@@ -126,7 +126,6 @@ internal sealed class DirectRun
         NoteReply(_replies.Buffer.Length, DirectReadReader.Declined);
     }
 
-    /// <summary>Keep the prefetching loops short: the CPU overlaps address translations only if they are close together.</summary>
     private void Locate(LocalShards shards, Instant now)
     {
         ReadOnlySpan<DirectCommand> commands = _window.Commands;
@@ -140,17 +139,23 @@ internal sealed class DirectRun
                 continue;
             }
 
-            ShardHost? host = commands[i].IsCall ? null : shards.Find(commands[i].Shard);
+            ShardHost? host = shards.Find(commands[i].Shard);
             if (host is null || !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
                 continue;
             target.Host = host;
-            target.Hash = KeyHash.Compute(_window.KeyOf(commands[i]));
+            target.Hash = commands[i].Hash;
             if (commands[i].Kind == OperationKind.Set)
                 host.Copy.Log.PrefetchEnd(commands[i].End - commands[i].Start);
         }
 
-        if (targets.Length == 1)
-            return;
+        if (targets.Length > 1)
+            Prefetch(targets);
+    }
+
+    /// <summary>Keep these loops short: the CPU overlaps address translations only if they are close together.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static void Prefetch(ReadOnlySpan<Target> targets)
+    {
         foreach (ref readonly Target target in targets)
             target.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in target.Hash));
         foreach (ref readonly Target target in targets)
@@ -218,7 +223,7 @@ internal sealed class DirectRun
 
         // An exception ends the term, and leaves the outcome unknown.
         _unconfirmed = count;
-        DirectOutcome outcome = primary.ExecuteDirectly(operation, _window.RoutingVersion, isSequence: count > 1, result, now);
+        DirectOutcome outcome = primary.ExecuteDirectly(operation, _window.Routing.Version, isSequence: count > 1, result, now);
         if (outcome != DirectOutcome.Answered)
         {
             _unconfirmed = outcome == DirectOutcome.Declined ? 0 : count;

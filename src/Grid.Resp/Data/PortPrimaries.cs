@@ -28,7 +28,7 @@ internal sealed class PortPrimaries(
     [ThreadStatic]
     private static DirectRun? _run;
 
-    public long RoutingVersion => layout().Routing.Version;
+    public KeyspaceRouting Routing => layout().Routing;
 
     public bool IsEverything
     {
@@ -50,7 +50,7 @@ internal sealed class PortPrimaries(
     public int Execute(DirectWindow window, RespWriter replies)
     {
         KeyspaceRouting routing = layout().Routing;
-        if (!ReadExecutor.IsCurrent(routing, window.RoutingVersion, window.Keyspace))
+        if (!ReadExecutor.IsCurrent(routing, window.Routing.Version, window.Keyspace))
             return 0;
         BatchTally tally = new(Stopwatch.GetTimestamp());
         DirectRun run = _run ??= new DirectRun();

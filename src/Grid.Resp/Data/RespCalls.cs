@@ -51,8 +51,14 @@ internal sealed class RespCalls(
         return options;
     }
 
-    /// <inheritdoc cref="IRespData.ShardOf"/>
+    /// <inheritdoc cref="IRespData.ShardOf(string, ReadOnlySpan{byte})"/>
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => routing().ShardOf(keyspace, key, dispatcher.ShardCount);
+
+    /// <inheritdoc cref="IRespData.ShardOf(KeyspaceRouting, string, ReadOnlySpan{byte}, ulong)"/>
+    public int ShardOf(KeyspaceRouting used, string keyspace, ReadOnlySpan<byte> key, ulong hash) =>
+        !used.IsSingleShard(keyspace) && used.RoutedPartOf(keyspace, key).Length == key.Length && !HashTag.TryGet(key, out _)
+            ? ShardHash.ShardOfHash(hash, dispatcher.ShardCount)
+            : used.ShardOf(keyspace, key, dispatcher.ShardCount);
 
     /// <inheritdoc cref="IRespData.ShardsOf"/>
     public int[] ShardsOf(string keyspace) =>

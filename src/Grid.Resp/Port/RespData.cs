@@ -77,6 +77,9 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
 
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => _calls.ShardOf(keyspace, key);
 
+    public int ShardOf(KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, ulong hash) =>
+        _calls.ShardOf(routing, keyspace, key, hash);
+
     public int[] ShardsOf(string keyspace) => _calls.ShardsOf(keyspace);
 
     /// <inheritdoc cref="RespCalls.HasCallsFor"/>

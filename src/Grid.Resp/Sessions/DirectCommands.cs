@@ -1,6 +1,7 @@
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
+using Grid.Storage;
 
 namespace Grid.Resp.Sessions;
 
@@ -64,11 +65,10 @@ internal sealed class DirectCommands(RespSession session)
         if (session.HasCalls && (state.Tracker is not null || !(waits || (isGet && !session.HasWideCalls))))
             return false;
 
-        // The version is read first, so that a change of the routing in between makes the primaries decline the window.
-        long routingVersion = _window?.RoutingVersion ?? server.Local.RoutingVersion;
-        int shard = server.Data.ShardOf(state.Keyspace, operation.Key);
-        bool isCall = !server.Local.CanExecute(shard, isWrite);
-        if (isCall && (!isGet || _window is null))
+        KeyspaceRouting routing = _window?.Routing ?? server.Local.Routing;
+        ulong hash = KeyHash.Compute(operation.Key);
+        int shard = server.Data.ShardOf(routing, state.Keyspace, operation.Key, hash);
+        if ((!isGet || _window is null) && !server.Local.CanExecute(shard, isWrite))
             return false;
         if (waits)
         {
@@ -78,11 +78,11 @@ internal sealed class DirectCommands(RespSession session)
         }
 
         EndRepeats();
-        _window ??= DirectWindow.Rent(session, routingVersion);
+        _window ??= DirectWindow.Rent(session, routing);
         bool isObserved = state.Tracker is not null || server.Monitor.IsOn;
         _repeatable = command.Spec is { KeyFinder: null, Keys: (1, 1, _) } && !isObserved ? command : null;
         _argumentCount = argumentCount;
-        _window.Add(command, shard, isCall, _window.IsContinuedBy(command, operation.Key), operation, encoded);
+        _window.Add(command, shard, hash, _window.IsContinuedBy(command, operation.Key), operation, encoded);
         FlushIfFull();
         return true;
     }
@@ -100,9 +100,10 @@ internal sealed class DirectCommands(RespSession session)
         // Any command other than a get ends the window when its shard declines it.
         DirectWindow window = _window!;
         bool continuesSequence = window.IsContinuedBy(command, key);
-        int shard = continuesSequence ? window.Commands[^1].Shard : session.Server.Data.ShardOf(window.Keyspace, key);
-        OperationKind kind = window.Commands[^1].Kind;
-        bool isCall = kind == OperationKind.Get && !session.Server.Local.CanExecute(shard, isWrite: false);
+        ref readonly DirectCommand last = ref window.Commands[^1];
+        ulong hash = continuesSequence ? last.Hash : KeyHash.Compute(key);
+        int shard = continuesSequence ? last.Shard : session.Server.Data.ShardOf(window.Routing, window.Keyspace, key, hash);
+        OperationKind kind = last.Kind;
         ReadOnlySpan<byte> value = kind switch
         {
             OperationKind.Get => default,
@@ -110,7 +111,7 @@ internal sealed class DirectCommands(RespSession session)
             _ => encoded,
         };
         _repeats++;
-        window.Add(command, shard, isCall, continuesSequence, new Operation { Kind = kind, Key = key, Value = value }, encoded);
+        window.Add(command, shard, hash, continuesSequence, new Operation { Kind = kind, Key = key, Value = value }, encoded);
         FlushIfFull();
         return true;
     }

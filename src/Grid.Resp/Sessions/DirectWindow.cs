@@ -11,12 +11,15 @@ internal struct DirectCommand
     /// <summary>The command's <see cref="RespCommand.Index"/>.</summary>
     public int Index;
     public int Shard;
+
+    /// <summary>The <see cref="Storage.KeyHash"/> of its key.</summary>
+    public ulong Hash;
     public OperationKind Kind;
 
     /// <summary>Whether it has the name and the key of the previous command, and both can share a transaction.</summary>
     public bool ContinuesSequence;
 
-    /// <summary>Whether it is a get that becomes a call and has no reply here. Later gets for other shards can still be answered.</summary>
+    /// <summary>Whether it is a get that was skipped, and so becomes a call. Later gets for other shards can still be answered.</summary>
     public bool IsCall;
 
     /// <summary>The position of the reply, or of the first reply of its sequence.</summary>
@@ -54,8 +57,8 @@ internal sealed class DirectWindow
 
     public string Keyspace { get; private set; } = "";
 
-    /// <summary>The version of the routing that has selected the shards.</summary>
-    public long RoutingVersion { get; private set; }
+    /// <summary>The routing that has selected the shards.</summary>
+    public KeyspaceRouting Routing { get; private set; } = KeyspaceRouting.Initial;
 
     /// <summary>The user whose permissions the engine checks, or 0.</summary>
     public ulong Principal { get; private set; }
@@ -76,7 +79,7 @@ internal sealed class DirectWindow
     private OperationFlags Flags { get; set; }
 
     /// <summary>Rents an empty window for the commands that a connection starts next.</summary>
-    public static DirectWindow Rent(RespSession session, long routingVersion)
+    public static DirectWindow Rent(RespSession session, KeyspaceRouting routing)
     {
         DirectWindow window = _spare ?? new DirectWindow();
         _spare = null;
@@ -91,7 +94,7 @@ internal sealed class DirectWindow
         (int maxCommands, long maxBytes) = session.Server.PipelineLimits();
         window._maxCount = Math.Min(MaxCount, maxCommands - session.Replies.Count);
         window._maxBytes = Math.Min(MaxBytes, maxBytes);
-        window.RoutingVersion = routingVersion;
+        window.Routing = routing;
         window.UnorderedWriters = session.Server.UnorderedWriters;
         window.FollowsCalls = session.HasCalls;
         window.Principal = session.Server.Users.PrincipalOf(state.User);
@@ -114,7 +117,7 @@ internal sealed class DirectWindow
         && KeyOf(_commands[_count - 1]).SequenceEqual(key);
 
     /// <summary>Copies a command. The key and value of its operation must be parts of <paramref name="encoded"/>.</summary>
-    public void Add(RespCommand command, int shard, bool isCall, bool continuesSequence, in Operation operation, ReadOnlySpan<byte> encoded)
+    public void Add(RespCommand command, int shard, ulong hash, bool continuesSequence, in Operation operation, ReadOnlySpan<byte> encoded)
     {
         PooledBuffer buffer = _bytes.Buffer;
         int start = buffer.Length;
@@ -126,8 +129,8 @@ internal sealed class DirectWindow
         {
             Index = command.Index,
             Shard = shard,
+            Hash = hash,
             Kind = operation.Kind,
-            IsCall = isCall,
             ContinuesSequence = continuesSequence,
             Start = start,
             End = buffer.Length,

@@ -1,4 +1,5 @@
 using Grid.Formats.Commands;
+using Grid.Formats.Operations;
 
 namespace Grid.Resp.Sessions;
 
@@ -6,8 +7,8 @@ namespace Grid.Resp.Sessions;
 /// <remarks>Such a command is never retried, so it needs no batch and no number.</remarks>
 internal interface ILocalPrimaries
 {
-    /// <summary>The version of the keyspace routing, for a <see cref="DirectWindow"/>.</summary>
-    long RoutingVersion { get; }
+    /// <summary>The silo's routing, for a <see cref="DirectWindow"/>. The primaries decline the window if it is outdated.</summary>
+    KeyspaceRouting Routing { get; }
 
     /// <summary>Whether this silo has every primary, and their writes wait for no replica or disk.</summary>
     bool IsEverything { get; }

@@ -11,6 +11,9 @@ internal interface IRespData
     /// <summary>Returns the shard of a key.</summary>
     int ShardOf(string keyspace, ReadOnlySpan<byte> key);
 
+    /// <summary>Returns the shard of a key under a given routing, if its <see cref="Storage.KeyHash"/> is known.</summary>
+    int ShardOf(KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, ulong hash);
+
     /// <summary>Returns the shards that can hold keys of a keyspace, in ascending order.</summary>
     int[] ShardsOf(string keyspace);
 

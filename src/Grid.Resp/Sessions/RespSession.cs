@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
@@ -334,10 +335,11 @@ internal sealed class RespSession : IDisposable
         _isAdvancing = true;
         try
         {
-            while (PrepareNext(input) && _parser.TryRead(ref input, isAnonymous: !Direct.IsRepeating && !Server.IsAuthenticated(State)))
+            while (_starts.StartReady() && !input.IsEmpty && HasCapacity() && _parser.TryRead(ref input, !Server.IsAuthenticated(State)))
             {
-                if (!Direct.TryRepeat(_parser.Arguments, _parser.Encoded))
-                    Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
+                Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
+                if (!input.IsEmpty)
+                    RunRepeats(ref input);
             }
 
             Direct.Flush();
@@ -360,9 +362,17 @@ internal sealed class RespSession : IDisposable
         }
     }
 
-    /// <summary>Starts the held steps, and returns whether to read another command. An open window enforces the limits itself.</summary>
-    private bool PrepareNext(ReadOnlySpan<byte> input) =>
-        Direct.IsRepeating ? !input.IsEmpty : _starts.StartReady() && !input.IsEmpty && HasCapacity();
+    /// <summary>Reads commands while a window is open, which enforces the limits itself.</summary>
+    /// <remarks>The JIT would optimize this loop for size if its caller's profile came from connections without a pipeline.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void RunRepeats(ref ReadOnlySpan<byte> input)
+    {
+        while (Direct.IsRepeating && _parser.TryRead(ref input, isAnonymous: false))
+        {
+            if (!Direct.TryRepeat(_parser.Arguments, _parser.Encoded))
+                Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
+        }
+    }
 
     private bool HasCapacity()
     {

@@ -2,6 +2,7 @@ using Grid.Client;
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
 using Grid.Resp.Data;
+using Grid.Storage;
 using Grid.Tests.Client;
 using Grid.Tests.Simulation;
 using Xunit;
@@ -47,6 +48,25 @@ public sealed class RespCallsTests : IDisposable
         _routing = new KeyspaceRouting(Version, new Dictionary<string, KeyspaceRoute> { ["ks"] = new(Shard: 1, Since: Version) });
         Assert.Equal([0, 1, 2], ShardsWithCalls("ks"));
         Assert.Empty(ShardsWithCalls("other"));
+    }
+
+    [Fact]
+    public void The_hash_of_a_key_selects_the_shard_that_its_bytes_do()
+    {
+        _routing = new KeyspaceRouting(KeyspaceRouting.InitialVersion + 2, new Dictionary<string, KeyspaceRoute>
+        {
+            ["single"] = new(Shard: 1, Since: 0),
+            ["ruled"] = new(KeyspaceRoute.ByKey, Since: 0) { Rules = PrefixRules.Parse("a{}:") },
+        });
+        Random random = new(1);
+        foreach (string keyspace in new[] { "plain", "single", "ruled" })
+        {
+            for (int i = 0; i < 2000; i++)
+            {
+                byte[] key = random.GetItems("ab:{}"u8, random.Next(1, 9));
+                Assert.Equal(_calls.ShardOf(keyspace, key), _calls.ShardOf(_routing, keyspace, key, KeyHash.Compute(key)));
+            }
+        }
     }
 
     private int[] ShardsWithCalls(string keyspace) => [.. Enumerable.Range(0, Shards).Where(shard => _calls.HasCallsFor(keyspace, shard))];

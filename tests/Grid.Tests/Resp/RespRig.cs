@@ -102,7 +102,7 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
     /// <summary>Takes the place of <see cref="LocalShards"/>.</summary>
     public ILocalPrimaries? Primaries { get; set; }
 
-    public long RoutingVersion => Primaries?.RoutingVersion ?? 0;
+    public KeyspaceRouting Routing => Primaries?.Routing ?? KeyspaceRouting.Initial;
 
     public Client Connect(PortRole role = PortRole.Standalone)
     {
@@ -138,6 +138,8 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
 
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => key[0] % ShardCount;
 
+    public int ShardOf(KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, ulong hash) => ShardOf(keyspace, key);
+
     public int[] ShardsOf(string keyspace) => [.. Enumerable.Range(0, ShardCount)];
 
     public bool CanExecute(int shard, bool isWrite) =>
@@ -148,12 +150,12 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
     {
         if (Primaries is not null)
             return Primaries.Execute(window, replies);
-        if (window.Commands.ToArray().Count(static command => command is { Kind: OperationKind.Get, IsCall: false }) is > 0 and var gets)
+        if (window.Commands.ToArray().Count(command => command.Kind == OperationKind.Get && !IsRemote(command)) is > 0 and var gets)
             DirectReads.Add(gets);
         for (int i = 0; i < window.Commands.Length; i++)
         {
             Operation operation = window.OperationAt(i);
-            if (window.FollowsCalls || window.Commands[i].IsCall || Encoding.Latin1.GetString(operation.Key) == DeclinedKey)
+            if (window.FollowsCalls || IsRemote(window.Commands[i]) || Encoding.Latin1.GetString(operation.Key) == DeclinedKey)
                 return i;
             CommandRig shard = _shards[window.Commands[i].Shard];
             (shard.Keyspace, shard.Principal, shard.IsResp3) = (window.Keyspace, window.Principal, replies.IsResp3);
@@ -162,6 +164,8 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
         }
 
         return window.Commands.Length;
+
+        bool IsRemote(DirectCommand command) => command.Kind == OperationKind.Get && !LocalShards.Contains(command.Shard);
     }
 
     public void Send(ShardCall call, in Operation operation)

@@ -80,6 +80,9 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
 
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => _calls.ShardOf(keyspace, key);
 
+    public int ShardOf(KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, ulong hash) =>
+        _calls.ShardOf(routing, keyspace, key, hash);
+
     public int[] ShardsOf(string keyspace) => _calls.ShardsOf(keyspace);
 
     public void Send(ShardCall call, in Operation operation) => _calls.Send(call, operation);
