@@ -3,10 +3,13 @@ namespace Grid.Harness.Bench.Peers;
 /// <summary>Generates load with the server's .NET clients in this process.</summary>
 internal sealed class InProcessDriver(IPeerServer server) : ILoadDriver
 {
+    /// <summary>Each MSET is a transaction on nearly all shards. Many at once can time out on a cluster that has just started.</summary>
+    private const int PreloadCalls = 8;
+
     public async Task PreloadAsync(PeersRow row, int keys, CancellationToken cancellation)
     {
         ILoadStore store = await ConnectAsync(row with { Clients = 1 }, cancellation);
-        await new LoadBench(store, new LoadBenchOptions { Keys = keys }).PreloadAsync(cancellation);
+        await new LoadBench(store, new LoadBenchOptions { Keys = keys, Outstanding = PreloadCalls }).PreloadAsync(cancellation);
     }
 
     public async Task<LoadSample> RunAsync(PeersRow row, LoadBenchOptions load, CancellationToken cancellation)
