@@ -19,9 +19,6 @@ internal sealed class RequestParser
 
     private const int MaxRetainedArguments = 64;
 
-    /// <summary>Copying this fixed size needs no call, so a shorter argument is copied with the bytes that follow it.</summary>
-    private const int CopiedBytes = 32;
-
     private readonly ReusableBuffer _command = new();
     private RespScanner _scanner;
     private List<(int Start, int Length)> _ranges = [];
@@ -116,13 +113,7 @@ internal sealed class RequestParser
         // An argument is shorter here than in RESP.
         while (left > 0 && RespScanner.ReadShortString(input, out ReadOnlySpan<byte> argument) is > 0 and var size && size <= free.Length - written)
         {
-            written = BufferFields.WriteVarLong(free, written, argument.Length);
-            ReadOnlySpan<byte> source = input[(size - "\r\n"u8.Length - argument.Length)..];
-            if (argument.Length <= CopiedBytes && source.Length >= CopiedBytes && free.Length - written >= CopiedBytes)
-                source[..CopiedBytes].CopyTo(free[written..]);
-            else
-                argument.CopyTo(free[written..]);
-            written += argument.Length;
+            written = BufferFields.WriteBytes(free, written, argument);
             _ranges.Add((start + written - argument.Length, argument.Length));
             input = input[size..];
             left--;
