@@ -45,7 +45,7 @@ internal sealed class PrimaryAffinity
         Change(null);
     }
 
-    /// <summary>Returns whether to poll all silos and call <see cref="Measure"/>. That is never so without traffic on a port.</summary>
+    /// <summary>Returns whether to poll all silos and call <see cref="Measure"/>. An idle cluster is not polled.</summary>
     /// <param name="known">The latest sample of each silo, however old.</param>
     /// <param name="nowMs">The current time.</param>
     public bool IsDue(TrafficSample[] known, long nowMs)

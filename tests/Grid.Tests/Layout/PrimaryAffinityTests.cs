@@ -70,7 +70,7 @@ public sealed class PrimaryAffinityTests
 
         Run(3, portA: 8000);
         Assert.Null(_affinity.Selected);
-        while (_affinity.Selected is null)
+        for (int i = 0; i < 200 && _affinity.Selected is null; i++)
             Run(1, portA: 8000);
 
         Assert.Equal("a", _affinity.Selected);

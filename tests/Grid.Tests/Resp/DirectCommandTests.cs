@@ -6,6 +6,7 @@ using Grid.Node.Primaries;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Resp.Data;
+using Grid.Resp.Sessions;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Grid.Tests.Replication.Rigs;
@@ -239,6 +240,14 @@ public sealed class DirectCommandTests : IDisposable
         _rig.RunAll();
         _client.Send("GET c");
         Assert.Equal(["GET c"], _rig.InFlight);
+    }
+
+    [Fact]
+    public void The_port_counts_each_operation_once_whether_it_is_direct_or_a_call()
+    {
+        _client.Send("SET a 1", "GET a", "GET b", "PING", "SET d 1", "GET d");
+        Assert.Equal(["SET d", "GET d"], _rig.InFlight);
+        Assert.Equal(5, _rig.Server.Counters[PortCounter.Operations]);
     }
 
     [Fact]
