@@ -62,9 +62,6 @@ public sealed class OperationMeter
     /// <summary>The number of answered batches and requests with direct reads.</summary>
     internal long BatchCount => _batches.Sum();
 
-    /// <summary>The number of operations in all keyspaces.</summary>
-    internal long OperationCount => _durations.Sum();
-
     /// <summary>Returns the current totals across all keyspaces.</summary>
     public OperationSnapshot Snapshot()
     {

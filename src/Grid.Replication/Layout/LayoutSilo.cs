@@ -22,7 +22,7 @@ public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, b
     /// <summary>The shards of which the silo has an outdated copy, so that moving them there is cheap. Null for none.</summary>
     internal int[]? Spares { get; init; }
 
-    /// <summary>Whether the silo should have the primary of every shard of which it has a copy; see <see cref="PrimaryAffinity"/>.</summary>
+    /// <summary>Whether the silo should have the primary of every shard of which it has data; see <see cref="PrimaryAffinity"/>.</summary>
     internal bool AttractsPrimaries { get; init; }
 
     /// <summary>

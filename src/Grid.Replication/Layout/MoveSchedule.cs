@@ -92,6 +92,7 @@ public sealed class MoveSchedule
         HashSet<string> staying = [.. LayoutSilo.Staying(silos).Select(static silo => silo.Silo)];
         HashSet<string> draining = [.. silos.Select(static silo => silo.Silo).Where(silo => !staying.Contains(silo))];
         HashSet<string> returning = [.. silos.Where(static silo => silo is { Leaving: true, Returns: true }).Select(static silo => silo.Silo)];
+        string? attracting = silos.Where(static silo => silo.AttractsPrimaries).Select(static silo => silo.Silo).FirstOrDefault();
         int copies = replicas + 1;
         arrived = Settle(present, staying, returning, copies);
         ShardPlaces[] input = [.. present.Select(shard => _moving.TryGetValue(shard.Shard, out ShardMove? move) ? move.Target : PlacesOf(shard, staying, draining, copies))];
@@ -100,6 +101,7 @@ public sealed class MoveSchedule
             .Where(shard => shard.Primary.Length > 0 && !_moving.ContainsKey(shard.Shard))
             .Select(shard => (Shard: shard, Move: new ShardMove(ReasonOf(shard, staying, draining), plan[shard.Shard], nowMs)))
             .Where(planned => !ComeBack(planned.Shard, staying, returning) && (balance || planned.Move.Reason != MoveReason.Balance) && !HasArrived(planned.Shard, planned.Move, staying, copies))
+            .Where(planned => !OnlyAttractsEmptyShard(planned.Shard, planned.Move, attracting))
             .OrderBy(planned => planned.Move.Reason).ThenBy(planned => planned.Shard.BytesTo(planned.Move.Target)).ThenBy(planned => planned.Shard.Shard)];
         Admit(present, movesMax, nowMs);
         return [.. _moving
@@ -121,6 +123,13 @@ public sealed class MoveSchedule
         int stay = shard.InSync.Count(staying.Contains);
         return returning.Count > 0 && stay < shard.InSync.Count && stay >= Math.Max(1, Math.Min(EnoughCopies, staying.Count)) && shard.InSync.All(silo => staying.Contains(silo) || returning.Contains(silo));
     }
+
+    /// <summary>Returns whether a move would only hand an empty shard over to the silo that attracts the primaries.</summary>
+    private static bool OnlyAttractsEmptyShard(ShardPresent shard, ShardMove move, string? attracting) =>
+        move is { Reason: MoveReason.Balance, Target: var target }
+        && target.Primary == attracting
+        && shard.DataBytes == 0
+        && shard.IsAt(target with { Primary = shard.Primary });
 
     private static MoveReason ReasonOf(ShardPresent shard, HashSet<string> staying, HashSet<string> draining) =>
         !shard.InSync.Any(draining.Contains) ? MoveReason.Balance : IsAtRisk(shard, staying) ? MoveReason.LastCopyLeaves : MoveReason.SiloDrains;

@@ -3,7 +3,8 @@ namespace Grid.Replication.Layout;
 /// <summary>Decides whether one silo should have the primaries, because its Redis port receives most of the cluster's operations.</summary>
 /// <remarks>
 /// That saves each operation a round trip between silos, but one silo then executes all of them. Each change hands over most shards, so it
-/// needs several windows of evidence. A cluster without traffic stays as it is. Not thread-safe.
+/// needs several windows of evidence, unless the port has had such a share since the silos started. A cluster without traffic stays as it
+/// is. Not thread-safe.
 /// </remarks>
 internal sealed class PrimaryAffinity
 {
@@ -78,7 +79,7 @@ internal sealed class PrimaryAffinity
         _windowsForCandidate = verdict == _candidate ? _windowsForCandidate + 1 : 1;
         _candidate = verdict;
         _windowsAgainstSelected++;
-        if (verdict is not null && _windowsForCandidate == WindowsPerChange)
+        if (verdict is not null && (_windowsForCandidate == WindowsPerChange || ShareOf(verdict, current) >= SelectedShare))
         {
             _selectedAtMs = nowMs;
             Change(verdict);
@@ -89,6 +90,10 @@ internal sealed class PrimaryAffinity
         }
     }
 
+    /// <summary>Returns the share of a silo's port in the operations that the samples count.</summary>
+    private static double ShareOf(string silo, TrafficSample[] samples) => (double)samples.First(sample => sample.Silo == silo).Received
+        / Math.Max(samples.Sum(static sample => sample.Executed), samples.Sum(static sample => sample.Received));
+
     /// <summary>Returns the silo that a window favors, null if it favors a balance, or <see cref="Selected"/> if it is no evidence.</summary>
     private string? Judge(TrafficSample[] window, long nowMs)
     {
@@ -98,7 +103,7 @@ internal sealed class PrimaryAffinity
         TrafficSample busiest = window.MaxBy(static silo => silo.Received);
         if (busiest.CpuMs > MaxCpuShare * busiest.AtMs)
             return null;
-        double share = (double)busiest.Received / Math.Max(executed, window.Sum(static silo => silo.Received));
+        double share = ShareOf(busiest.Silo, window);
         if (busiest.Silo == Selected)
             return share >= ReleasedShare ? Selected : null;
         bool isBusy = busiest.Received * 1000 >= MinRate * busiest.AtMs;

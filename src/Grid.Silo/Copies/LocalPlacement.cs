@@ -25,7 +25,7 @@ internal sealed class LocalPlacement(CopyHost host)
         return current;
     }
 
-    /// <summary>Reads the placement and returns a number that increases with every change, except in the size of the data.</summary>
+    /// <summary>Reads the placement and returns a number that increases with every change. Of a shard's size, only 0 matters.</summary>
     public long ReadRevision()
     {
         Read();
@@ -42,6 +42,7 @@ internal sealed class LocalPlacement(CopyHost host)
         left.Shard == right.Shard
         && left.Epoch == right.Epoch
         && left.Pinned == right.Pinned
+        && (left.DataBytes == 0) == (right.DataBytes == 0)
         && left.InSync.SequenceEqual(right.InSync)
         && left.Linked.SequenceEqual(right.Linked)
         && (left.Wanted ?? []).SequenceEqual(right.Wanted ?? []);

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Grid.Formats.Operations;
 using Grid.Node.Time;
 using Grid.Silo.Contracts;
 using Grid.Silo.Telemetry;
@@ -12,8 +13,15 @@ internal sealed class TrafficMeter(IServiceProvider services, GridSettings setti
     public SiloTraffic Read() => new(
         time.NowMs,
         settings.Current.RespPort == 0 ? 0 : ReadPort(),
-        operations.OperationCount,
+        ReadPrimaries(),
         (long)Environment.CpuUsage.TotalTime.TotalMilliseconds / Environment.ProcessorCount);
+
+    /// <summary>Leaves out statistics, of which one INFO requests a thousand.</summary>
+    private long ReadPrimaries()
+    {
+        OperationSnapshot executed = operations.Snapshot();
+        return executed.Operations - executed.Of(OperationKind.Statistics);
+    }
 
     /// <summary>Kept apart, so that a silo without a port doesn't load its assembly.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -7,9 +7,10 @@ namespace Grid.Tests.Layout;
 public sealed class PrimaryAffinityTests
 {
     private const int WindowMs = 2000;
+    private const long EarlierOperations = 1_000_000_000;
 
     private readonly PrimaryAffinity _affinity = new();
-    private TrafficSample[] _silos = [new("a", 0, 0, 0, 0), new("b", 7000, 0, 0, 0), new("c", -50, 0, 0, 0)];
+    private TrafficSample[] _silos = [new("a", 0, 0, EarlierOperations, 0), new("b", 7000, 0, 0, 0), new("c", -50, 0, 0, 0)];
     private long _nowMs;
 
     public PrimaryAffinityTests() => _affinity.Measure(_silos, _nowMs);
@@ -47,6 +48,23 @@ public sealed class PrimaryAffinityTests
         Run(2, portA, portB, otherClients, cpuShare);
         Assert.Equal("b", _affinity.Selected);
         Run(1, portA, portB, otherClients, cpuShare);
+        Assert.Equal(expected, _affinity.Selected);
+    }
+
+    [Theory]
+    [InlineData(2000, 8000, 0.5, "b")]
+    [InlineData(2100, 8000, 0.5, null)]
+    [InlineData(0, 999, 0.5, null)]
+    [InlineData(0, 8000, 0.75, null)]
+    public void One_window_selects_a_port_that_has_had_most_operations_since_the_start(
+        int earlierOperations, int portB, double cpuShare, string? expected)
+    {
+        _silos[0] = _silos[0] with { Executed = earlierOperations };
+        _affinity.Reset();
+        _affinity.Measure(_silos, _nowMs);
+
+        Run(1, portB: portB, cpuShare: cpuShare);
+
         Assert.Equal(expected, _affinity.Selected);
     }
 

@@ -1,3 +1,9 @@
+using System.Text;
+using Grid.Client.Routing;
+using Grid.Formats.Buffers;
+using Grid.Node.Primaries;
+using Grid.Tests.Replication.Rigs;
+using Grid.Tests.Silo;
 using Xunit;
 
 namespace Grid.Tests.Scale;
@@ -51,6 +57,21 @@ public sealed class AffinityTests
     });
 
     [Fact]
+    public void An_empty_shard_moves_only_when_it_gets_data() => RunOnThree(
+        static cluster =>
+        {
+            SimNode[] nodes = [.. cluster.Nodes];
+            Load(cluster, seconds: 20, nodes[2]);
+            Assert.Equal(nodes[2].Silo.Name, nodes[0].Rebalancer.Status!.Affinity);
+            Assert.Equal([4, 4, 4], CountPrimaries(cluster));
+
+            Write(cluster, nodes[1].Silo.Front.Shards.Shards()[0]);
+            Load(cluster, seconds: 10, nodes[2]);
+            Assert.Equal([4, 3, 5], CountPrimaries(cluster));
+        },
+        hasData: false);
+
+    [Fact]
     public void The_setting_turns_it_off() => RunOnThree(static cluster =>
     {
         cluster.Options.PrimaryAffinity = false;
@@ -68,19 +89,34 @@ public sealed class AffinityTests
         cluster.Start(3);
         cluster.Grow(4, isEarlierVersion: true);
         cluster.Until("the silo has its share", () => CountPrimaries(cluster) is [3, 3, 3, 3]);
+        foreach (int shard in cluster.Shards)
+            Write(cluster, shard);
 
         Load(cluster, seconds: 30, cluster.Nodes.First());
 
         Assert.Equal([3, 3, 3, 3], CountPrimaries(cluster));
     });
 
-    private static void RunOnThree(Action<SimCluster> scenario) => SimCluster.Run(Shards, cluster =>
+    private static void RunOnThree(Action<SimCluster> scenario, bool hasData = true) => SimCluster.Run(Shards, cluster =>
     {
         cluster.Start(3);
         cluster.Settle();
+        foreach (int shard in cluster.Shards.Take(hasData ? Shards : 0))
+            Write(cluster, shard);
         cluster.World.RunFor(5000);
         scenario(cluster);
     });
+
+    private static void Write(SimCluster cluster, int shard)
+    {
+        string key = Enumerable.Range(0, 1000)
+            .Select(static number => $"key{number}")
+            .First(key => ShardHash.Shard(Encoding.UTF8.GetBytes(key), Shards) == shard);
+        ShardHost host = cluster.Nodes.Select(node => node.Silo.Front.Shards.Find(shard)).OfType<ShardHost>().Single();
+        PooledBuffer request = Requests.Build(
+            [Op.Set(key, "value")], number: 1, epoch: host.Primary.Epoch, acknowledgedBelow: 1, shard: shard, firstOperation: 1, settledBelow: 1);
+        host.Submit(new HostCall(), request.HandOver());
+    }
 
     /// <summary>Counts operations from some ports for all shards.</summary>
     private static void Load(SimCluster cluster, int seconds, params SimNode[] ports)

@@ -45,6 +45,16 @@ public sealed class StatusViewTests
         StringComparison.Ordinal);
 
     [Fact]
+    public void Status_names_the_silo_that_attracts_the_primaries()
+    {
+        ClusterStatus status = new() { Silos = [Silo("a", "alpha"), Silo(B, "beta")], Shards = [Shard(0, null)], Replicas = 1, Warnings = [] };
+        Assert.DoesNotContain("attracts", Render(status), StringComparison.Ordinal);
+
+        RebalanceStatus rebalance = new() { Leader = "a", State = "Settled", Affinity = B };
+        Assert.Contains("Silo beta attracts the primaries", Render(status with { Rebalance = rebalance }), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Without_a_sync_no_sync_is_reported() =>
         Assert.DoesNotContain("Last full syncs", Render(Shard(0, null)), StringComparison.Ordinal);
 
