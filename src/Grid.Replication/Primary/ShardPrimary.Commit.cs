@@ -109,13 +109,18 @@ public sealed partial class ShardPrimary
         long committed = _inSync.HeldByAll(CommitLimit());
         if (committed <= Committed)
             return;
-        _term.Committed = committed;
-        _copy.CommittedSeen = committed;
+        SetCommitted(committed);
         _executor.Entries.ForgetTombstones();
         _replies.ReleaseCommitted(now);
         _replies.ReleaseLeased(now);
         _watchers.Answer(now);
         AdvanceHandOver(now);
+    }
+
+    private void SetCommitted(long committed)
+    {
+        _term.Committed = committed;
+        _copy.CommittedSeen = committed;
     }
 
     /// <summary>

@@ -70,6 +70,8 @@ internal sealed class WaitingReplies(PrimaryTerm term)
     /// <summary>Releases the replies whose offsets are committed.</summary>
     public void ReleaseCommitted(Instant now)
     {
+        if (_waiting.Count == 0)
+            return;
         bool enough = term.InSync.IsEnough;
         while (_waiting.TryPeek(out PendingReply pending, out (long Offset, long Order) priority) && priority.Offset <= term.Committed)
         {
