@@ -22,11 +22,13 @@ internal sealed class GridNode
     private readonly INodeSettings _settings;
     private readonly NodeEnvironment _environment;
     private readonly ReplicaServices _replicaServices;
+    private readonly Func<KeyspaceRouting> _readRouting;
 
     public GridNode(CopyHost copies, INodeSettings settings, NodeEnvironment environment)
     {
         _settings = settings;
         _environment = environment;
+        _readRouting = () => settings.Current.Routing;
         _replicaServices = new ReplicaServices(
             copies, settings, environment.Now, environment.Background, environment.Journal, environment.Checkpoints);
         Copies = copies;
@@ -65,7 +67,7 @@ internal sealed class GridNode
         {
             NodeOptions options = _settings.Current;
             ShardPrimary primary = new(copy, token, record, options.Primary, Copies.Entropy, output);
-            primary.ServeOnlyOwnKeys(options.ShardCount, _environment.Hash, ReadRouting);
+            primary.ServeOnlyOwnKeys(options.ShardCount, _environment.Hash, _readRouting);
             return primary;
         }
     }
@@ -75,8 +77,6 @@ internal sealed class GridNode
     /// <param name="owner">Reaches the shard's primary.</param>
     /// <param name="turns">Runs one task at a time, in the context that the owner needs.</param>
     public ReplicaHost CreateReplica(int shard, IReplicaOwner owner, TaskScheduler turns) => new(shard, owner, turns, _replicaServices);
-
-    private KeyspaceRouting ReadRouting() => _settings.Current.Routing;
 
     private (int ShardCount, KeyspaceRouting Routing) ReadLayout()
     {

@@ -18,7 +18,7 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
     /// <summary>Gets or sets whether the current step runs on a turn.</summary>
     public bool IsOnTurn { get; set; }
 
-    public bool HasDeferred => _deferred.Count > 0;
+    public bool HasDeferred { get; private set; }
 
     /// <summary>Why the primary has stepped down. Set on a turn, after all earlier effects.</summary>
     public string? DownReason { get; private set; }
@@ -35,13 +35,14 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
     {
         while (_deferred.TryDequeue(out Action? effect))
             effect();
+        HasDeferred = false;
     }
 
     public void Send(string silo, long attach, PooledBuffer item)
     {
         if (IsOnTurn)
             owner.Send(silo, attach, item);
-        else if (_deferred.Count == 0 && owner.TrySendInline(silo, attach, item))
+        else if (!HasDeferred && owner.TrySendInline(silo, attach, item))
             _hasSentInline = true;
         else
             SendOnTurn(silo, attach, item);
@@ -104,6 +105,7 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
         }
 
         _deferred.Enqueue(effect);
+        HasDeferred = true;
         if (_deferred.Count == 1)
             requestTurn();
     }

@@ -23,11 +23,11 @@ internal sealed partial class ShardHost
     /// <param name="arrivedAt">A time after the commands arrived. It can save reading the clock for each shard.</param>
     public void RunDirectly<T>(Func<ShardPrimary, T, Instant, bool> step, T argument, Instant arrivedAt)
     {
-        if (_worker.Parked.IsBlocked || Copy.Gate.IsHeldByCurrentThread || !(Copy.Gate.TryEnter() || WaitForLock()))
+        if (_parked.IsBlocked || Copy.Gate.IsHeldByCurrentThread || !(Copy.Gate.TryEnter() || WaitForLock()))
             return;
         try
         {
-            if (!_worker.Parked.IsBlocked && !_effects.HasDeferred && Volatile.Read(ref _changedOptions) is null)
+            if (!_parked.IsBlocked && !_effects.HasDeferred && Volatile.Read(ref _changedOptions) is null)
                 RunLocked(step, argument, Primary.AcceptsEarlierTime ? arrivedAt : _scheduling.Now());
         }
         finally

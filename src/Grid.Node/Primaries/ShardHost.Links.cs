@@ -62,4 +62,36 @@ internal sealed partial class ShardHost : IFlushable
             FailLink(silo, attach, failure.Message);
         }
     }
+
+    /// <summary>Reports an item that its link accepted immediately. The owner calls this from its send methods.</summary>
+    public void NoteSent(string silo, long attach)
+    {
+        _taken.Add(silo, attach);
+        _hasTaken = true;
+    }
+
+    /// <summary>Reports an item that its link accepted later. The next step delivers it, so heartbeats continue during a long call.</summary>
+    public void NoteSentLater(string silo, long attach)
+    {
+        _sentLater.Enqueue((silo, attach));
+        Interlocked.Increment(ref _sentLaterCount);
+        RequestTurn();
+    }
+
+    /// <summary>Reports the items that the links have accepted. This may send more items, up to a limit per step.</summary>
+    private void ReportTaken(Instant now)
+    {
+        while (Volatile.Read(ref _sentLaterCount) > 0 && _sentLater.TryDequeue(out (string Silo, long Attach) item))
+        {
+            Interlocked.Decrement(ref _sentLaterCount);
+            NoteSent(item.Silo, item.Attach);
+        }
+
+        _hasTaken = _taken.Announce((Primary, Now: now), static (step, silo, attach) => step.Primary.OnSent(silo, attach, step.Now));
+        if (_hasTaken && !_isReportScheduled)
+        {
+            _isReportScheduled = true;
+            Post(static (_, host, _) => host._isReportScheduled = false, this);
+        }
+    }
 }

@@ -37,6 +37,7 @@ internal sealed partial class ShardHost
     private readonly ShardScheduling _scheduling;
     private readonly ShardEffects _effects;
     private readonly ShardInbox _inbox;
+    private readonly ParkedSteps _parked = new();
     private readonly ShardWorker _worker;
     private readonly ConcurrentQueue<(string Silo, long Attach)> _sentLater = new();
 
@@ -50,7 +51,9 @@ internal sealed partial class ShardHost
 
     // Guarded by the copy's lock.
     private readonly TakenItems _taken = new();
+    private bool _hasTaken;
     private bool _isReportScheduled;
+    private bool? _isIdle;
 
     /// <summary>An exception thrown outside a turn, which ends the term on the next turn.</summary>
     private Exception? _internalError;
@@ -62,7 +65,7 @@ internal sealed partial class ShardHost
         (Copy, _owner, _scheduling) = (copy, owner, scheduling);
         _effects = new ShardEffects(owner, RequestTurn);
         _inbox = new ShardInbox(ScheduleInbox);
-        _worker = new ShardWorker(this, scheduling);
+        _worker = new ShardWorker(this, _parked, scheduling);
         Primary = createPrimary(_effects);
         Primary.CommandHost = commands with { Thread = _worker };
     }
@@ -73,7 +76,7 @@ internal sealed partial class ShardHost
     public ShardPrimary Primary { get; }
 
     /// <summary>Whether a step would be parked, because of a long call. Read this on a turn.</summary>
-    public bool IsBlocked => _worker.Parked is { IsBlocked: true, IsRunning: false };
+    public bool IsBlocked => _parked is { IsBlocked: true, IsRunning: false };
 
     /// <summary>Whether a step has thrown outside a turn. Read this under the lock.</summary>
     internal bool HasInternalError => _internalError is not null;
@@ -186,27 +189,16 @@ internal sealed partial class ShardHost
         });
     }
 
-    /// <summary>Reports an item that its link accepted immediately. The owner calls this from its send methods.</summary>
-    public void NoteSent(string silo, long attach) => _taken.Add(silo, attach);
-
-    /// <summary>Reports an item that its link accepted later. The next step delivers it, so heartbeats continue during a long call.</summary>
-    public void NoteSentLater(string silo, long attach)
-    {
-        _sentLater.Enqueue((silo, attach));
-        Interlocked.Increment(ref _sentLaterCount);
-        RequestTurn();
-    }
-
     /// <summary>Runs a step on the calling thread without waiting for the lock.</summary>
     /// <returns>False if the shard is busy or the step declined; the caller then leaves the step to a turn.</returns>
     public bool TryInline<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
         where T : allows ref struct
     {
-        if (_worker.Parked.IsBlocked || !TryEnterLock())
+        if (_parked.IsBlocked || !TryEnterLock())
             return false;
         try
         {
-            return !_worker.Parked.IsBlocked && !_effects.HasDeferred && RunLocked(step, argument);
+            return !_parked.IsBlocked && !_effects.HasDeferred && RunLocked(step, argument);
         }
         finally
         {
@@ -290,7 +282,7 @@ internal sealed partial class ShardHost
     /// <returns>False if the caller must also deliver the event as an ordinary step, so it must be harmless to deliver it twice.</returns>
     private bool TryDuringCall<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
     {
-        if (!_worker.Parked.IsBlocked)
+        if (!_parked.IsBlocked)
             return false;
         if (!TryEnterLock())
         {
@@ -344,7 +336,7 @@ internal sealed partial class ShardHost
 
     private void Park(Action retry)
     {
-        if (!_worker.Parked.TryPark(retry))
+        if (!_parked.TryPark(retry))
             retry();
     }
 
@@ -367,23 +359,14 @@ internal sealed partial class ShardHost
         }
     }
 
-    /// <summary>Reports the items that the links have accepted. This may send more items, up to a limit per step.</summary>
     private void EndStep(Instant now)
     {
-        while (Volatile.Read(ref _sentLaterCount) > 0 && _sentLater.TryDequeue(out (string Silo, long Attach) item))
-        {
-            Interlocked.Decrement(ref _sentLaterCount);
-            _taken.Add(item.Silo, item.Attach);
-        }
-
-        bool hasMore = _taken.Announce((Primary, Now: now), static (step, silo, attach) => step.Primary.OnSent(silo, attach, step.Now));
-        if (hasMore && !_isReportScheduled)
-        {
-            _isReportScheduled = true;
-            Post(static (_, host, _) => host._isReportScheduled = false, this);
-        }
-
-        _owner.SetIdle(Primary.Rests);
+        if (_hasTaken || Volatile.Read(ref _sentLaterCount) > 0)
+            ReportTaken(now);
+        bool isIdle = Primary.Rests;
+        if (isIdle != _isIdle)
+            _owner.SetIdle(isIdle);
+        _isIdle = isIdle;
         _worker.StartIfYielded();
     }
 

@@ -12,17 +12,15 @@ namespace Grid.Node.Primaries;
 /// nothing waits for that lock. The call's transaction is still open, however, so the shard is blocked: its steps are parked, except for
 /// the upkeep steps that <see cref="ShardPrimary"/> allows during a call.
 /// </para>
-/// <para>Guarded by the copy's lock, except for <see cref="Parked"/> and <see cref="AddUpkeep"/>.</para>
+/// <para>Guarded by the copy's lock, except for <see cref="AddUpkeep"/>.</para>
 /// </remarks>
-internal sealed class ShardWorker(ShardHost host, ShardScheduling scheduling) : ICallThread, IThreadPoolWorkItem
+internal sealed class ShardWorker(ShardHost host, ParkedSteps parked, ShardScheduling scheduling) : ICallThread, IThreadPoolWorkItem
 {
     private readonly ConcurrentQueue<Action<ShardPrimary, Instant>> _upkeep = new();
     private CallSlice _slice = new(scheduling);
     private Action? _abortCall;
     private bool _hasYielded;
     private bool _isRunning;
-
-    public ParkedSteps Parked { get; } = new();
 
     public bool IsShared => !_isRunning;
 
@@ -38,7 +36,7 @@ internal sealed class ShardWorker(ShardHost host, ShardScheduling scheduling) : 
     /// <summary>Schedules the worker if a call has yielded, unless the shard is blocked.</summary>
     public void StartIfYielded()
     {
-        if (_hasYielded && Parked.TryBlock())
+        if (_hasYielded && parked.TryBlock())
             scheduling.Workers.Queue(this);
     }
 
@@ -91,7 +89,7 @@ internal sealed class ShardWorker(ShardHost host, ShardScheduling scheduling) : 
         finally
         {
             _isRunning = false;
-            if (Parked.TryUnblock())
+            if (parked.TryUnblock())
                 StartIfYielded();
             else
                 ScheduleParked();
@@ -110,7 +108,7 @@ internal sealed class ShardWorker(ShardHost host, ShardScheduling scheduling) : 
     {
         try
         {
-            Parked.RunAll();
+            parked.RunAll();
         }
         catch
         {

@@ -143,23 +143,22 @@ internal sealed class DirectRun
             if (host is null || !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
                 continue;
             target.Host = host;
-            target.Hash = commands[i].Hash;
             if (commands[i].Kind == OperationKind.Set)
                 host.Copy.Log.PrefetchEnd(commands[i].End - commands[i].Start);
         }
 
         if (targets.Length > 1)
-            Prefetch(targets);
+            Prefetch(commands, targets);
     }
 
     /// <summary>Keep these loops short: the CPU overlaps address translations only if they are close together.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static void Prefetch(ReadOnlySpan<Target> targets)
+    private static void Prefetch(ReadOnlySpan<DirectCommand> commands, ReadOnlySpan<Target> targets)
     {
-        foreach (ref readonly Target target in targets)
-            target.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in target.Hash));
-        foreach (ref readonly Target target in targets)
-            target.Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in target.Hash));
+        for (int i = 0; i < targets.Length; i++)
+            targets[i].Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in commands[i].Hash));
+        for (int i = 0; i < targets.Length; i++)
+            targets[i].Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in commands[i].Hash));
     }
 
     private bool TryGet(ShardHost host, Instant now)
@@ -167,8 +166,9 @@ internal sealed class DirectRun
         ref Target target = ref _targets[_answered];
         if (_hasStepped && !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
             return false;
-        ReadOnlySpan<byte> key = _window.KeyOf(_window.Commands[_answered]);
-        OperationStatus status = LeasedRead.Find(host.Copy, target.Keyspace, _backed, key, target.Hash, now, out SharedEntry entry);
+        ref readonly DirectCommand command = ref _window.Commands[_answered];
+        ReadOnlySpan<byte> key = _window.KeyOf(command);
+        OperationStatus status = LeasedRead.Find(host.Copy, target.Keyspace, _backed, key, command.Hash, now, out SharedEntry entry);
         if (status == DirectReadReader.Declined)
             return false;
         int start = _replies.Buffer.Length;
@@ -180,7 +180,7 @@ internal sealed class DirectRun
             return false;
         }
 
-        target.Keyspace?.CountSharedRead(target.Hash, isFound);
+        target.Keyspace?.CountSharedRead(command.Hash, isFound);
         NoteReply(start, status);
         return true;
     }
@@ -247,8 +247,8 @@ internal sealed class DirectRun
         if (command.Kind != OperationKind.Set || _plainRouting is null)
             return false;
         _unconfirmed = 1;
-        ulong hash = _targets[_answered].Hash;
-        bool isSet = primary.TrySetDirectly(_plainRouting, _window.Keyspace, _window.KeyOf(command), hash, _window.ValueOf(command), now);
+        ReadOnlySpan<byte> key = _window.KeyOf(command);
+        bool isSet = primary.TrySetDirectly(_plainRouting, _window.Keyspace, key, command.Hash, _window.ValueOf(command), now);
         if (isSet)
             Reply(OperationKind.Set, default, count: 1);
         _unconfirmed = 0;
@@ -290,7 +290,6 @@ internal sealed class DirectRun
         /// <summary>The host of the command's shard, or null if the command is declined.</summary>
         public ShardHost? Host;
         public Keyspace? Keyspace;
-        public ulong Hash;
         public OperationStatus Status;
     }
 }
