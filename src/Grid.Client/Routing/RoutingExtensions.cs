@@ -8,9 +8,18 @@ internal static class RoutingExtensions
 {
     /// <summary>Returns the shard of a key in a keyspace.</summary>
     public static int ShardOf(this KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, int shardCount) =>
-        routing.HomeOf(keyspace) is not KeyspaceRoute.ByKey and var home
-            ? home
-            : ShardHash.Shard(routing.RoutedPartOf(keyspace, key), shardCount);
+        routing.ShardOf(keyspace, key, shardCount, keyHash: null);
+
+    /// <summary>The same for a caller that may already have the XxHash3 of the whole key.</summary>
+    public static int ShardOf(this KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, int shardCount, ulong? keyHash)
+    {
+        if (routing.HomeOf(keyspace) is not KeyspaceRoute.ByKey and var home)
+            return home;
+        ReadOnlySpan<byte> routed = routing.RoutedPartOf(keyspace, key);
+        return keyHash is { } known && routed.Length == key.Length && !HashTag.TryGet(key, out _)
+            ? ShardHash.ShardOfHash(known, shardCount)
+            : ShardHash.Shard(routed, shardCount);
+    }
 
     /// <summary>Returns the shard of a key in the keyspace that has this placement.</summary>
     public static int ShardOf(this KeyPlacement placement, ReadOnlySpan<byte> key, int shardCount) =>

@@ -56,9 +56,7 @@ internal sealed class RespCalls(
 
     /// <inheritdoc cref="IRespData.ShardOf(KeyspaceRouting, string, ReadOnlySpan{byte}, ulong)"/>
     public int ShardOf(KeyspaceRouting used, string keyspace, ReadOnlySpan<byte> key, ulong hash) =>
-        !used.IsSingleShard(keyspace) && used.RoutedPartOf(keyspace, key).Length == key.Length && !HashTag.TryGet(key, out _)
-            ? ShardHash.ShardOfHash(hash, dispatcher.ShardCount)
-            : used.ShardOf(keyspace, key, dispatcher.ShardCount);
+        used.ShardOf(keyspace, key, dispatcher.ShardCount, hash);
 
     /// <inheritdoc cref="IRespData.ShardsOf"/>
     public int[] ShardsOf(string keyspace) =>
