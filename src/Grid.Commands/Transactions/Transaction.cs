@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Storage;
@@ -114,6 +115,8 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
 
     /// <summary>Returns the entry for a key, whether or not it exists. The same key always gives the same instance.</summary>
     /// <exception cref="CommandException">The key is invalid, or its shard cannot be used.</exception>
+    /// <remarks>Inlined, it would be compiled again for every command.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public Entry Open(string keyspace, ReadOnlySpan<byte> key)
     {
         ulong hash = KeyHash.Compute(key);

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Grid.Formats.Buffers;
@@ -46,6 +47,7 @@ internal sealed class BytePool : ArrayPool<byte>
         minimumLength is <= MaxSharedBytes or > MaxPooledBytes ? Shared.Rent(minimumLength) : RentLarge(minimumLength);
 
     /// <inheritdoc/>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public override void Return(byte[] array, bool clearArray = false)
     {
         if (array.Length is <= MaxSharedBytes or > MaxPooledBytes)

@@ -59,6 +59,7 @@ internal static class Xxh3
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Hash(ReadOnlySpan<byte> input) => input.Length is >= MinKeyBytes and <= MaxKeyBytes ? HashKey(input) : HashOther(input);
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private static ulong HashOther(ReadOnlySpan<byte> input) =>
         input.Length > MaxShortBytes && Avx2.IsSupported ? HashLong(input) : XxHash3.HashToUInt64(input);
 
