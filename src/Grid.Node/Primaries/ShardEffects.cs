@@ -18,6 +18,7 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
     /// <summary>Gets or sets whether the current step runs on a turn.</summary>
     public bool IsOnTurn { get; set; }
 
+    /// <summary>Whether effects wait for a turn. Every step checks this, and asking the queue would cost a cache miss.</summary>
     public bool HasDeferred { get; private set; }
 
     /// <summary>Why the primary has stepped down. Set on a turn, after all earlier effects.</summary>

@@ -51,8 +51,10 @@ internal sealed partial class ShardHost
 
     // Guarded by the copy's lock.
     private readonly TakenItems _taken = new();
-    private bool _hasTaken;
     private bool _isReportScheduled;
+
+    // Also guarded. They repeat the state of _taken and of the owner, which would cost every step a cache miss each.
+    private bool _hasTaken;
     private bool? _isIdle;
 
     /// <summary>An exception thrown outside a turn, which ends the term on the next turn.</summary>

@@ -25,7 +25,8 @@ internal sealed class LocalPlacement(CopyHost host)
         return current;
     }
 
-    /// <summary>Reads the placement and returns a number that increases with every change. Of a shard's size, only 0 matters.</summary>
+    /// <summary>Reads the placement and returns a number that increases with every change.</summary>
+    /// <remarks>The size of a shard counts as changed only when the shard becomes empty or gets its first data.</remarks>
     public long ReadRevision()
     {
         Read();

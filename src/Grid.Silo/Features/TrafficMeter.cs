@@ -16,7 +16,7 @@ internal sealed class TrafficMeter(IServiceProvider services, GridSettings setti
         ReadPrimaries(),
         (long)Environment.CpuUsage.TotalTime.TotalMilliseconds / Environment.ProcessorCount);
 
-    /// <summary>Leaves out statistics, of which one INFO requests a thousand.</summary>
+    /// <summary>Leaves out requests for statistics. One INFO command makes one for each database and shard.</summary>
     private long ReadPrimaries()
     {
         OperationSnapshot executed = operations.Snapshot();
