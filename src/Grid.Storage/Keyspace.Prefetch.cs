@@ -9,8 +9,8 @@ namespace Grid.Storage;
 /// <remarks>These methods may read torn data, so every access is bounds-checked. A wrong hint only fetches the wrong cache line.</remarks>
 public sealed unsafe partial class Keyspace
 {
-    /// <summary>The number of cache lines of a record that a hint fetches.</summary>
-    private const int PrefetchedLines = 3;
+    /// <summary>Even a small record often crosses a cache line.</summary>
+    private const int MinPrefetchedLines = 2;
 
     /// <summary>Like <see cref="PrefetchSlot"/> for each hash, but callable from any thread.</summary>
     internal void PrefetchSlotsShared(ReadOnlySpan<ulong> hashes)
@@ -31,10 +31,11 @@ public sealed unsafe partial class Keyspace
     /// <summary>Like <see cref="PrefetchRecord"/> for each hash, but callable from any thread.</summary>
     internal void PrefetchRecordsShared(ReadOnlySpan<ulong> hashes)
     {
-        if (Volatile.Read(ref _contents)?.Index.Directory is not { Length: > 0 } directory)
+        if (Volatile.Read(ref _contents) is not { Index.Directory: { Length: > 0 } directory } contents)
             return;
         Slab[] slabs = _store.Pool.SharedSlabs;
         int directoryDepth = BitOperations.Log2((uint)directory.Length);
+        int lines = Math.Max(contents.Heap.PrefetchedLines, MinPrefetchedLines);
         foreach (ulong hash in hashes)
         {
             ulong entry = directory[HashIndex.DirectoryIndex(hash, directoryDepth)];
@@ -47,7 +48,7 @@ public sealed unsafe partial class Keyspace
             while (at < words.Length - 1 && words[at] != 0 && Segment.TagOf(words[at]) < tag)
                 at++;
             if (Segment.TagOf(words[at]) == tag)
-                Prefetch(slabs, words[at] & Segment.AddressMask, PrefetchedLines);
+                Prefetch(slabs, words[at] & Segment.AddressMask, lines);
         }
     }
 

@@ -20,11 +20,11 @@ public sealed partial class Keyspace
 {
     private readonly ShardStore _store;
     private readonly SequenceStripes _stripes = new();
-    private readonly SharedCounters _sharedCounters = new();
     private readonly int _keyBytesMax;
     private readonly int _valueBytesMax;
     private readonly int _freeSlotsDivisor;
     private KeyspaceContents? _contents;
+    private SharedCounters _sharedCounters;
     private long _hits;
     private long _misses;
     private long _expired;

@@ -3,17 +3,18 @@ using System.Runtime.CompilerServices;
 namespace Grid.Storage;
 
 /// <summary>Lazily allocated hit and miss counters for concurrent lookups, striped across cache lines.</summary>
-internal sealed class SharedCounters
+/// <remarks>A mutable struct, which saves each read a cache miss. Do not copy it.</remarks>
+internal struct SharedCounters
 {
     private const int Stripes = 4;
     private const int StrideLongs = 16;
     private long[]? _counters;
 
-    public long Hits => Sum(0);
+    public readonly long Hits => Sum(0);
 
-    public long Misses => Sum(1);
+    public readonly long Misses => Sum(1);
 
-    public long MemoryBytes => (_counters?.Length ?? 0) * sizeof(long);
+    public readonly long MemoryBytes => (_counters?.Length ?? 0) * sizeof(long);
 
     public void Count(bool hit)
     {
@@ -29,7 +30,7 @@ internal sealed class SharedCounters
         return Interlocked.CompareExchange(ref _counters, made, null) ?? made;
     }
 
-    private long Sum(int which)
+    private readonly long Sum(int which)
     {
         long sum = 0;
         if (_counters is { } counters)

@@ -28,14 +28,15 @@ internal sealed unsafe partial class RecordHeap(PagePool pool)
     private int _pageCount;
     private int _freePage = None;
 
-    /// <summary>The number of cache lines to prefetch for an average slot. The hardware prefetcher handles longer records.</summary>
-    private int _linesOfSlot = 1;
-
     /// <summary>The total size of the pages, in bytes.</summary>
     public long PageBytes { get; private set; }
 
     /// <summary>The total size of the occupied slots, in bytes.</summary>
     public long UsedBytes { get; private set; }
+
+    /// <summary>The number of cache lines to prefetch for an average slot. The hardware prefetcher handles longer records.</summary>
+    /// <remarks>It is only a hint, so any thread can read it.</remarks>
+    public int PrefetchedLines { get; private set; } = 1;
 
     /// <summary>The size of the page and array tables, in bytes.</summary>
     public long TableBytes => ((long)_pages.Length * sizeof(PageState)) + ((long)_classes.Length * Unsafe.SizeOf<ClassState>()) + LargeTableBytes;
@@ -59,7 +60,7 @@ internal sealed unsafe partial class RecordHeap(PagePool pool)
         if (!Sse.IsSupported || (address & LargeBit) != 0)
             return;
         byte* slot = pool.At(address);
-        for (int line = 0; line < _linesOfSlot; line++)
+        for (int line = 0; line < PrefetchedLines; line++)
             Sse.Prefetch0(slot + (line * CacheLineBytes));
     }
 
@@ -71,7 +72,7 @@ internal sealed unsafe partial class RecordHeap(PagePool pool)
             return;
         byte* slot = pool.At(address);
         int lines = Math.Min(2 + (new Record(ref *slot).Length / CacheLineBytes), CopiedLinesMax);
-        CacheHints.Prefetch(slot + (_linesOfSlot * CacheLineBytes), lines - _linesOfSlot);
+        CacheHints.Prefetch(slot + (PrefetchedLines * CacheLineBytes), lines - PrefetchedLines);
     }
 
     /// <summary>Allocates an uninitialized slot of the size class.</summary>
@@ -233,7 +234,7 @@ internal sealed unsafe partial class RecordHeap(PagePool pool)
         _classes[sizeClass].Slots += capacity;
         PageBytes += 1L << log2;
         Pages++;
-        _linesOfSlot = LinesOfSlot();
+        PrefetchedLines = LinesOfSlot();
         return page;
     }
 
