@@ -16,7 +16,7 @@ namespace Grid.Replication.Primary;
 /// <param name="links">The primary's links.</param>
 internal sealed class LogRetention(MutationLog log, LinkTable links)
 {
-    /// <summary>The size of a backlog without readers, until a tick empties it.</summary>
+    /// <summary>The size of a backlog without readers. Keeping the chunk that is being filled avoids renting one on every tick.</summary>
     private const long UnreadBacklogBytes = PagePool.BlockBytes;
 
     private readonly Dictionary<string, long> _budgets = [];
@@ -35,8 +35,11 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     /// <summary>Whether the log exceeds the backlog size plus the allowance for uncommitted or pinned mutations.</summary>
     public bool IsCrowded => log.Bytes > CrowdedAbove;
 
-    /// <summary>Whether the next mutation must be stored. Otherwise, the log is empty, and the next tick would drop it unread.</summary>
+    /// <summary>Whether the next mutation must be stored. Otherwise, the log is empty, and nothing could read the mutation.</summary>
     public bool NeedsMutations => log.FirstOffset <= log.EndOffset || HasReaders;
+
+    /// <summary>Whether the next tick empties a log without readers, because a write has come that an empty log need not store.</summary>
+    public bool ShouldEmpty { get; set; }
 
     private bool HasReaders => !links.IsEmpty || log.Hold is not null || log.Readers.Exist(log.FirstOffset);
 
@@ -74,12 +77,13 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
         Trim(committed);
 
         // A small log that still has every mutation of the shard is kept.
-        if (log.FirstOffset > 1 && !HasReaders)
+        if (ShouldEmpty && log.FirstOffset > 1 && !HasReaders)
         {
             log.EndChunk();
             log.DropBefore(committed + 1, bytesKept: 0);
         }
 
+        ShouldEmpty = false;
         long tooOld = _age.Note(nowMs, log.EndOffset, Options.BacklogMsMax);
         if (tooOld + 1 >= log.FirstOffset)
             log.Older = null;

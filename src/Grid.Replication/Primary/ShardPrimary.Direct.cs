@@ -72,6 +72,7 @@ public sealed partial class ShardPrimary
         bool isLogged = _retention.NeedsMutations;
         if (!_executor.PlainSets.TryExecute(found, key, hash, value, isLogged))
             return false;
+        _retention.ShouldEmpty = isLogged;
 
         // With an empty log and no readers, nothing waits for a commit.
         if (isLogged)

@@ -88,6 +88,7 @@ public sealed class UnloggedSetTests
         rig.Do(WriteDurability.Primary, Op.Set("large", new string('v', 2 * PagePool.BlockBytes)));
         if (rig.Writing is not null)
             rig.RecordLands();
+        Set(rig, "first", "0");
         rig.Wait(50);
         Assert.Equal(0, rig.Copy.Log.Bytes);
         return rig;
