@@ -53,9 +53,8 @@ internal sealed partial class ShardHost
     private readonly TakenItems _taken = new();
     private bool _isReportScheduled;
 
-    // Also guarded. They repeat the state of _taken and of the owner, which would cost every step a cache miss each.
+    /// <summary>Whether <see cref="_taken"/> has items, which every step checks. Asking it would cost a cache miss.</summary>
     private bool _hasTaken;
-    private bool? _isIdle;
 
     /// <summary>An exception thrown outside a turn, which ends the term on the next turn.</summary>
     private Exception? _internalError;
@@ -365,10 +364,7 @@ internal sealed partial class ShardHost
     {
         if (_hasTaken || Volatile.Read(ref _sentLaterCount) > 0)
             ReportTaken(now);
-        bool isIdle = Primary.Rests;
-        if (isIdle != _isIdle)
-            _owner.SetIdle(isIdle);
-        _isIdle = isIdle;
+        _owner.SetIdle(Primary.Rests);
         _worker.StartIfYielded();
     }
 
