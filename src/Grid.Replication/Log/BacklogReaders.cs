@@ -28,9 +28,6 @@ internal sealed class BacklogReaders
         return oldest;
     }
 
-    /// <summary>Returns whether a reader may ask for any present or future mutation of a log that starts at an offset.</summary>
-    public bool Exist(long firstOffset) => OldestWanted(firstOffset) != long.MaxValue;
-
     /// <summary>Returns the oldest offset that a reader may ask of a log that starts at <paramref name="firstOffset"/>.</summary>
     public long OldestWanted(long firstOffset) => _newestPosition + 1 >= firstOffset ? firstOffset : _firstUnpersisted;
 }

@@ -159,7 +159,7 @@ public sealed class MutationLog : IDisposable
     internal void Pass(in LogSlice slice)
     {
         if (slice.FirstOffset != EndOffset + 1 || FirstOffset != EndOffset + 1)
-            throw CannotPass(slice.FirstOffset);
+            throw new InvalidOperationException($"The log has {FirstOffset} to {EndOffset}; it cannot skip mutations from {slice.FirstOffset} on.");
         EndOffset += slice.Count;
         FirstOffset = EndOffset + 1;
     }
@@ -308,9 +308,6 @@ public sealed class MutationLog : IDisposable
         FirstOffset = EndOffset + 1;
         Older = null;
     }
-
-    private InvalidOperationException CannotPass(long offset) =>
-        new($"The log has {FirstOffset} to {EndOffset}; it cannot skip mutations from {offset} on.");
 
     /// <summary>Prepends the chunks of a log that ends where this one begins.</summary>
     private void PutInFront(MutationLog older)

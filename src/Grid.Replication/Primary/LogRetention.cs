@@ -35,14 +35,6 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     /// <summary>Whether the log exceeds the backlog size plus the allowance for uncommitted or pinned mutations.</summary>
     public bool IsCrowded => log.Bytes > CrowdedAbove;
 
-    /// <summary>Whether the next mutation must be stored. Otherwise, the log is empty, and nothing could read the mutation.</summary>
-    public bool NeedsMutations => log.FirstOffset <= log.EndOffset || HasReaders;
-
-    /// <summary>Whether the next tick empties a log without readers, because a write has come that an empty log need not store.</summary>
-    public bool ShouldEmpty { get; set; }
-
-    private bool HasReaders => !links.IsEmpty || log.Hold is not null || log.Readers.Exist(log.FirstOffset);
-
     private long CrowdedAbove =>
         Math.Max(Options.BacklogBytesMax, Options.BacklogBudget.MaxCopyBytes) + Math.Min(Options.UncommittedBytesMax, Options.SyncPinBytes);
 
@@ -75,15 +67,6 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
         if (links.IsEmpty && log.Readers.OldestWanted(log.FirstOffset) > log.EndOffset)
             log.EndLargeChunk();
         Trim(committed);
-
-        // A small log that still has every mutation of the shard is kept.
-        if (ShouldEmpty && log.FirstOffset > 1 && !HasReaders)
-        {
-            log.EndChunk();
-            log.DropBefore(committed + 1, bytesKept: 0);
-        }
-
-        ShouldEmpty = false;
         long tooOld = _age.Note(nowMs, log.EndOffset, Options.BacklogMsMax);
         if (tooOld + 1 >= log.FirstOffset)
             log.Older = null;

@@ -1,7 +1,6 @@
 using Grid.Formats.Operations;
 using Grid.Replication.Capacity;
 using Grid.Replication.Copies;
-using Grid.Replication.Log;
 using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
@@ -79,13 +78,6 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
         long offset = Copy.Log.Commit(length, count);
         Copy.Applied = offset;
         return offset;
-    }
-
-    /// <summary>Gives the next offset to an applied mutation that an empty log need not store.</summary>
-    public void PassOffset()
-    {
-        Copy.Log.Pass(new LogSlice { Epoch = Epoch, FirstOffset = LogEnd + 1, Count = 1 });
-        Copy.Applied = LogEnd;
     }
 
     /// <summary>

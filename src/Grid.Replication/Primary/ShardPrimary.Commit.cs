@@ -109,18 +109,13 @@ public sealed partial class ShardPrimary
         long committed = _inSync.HeldByAll(CommitLimit());
         if (committed <= Committed)
             return;
-        SetCommitted(committed);
+        _term.Committed = committed;
+        _copy.CommittedSeen = committed;
         _executor.Entries.ForgetTombstones();
         _replies.ReleaseCommitted(now);
         _replies.ReleaseLeased(now);
         _watchers.Answer(now);
         AdvanceHandOver(now);
-    }
-
-    private void SetCommitted(long committed)
-    {
-        _term.Committed = committed;
-        _copy.CommittedSeen = committed;
     }
 
     /// <summary>

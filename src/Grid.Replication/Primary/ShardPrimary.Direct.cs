@@ -67,19 +67,13 @@ public sealed partial class ShardPrimary
     internal bool TrySetDirectly(
         KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, Instant now)
     {
-        if (_term.Routing() != routing || _executor.Keyspaces.Find(keyspace) is not { } found || !CanCommitAlone(now))
-            return false;
-        bool isLogged = _retention.NeedsMutations;
-        if (!_executor.PlainSets.TryExecute(found, key, hash, value, isLogged))
-            return false;
-        _retention.ShouldEmpty = isLogged;
-
-        // With an empty log and no readers, nothing waits for a commit.
-        if (isLogged)
+        bool isSet = _term.Routing() == routing
+            && _executor.Keyspaces.Find(keyspace) is { } found
+            && CanCommitAlone(now)
+            && _executor.PlainSets.TryExecute(found, key, hash, value);
+        if (isSet)
             AdvanceCommitted(now);
-        else
-            SetCommitted(LogEnd);
-        return true;
+        return isSet;
     }
 
     /// <summary>The checks for admission can start a change of the in-sync set, so the set is checked again after them.</summary>

@@ -60,21 +60,13 @@ internal sealed class PlainSetWriter(PrimaryTerm term, EntryWriter entries, Memo
     }
 
     /// <summary>Executes a set without a session or an expiry. The routing must have only plain keyspaces.</summary>
-    /// <param name="keyspace">The keyspace.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="hash">Its hash.</param>
-    /// <param name="value">The value.</param>
-    /// <param name="isLogged">See <see cref="LogRetention.NeedsMutations"/>. If false, the set only takes an offset in the log.</param>
     /// <returns>False if the set had no effect.</returns>
-    public bool TryExecute(PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, bool isLogged)
+    public bool TryExecute(PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value)
     {
         bool isValid = key.Length <= term.Options.KeyBytesMax
             && value.Length <= Math.Min(term.Options.ValueBytesMax, MemoryLimits.LargeValueBytes);
-        if (!isValid || keyspace.Backing is not null || !HasNoLimitOrLock(keyspace))
-            return false;
-        return isLogged
-            ? entries.AppendSet(keyspace, key, hash, value, expiryUnixMs: 0, origin: default) != PrimaryTerm.NoMemory
-            : TrySetUnlogged(keyspace.Data, key, hash, value);
+        return isValid && keyspace.Backing is null && HasNoLimitOrLock(keyspace)
+            && entries.AppendSet(keyspace, key, hash, value, expiryUnixMs: 0, origin: default) != PrimaryTerm.NoMemory;
     }
 
     /// <summary>Decodes a plain set that is valid.</summary>
@@ -104,22 +96,6 @@ internal sealed class PlainSetWriter(PrimaryTerm term, EntryWriter entries, Memo
 
     private bool HasNoLimitOrLock(PrimaryKeyspace keyspace) =>
         keyspace.Bounds is null && !term.Locks.IsInUse && limits.HasNoPressure && term.LogEnd < EntryVersion.OffsetMax - MaxSets;
-
-    private bool TrySetUnlogged(Keyspace data, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value)
-    {
-        try
-        {
-            data.Set(key, hash, value, expiryMs: 0, EntryVersion.Pack(term.Epoch, term.LogEnd + 1));
-        }
-        catch (OutOfMemoryException)
-        {
-            return false;
-        }
-
-        term.PassOffset();
-        data.TouchWritten(hash);
-        return true;
-    }
 
     /// <summary>Writes sets to the store, and their mutations to reserved space of the log for as long as they fit.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
