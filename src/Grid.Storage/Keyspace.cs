@@ -34,9 +34,7 @@ public sealed partial class Keyspace
     {
         _store = store;
         Id = id;
-
-        // A caller with the same instance finds the keyspace without reading its name. Interning every name would leak memory.
-        Name = string.IsInterned(name) ?? name;
+        Name = name;
         Ordinal = ordinal;
         _keyBytesMax = store.Options.KeyBytesMax;
         _valueBytesMax = store.Options.ValueBytesMax;

@@ -18,8 +18,7 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
     /// <summary>Gets or sets whether the current step runs on a turn.</summary>
     public bool IsOnTurn { get; set; }
 
-    /// <summary>Whether effects wait for a turn. Every step checks this, and asking the queue would cost a cache miss.</summary>
-    public bool HasDeferred { get; private set; }
+    public bool HasDeferred => _deferred.Count > 0;
 
     /// <summary>Why the primary has stepped down. Set on a turn, after all earlier effects.</summary>
     public string? DownReason { get; private set; }
@@ -36,7 +35,6 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
     {
         while (_deferred.TryDequeue(out Action? effect))
             effect();
-        HasDeferred = false;
     }
 
     public void Send(string silo, long attach, PooledBuffer item)
@@ -106,7 +104,6 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
         }
 
         _deferred.Enqueue(effect);
-        HasDeferred = true;
         if (_deferred.Count == 1)
             requestTurn();
     }

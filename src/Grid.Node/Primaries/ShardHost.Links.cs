@@ -64,11 +64,7 @@ internal sealed partial class ShardHost : IFlushable
     }
 
     /// <summary>Reports an item that its link accepted immediately. The owner calls this from its send methods.</summary>
-    public void NoteSent(string silo, long attach)
-    {
-        _taken.Add(silo, attach);
-        _hasTaken = true;
-    }
+    public void NoteSent(string silo, long attach) => _taken.Add(silo, attach);
 
     /// <summary>Reports an item that its link accepted later. The next step delivers it, so heartbeats continue during a long call.</summary>
     public void NoteSentLater(string silo, long attach)
@@ -87,8 +83,8 @@ internal sealed partial class ShardHost : IFlushable
             NoteSent(item.Silo, item.Attach);
         }
 
-        _hasTaken = _taken.Announce((Primary, Now: now), static (step, silo, attach) => step.Primary.OnSent(silo, attach, step.Now));
-        if (_hasTaken && !_isReportScheduled)
+        bool hasMore = _taken.Announce((Primary, Now: now), static (step, silo, attach) => step.Primary.OnSent(silo, attach, step.Now));
+        if (hasMore && !_isReportScheduled)
         {
             _isReportScheduled = true;
             Post(static (_, host, _) => host._isReportScheduled = false, this);

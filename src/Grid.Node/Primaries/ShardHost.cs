@@ -53,9 +53,6 @@ internal sealed partial class ShardHost
     private readonly TakenItems _taken = new();
     private bool _isReportScheduled;
 
-    /// <summary>Whether <see cref="_taken"/> has items, which every step checks. Asking it would cost a cache miss.</summary>
-    private bool _hasTaken;
-
     /// <summary>An exception thrown outside a turn, which ends the term on the next turn.</summary>
     private Exception? _internalError;
 
@@ -362,7 +359,7 @@ internal sealed partial class ShardHost
 
     private void EndStep(Instant now)
     {
-        if (_hasTaken || Volatile.Read(ref _sentLaterCount) > 0)
+        if (!_taken.IsEmpty || Volatile.Read(ref _sentLaterCount) > 0)
             ReportTaken(now);
         _owner.SetIdle(Primary.Rests);
         _worker.StartIfYielded();

@@ -13,6 +13,8 @@ internal sealed class TakenItems
 
     private readonly Queue<(string Silo, long Attach)> _items = new();
 
+    public bool IsEmpty => _items.Count == 0;
+
     /// <summary>Queues an item that was sent synchronously.</summary>
     public void Add(string silo, long attach) => _items.Enqueue((silo, attach));
 

@@ -62,8 +62,8 @@ internal sealed partial class RespServer(
 
     public TimeProvider Time => time;
 
-    /// <summary>The keyspace of each database. The names are interned, so that the stores use the same instances.</summary>
-    public IReadOnlyList<string> Databases { get; } = [.. host.Settings.RespKeyspaces.Select(string.Intern)];
+    /// <summary>The keyspace of each database.</summary>
+    public IReadOnlyList<string> Databases { get; } = host.Settings.RespKeyspaces;
 
     public RespClients Clients { get; } = new();
 
