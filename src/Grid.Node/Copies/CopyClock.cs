@@ -19,7 +19,8 @@ internal sealed partial class CopyClock : IDisposable
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(Ticks.EveryMs);
 
     /// <summary>Up to this many copies are ticked together.</summary>
-    public const int TogetherMax = 64;
+    /// <remarks>Twice the default number of shards, because a silo that takes over a primary keeps its idle replica for a while.</remarks>
+    public const int TogetherMax = 128;
 
     /// <summary>The number of groups when there are more than <see cref="TogetherMax"/> copies.</summary>
     public const int Parts = 5;
