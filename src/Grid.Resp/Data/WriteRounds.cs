@@ -75,7 +75,8 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
                 return;
         }
 
-        _work.QueueShort(this);
+        // The replies of the ending round leave first, so that their clients work while the next round executes.
+        _work.QueueSending(this);
     }
 
     public void Queue(IThreadPoolWorkItem work) => _work.Queue(work);

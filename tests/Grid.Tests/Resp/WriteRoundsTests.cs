@@ -16,6 +16,7 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     private readonly SimulatedCluster _cluster = new(seed: 1, shards: 32);
     private readonly WriteRounds _rounds;
     private readonly ShardPipeline[] _pipelines;
+    private int _queuedBehindReplies;
 
     public WriteRoundsTests()
     {
@@ -45,6 +46,18 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
         Respond(29);
         Assert.False(TrySend());
         Respond(30);
+        Assert.True(TrySend());
+    }
+
+    [Fact]
+    public void A_delayed_round_is_queued_behind_the_replies_of_the_previous_one()
+    {
+        Write(32);
+        Assert.True(TrySend());
+        Write(1);
+        Assert.Equal(0, _queuedBehindReplies);
+        Respond(32);
+        Assert.Equal(1, _queuedBehindReplies);
         Assert.True(TrySend());
     }
 
@@ -126,6 +139,12 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     }
 
     void IWorkQueue.Queue(IThreadPoolWorkItem work) => _queued.Enqueue(work);
+
+    void IWorkQueue.QueueSending(IThreadPoolWorkItem work)
+    {
+        _queuedBehindReplies++;
+        _queued.Enqueue(work);
+    }
 
     private void Write(int shards)
     {
