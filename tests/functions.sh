@@ -19,9 +19,11 @@ run_idle_tests() {
     # With autogroups, Linux divides the CPU among sessions first, so lower the session too.
     echo 19 2>/dev/null >/proc/self/autogroup
     chrt --idle --pid 0 "$BASHPID"
+
+    # This uses one CPU, so it would leave the other one idle at the end.
+    check_site
     run_tests mutants tests/Grid.Mutants.Tests -p:VSTestBlameHangTimeout=40m
     run_tests computing tests/Grid.Tests -p:VSTestBlameHangTimeout=40m --filter "${only:1}"
-    check_site
 }
 
 # Builds the documentation site, which fails on a broken link.

@@ -17,8 +17,9 @@ public sealed class ImageApp : IDisposable
     /// </summary>
     private static readonly string[] RarelyUsed =
     [
-        "Npgsql", "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Orleans.Clustering.AdoNet", "Orleans.Persistence.AdoNet",
-        "Orleans.Transactions", "Polly", "RESPite", "StackExchange.Redis",
+        "Grid.DurableStreams", "Grid.WorkQueues", "Newtonsoft.Json", "Npgsql", "OpenTelemetry.Exporter.OpenTelemetryProtocol",
+        "Orleans.Clustering.AdoNet", "Orleans.Persistence.AdoNet", "Orleans.Reminders", "Orleans.Transactions", "Polly", "RESPite",
+        "StackExchange.Redis", "ZstdSharp",
     ];
 
     private static readonly TemporaryDirectory Home = new();
