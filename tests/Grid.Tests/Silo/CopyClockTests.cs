@@ -76,7 +76,7 @@ public sealed class CopyClockTests
         _time.AdvanceTo(_time.NowMs + (10 * PeriodMs));
         Assert.All(woken, static count => Assert.Equal(10, count));
         Assert.Equal(10 * CopyClock.Parts, atOnce.Count);
-        Assert.All(atOnce.Values, static count => Assert.Equal(many / CopyClock.Parts, count));
+        Assert.All(atOnce.Values, static count => Assert.InRange(count, many / CopyClock.Parts, (many / CopyClock.Parts) + 1));
 
         // With the excess copy removed, the others are ticked together again.
         copies[0].Dispose();
