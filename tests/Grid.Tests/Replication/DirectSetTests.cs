@@ -1,0 +1,65 @@
+using System.Text;
+using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
+using Grid.Replication.Primary;
+using Grid.Storage;
+using Grid.Tests.Replication.Rigs;
+using Xunit;
+
+namespace Grid.Tests.Replication;
+
+/// <summary>Tests that a direct set is committed, and reaches a watcher.</summary>
+public sealed class DirectSetTests
+{
+    private static readonly PrimaryOptions Options = new() { Replicas = 1 };
+
+    [Fact]
+    public void A_set_without_readers_is_committed_with_the_next_version()
+    {
+        PrimaryRig rig = StartWithTrimmedLog();
+        long offset = rig.Core.LogEnd + 1;
+
+        Set(rig, "a", "1");
+
+        Assert.Equal([offset, offset, offset, offset], [rig.Core.LogEnd, rig.Core.Committed, rig.Copy.Applied, rig.Copy.CommittedSeen]);
+        Assert.Equal(EntryVersion.Pack(rig.Core.Epoch, offset), rig.Copy.Store.LastVersion);
+        Assert.True(rig.Copy.Log.Holds(offset));
+    }
+
+    [Fact]
+    public void A_waiting_watcher_receives_the_next_set()
+    {
+        PrimaryRig rig = StartWithTrimmedLog();
+        Set(rig, "a", "1");
+        ChangeWatcher watcher = new();
+        watcher.Ask(rig);
+        Ticket poll = watcher.Begin(rig);
+
+        Set(rig, "b", "2");
+
+        Assert.False(poll.IsWaiting);
+        Assert.False(watcher.Read(poll)!.Missed);
+        Assert.Equal(EntryVersion.Pack(rig.Core.Epoch, rig.Core.LogEnd), watcher.Next);
+    }
+
+    private static PrimaryRig StartWithTrimmedLog()
+    {
+        PrimaryRig rig = new(Options);
+        rig.Do(WriteDurability.Primary, Op.Set("large", new string('v', 2 * PagePool.BlockBytes)));
+        if (rig.Writing is not null)
+            rig.RecordLands();
+        Set(rig, "first", "0");
+        rig.Wait(50);
+        Assert.True(rig.Copy.Log.FirstOffset > 1);
+        return rig;
+    }
+
+    private static void Set(PrimaryRig rig, string key, string value)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(key);
+        string keyspace = rig.Copy.Store.Keyspaces.Single().Name;
+        Assert.True(rig.Core.AcceptsDirectOperations(rig.Now));
+        Assert.True(
+            rig.Core.TrySetDirectly(KeyspaceRouting.Initial, keyspace, bytes, KeyHash.Compute(bytes), Encoding.UTF8.GetBytes(value), rig.Now));
+    }
+}
