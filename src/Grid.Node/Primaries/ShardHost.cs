@@ -188,7 +188,7 @@ internal sealed partial class ShardHost
     }
 
     /// <summary>Runs a step on the calling thread without waiting for the lock.</summary>
-    /// <returns>False if the shard is busy or the step declined; the caller then leaves the step to a turn.</returns>
+    /// <returns>False if the term hasn't started, the shard is busy or the step declined; the caller then leaves the step to a turn.</returns>
     public bool TryInline<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
         where T : allows ref struct
     {
@@ -196,7 +196,7 @@ internal sealed partial class ShardHost
             return false;
         try
         {
-            return !_parked.IsBlocked && !_effects.HasDeferred && RunLocked(step, argument);
+            return !_parked.IsBlocked && !_effects.HasDeferred && Primary.HasStarted && RunLocked(step, argument);
         }
         finally
         {

@@ -85,6 +85,9 @@ public sealed partial class ShardPrimary
     /// <summary>Whether the term is over. After that, calls have no effect.</summary>
     public bool IsDown => _down;
 
+    /// <summary>Whether <see cref="Start"/> has run. Until then, the primary knows no live silo and has not applied its tail.</summary>
+    internal bool HasStarted => _term.EpochStart > 0;
+
     /// <summary>
     /// Starts the term. Applies the adopted tail and appends the barrier. The tail stays uncommitted until the in-sync set acknowledges it
     /// in this epoch.

@@ -161,6 +161,18 @@ public sealed class ShardHostTests
         Assert.Equal(OperationStatus.Ok, receiver.Replies[1].Only.Status);
     }
 
+    /// <summary>The clock can reach a host as soon as it exists. A tick would find no live silo, and remove all replicas.</summary>
+    [Fact]
+    public void No_step_runs_inline_before_the_term_has_started()
+    {
+        using HostRig rig = new(starts: false);
+        Assert.False(rig.Host.TryInline(static (_, _, _) => true, 0));
+
+        rig.Host.Run(static (primary, _, now) => primary.Start(["a"], now), 0);
+        rig.Turns.RunAll();
+        Assert.True(rig.Host.TryInline(static (_, _, _) => true, 0));
+    }
+
     [Fact]
     public void A_host_is_found_until_it_is_removed_or_replaced()
     {
