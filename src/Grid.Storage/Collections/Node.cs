@@ -97,13 +97,14 @@ internal readonly unsafe struct Node(byte* start)
     {
         if (IsLeaf)
             return cells;
-        long items = 0;
-        int index = 0;
-        for (; index + BlockLinks <= cells; index += BlockLinks)
-            items += ItemsInBlock(index);
-        for (; index < cells; index++)
-            items += ItemsAt(index);
-        return items;
+
+        // The first vector takes the remainder. It can include 24 bytes after the last link, which are masked.
+        int index = cells % Vector256<long>.Count;
+        ulong* links = Links;
+        Vector256<long> sums = ItemsFrom(links) & Vector256.LessThan(Vector256<long>.Indices, Vector256.Create((long)index));
+        for (ulong* next = links + index, end = links + cells; next < end; next += Vector256<long>.Count)
+            sums += ItemsFrom(next);
+        return Vector256.Sum(sums);
     }
 
     /// <summary>Returns the child that holds a rank, searching from the nearer end. The last child also holds the end.</summary>
@@ -229,13 +230,11 @@ internal readonly unsafe struct Node(byte* start)
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private long ItemsInBlock(int first)
-    {
-        ulong* links = Links + first;
-        Vector128<ulong> low = (Vector128.Load(links) >>> IdBits) + (Vector128.Load(links + 2) >>> IdBits);
-        Vector128<ulong> high = (Vector128.Load(links + 4) >>> IdBits) + (Vector128.Load(links + 6) >>> IdBits);
-        return (long)Vector128.Sum(low + high);
-    }
+    private long ItemsInBlock(int first) => Vector256.Sum(ItemsFrom(Links + first) + ItemsFrom(Links + first + Vector256<long>.Count));
+
+    /// <summary>Returns the counts of four links.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector256<long> ItemsFrom(ulong* links) => Vector256.Load((long*)links) >>> IdBits;
 
     /// <summary>The shapes of the columns of a node that is yet to be written.</summary>
     internal struct NodeShape

@@ -62,12 +62,15 @@ internal sealed unsafe class SearchBatch(NodeHeap heap)
         {
             // The first separator of a node is not a bound.
             SearchNodes(searches, low: 1);
+
+            // The CPU overlaps these cache misses only in a loop without unpredictable branches.
+            foreach (ref Search search in searches)
+                CacheHints.Prefetch(heap[search.Node.ChildAt(search.Child)].Start, 1);
             foreach (ref Search search in searches)
             {
                 Node parent = search.Node;
-                int child = search.InNode.Index - (search.InNode.IsEqual ? 0 : 1);
+                int child = search.Child;
                 search.Node = heap[parent.ChildAt(child)];
-                CacheHints.Prefetch(search.Node.Start, 1);
                 search.ItemsBefore += parent.ItemsBefore(child);
                 search.HasMetBlobs |= parent.HasBlobs;
             }
@@ -163,6 +166,9 @@ internal sealed unsafe class SearchBatch(NodeHeap heap)
         public byte Position;
         public bool HasMetBlobs;
         public bool WillRemove;
+
+        /// <summary>When the search of an inner node is over, the index of the child that holds the key.</summary>
+        public readonly int Child => InNode.Index - (InNode.IsEqual ? 0 : 1);
 
         [UnscopedRef]
         public readonly ReadOnlySpan<byte> Key => KeyBuffer[..KeyLength];
