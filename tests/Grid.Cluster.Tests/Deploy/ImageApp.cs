@@ -7,7 +7,7 @@ using Xunit;
 namespace Grid.Cluster.Tests.Deploy;
 
 /// <summary>The output of the Dockerfile's build stage, built once without an engine for all tests that inspect or run it.</summary>
-public sealed class ImageApp : IDisposable
+public sealed class ImageApp : IAsyncDisposable
 {
     private static readonly TimeSpan PublishTime = TimeSpan.FromMinutes(15);
 
@@ -17,13 +17,19 @@ public sealed class ImageApp : IDisposable
     /// </summary>
     private static readonly string[] RarelyUsed =
     [
-        "Grid.DurableStreams", "Grid.WorkQueues", "Newtonsoft.Json", "Npgsql", "OpenTelemetry.Exporter.OpenTelemetryProtocol",
-        "Orleans.Clustering.AdoNet", "Orleans.Persistence.AdoNet", "Orleans.Reminders", "Orleans.Transactions", "Polly", "RESPite",
-        "StackExchange.Redis", "ZstdSharp",
+        "Grid.DurableStreams", "Grid.EntityFrameworkCore", "Grid.Harness", "Grid.Histories", "Grid.WorkQueues", "Newtonsoft.Json", "Npgsql",
+        "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Orleans.Clustering.AdoNet", "Orleans.Clustering.Redis", "Orleans.Persistence.AdoNet",
+        "Orleans.Persistence.Redis", "Orleans.Reminders", "Orleans.Transactions", "Polly", "RESPite", "StackExchange.Redis", "ZstdSharp",
     ];
 
     private static readonly TemporaryDirectory Home = new();
     private static readonly Lazy<Task<string>> Made = new(MakeAsync);
+
+    /// <summary>The build starts at once if silos will run from it. Tests without processes run in the meantime.</summary>
+    private readonly Task _earlyBuild = RunsSilos ? Task.Run(FolderAsync) : Task.CompletedTask;
+
+    /// <summary>Whether tests start their processes from this build.</summary>
+    public static bool RunsSilos => Environment.GetEnvironmentVariable("GRID_TEST_IMAGE") == "1";
 
     /// <summary>Returns the read-only, world-readable output folder, building it on the first call.</summary>
     public static Task<string> FolderAsync() => Made.Value;
@@ -35,8 +41,11 @@ public sealed class ImageApp : IDisposable
         return Home.Sub("source");
     }
 
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        // The tests that need the build report its failure.
+        await _earlyBuild.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
         // Restore write access, because only root can delete read-only folders.
         string app = Home.Sub("app");
         foreach (string folder in Directory.EnumerateDirectories(app, "*", SearchOption.AllDirectories).Prepend(app))
@@ -106,7 +115,7 @@ public sealed class ImageApp : IDisposable
     private static async Task RunAsync(string command, string directory)
     {
         // Lower the priority. The build uses all CPUs for a minute, and the silos of other tests need them.
-        await using ChildProcess shell = ChildProcess.Start("nice", ["-n", "5", "sh", "-c", command], directory);
+        await using ChildProcess shell = ChildProcess.Start("nice", ["-n", "10", "sh", "-c", command], directory);
         int code = await shell.ExitAsync(PublishTime);
         Assert.True(code == 0, $"'{command}' failed:\n{shell.Output}\n{shell.Errors}");
     }

@@ -20,7 +20,7 @@ public sealed class GridBinary : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         Tool.Need("kill");
-        if (Environment.GetEnvironmentVariable("GRID_TEST_IMAGE") != "1")
+        if (!ImageApp.RunsSilos)
             return;
         Path = System.IO.Path.Combine(await ImageApp.FolderAsync(), "grid");
 

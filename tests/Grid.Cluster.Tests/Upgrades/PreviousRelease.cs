@@ -98,7 +98,7 @@ internal sealed class PreviousRelease
         File.WriteAllText(Path.Combine(project, "UpgradeLoad.cs"), load);
 
         // Lower the priority, because the silos of other tests need the CPUs.
-        string[] build = ["dotnet", "build", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none"];
+        string[] build = ["dotnet", "build", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false"];
         (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
 
         // The folder appears in one step, so that an interrupted run leaves no incomplete release.
