@@ -1,11 +1,15 @@
 # Functions of tests/run. $logs is the directory for the output of the test runs.
 
-# run_tests NAME PROJECT [ARGUMENT...]
-# tests/Directory.Build.props stops a test that hangs. The timeout here stops a test runner that hangs.
+# run_tests NAME PROJECT [FILTER]
+# Starts the test program itself, because 'dotnet test' would add three processes and a minute of CPU time to the whole run.
+# The runner names a test that takes more than 10 minutes, and the timeout stops it. The output of passed tests is left out.
 # The duration of each test goes to PROJECT/TestResults/NAME.trx.
 run_tests() {
-    local options=(-c Release --no-build --logger "trx;LogFileName=$1.trx")
-    { timeout --kill-after=30s 60m dotnet test "${@:2}" "${options[@]}" 2>&1 || touch "$logs/failed"; } | tee "$logs/$1.log"
+    local options=(-noLogo -noColor -longRunning 600 -result-trx "$PWD/$2/TestResults/$1.trx")
+    [ -z "${3:-}" ] || options+=(-filterVSTest "$3")
+    { timeout --kill-after=30s 60m "$2/bin/Release/net10.0/${2##*/}" "${options[@]}" 2>&1 </dev/null || touch "$logs/failed"; } |
+        awk '!/^      / { isPassed = /\[PASS\]$/ } !isPassed { print; fflush() }' |
+        tee "$logs/$1.log"
 }
 
 # The namespaces of Grid.Tests whose tests use no sockets or timeouts.
@@ -22,8 +26,8 @@ run_idle_tests() {
 
     # This uses one CPU, so it would leave the other one idle at the end.
     check_site
-    run_tests mutants tests/Grid.Mutants.Tests -p:VSTestBlameHangTimeout=40m
-    run_tests computing tests/Grid.Tests -p:VSTestBlameHangTimeout=40m --filter "${only:1}"
+    run_tests mutants tests/Grid.Mutants.Tests
+    run_tests computing tests/Grid.Tests "${only:1}"
 }
 
 # Builds the documentation site, which fails on a broken link.
@@ -38,7 +42,7 @@ run_socket_tests() {
     local except
     except=$(printf '&FullyQualifiedName!~Grid.Tests.%s.' "${computing[@]}")
     run_tests examples tests/Grid.Examples >/dev/null &
-    run_tests remaining tests/Grid.Tests --filter "${except:1}"
+    run_tests remaining tests/Grid.Tests "${except:1}"
     wait $!
     cat "$logs/examples.log"
 }
@@ -48,10 +52,10 @@ run_socket_tests() {
 summarize() {
     local runs passed failed skipped
 
-    # Each run ends with a line such as "Passed!  - Failed:     0, Passed:    12, Skipped:     0, Total:    12".
+    # Each run ends with a line such as "Grid.Tests  Total: 12, Errors: 0, Failed: 0, Skipped: 0, Not Run: 0, Time: 1.5s".
     read -r runs passed failed skipped < <(
-        sed -nE 's/^.*(Passed|Failed|Skipped)! +- Failed: +([0-9]+), Passed: +([0-9]+), Skipped: +([0-9]+).*$/\3 \2 \4/p' "$logs"/*.log |
-            awk '{ n++; p += $1; f += $2; s += $3 } END { print n + 0, p + 0, f + 0, s + 0 }'
+        sed -nE 's/^ +Grid\.[A-Za-z.]+ +Total: ([0-9]+), Errors: ([0-9]+), Failed: ([0-9]+), Skipped: ([0-9]+), Not Run: ([0-9]+),.*$/\1 \2 \3 \4 \5/p' "$logs"/*.log |
+            awk '{ n++; p += $1 - $3 - $4 - $5; f += $2 + $3; s += $4 + $5 } END { print n + 0, p + 0, f + 0, s + 0 }'
     )
     [ "$runs" -eq "$1" ] || echo "Only $runs of $1 test runs completed." >&2
     echo "$passed passed, $failed failed, $skipped skipped"
