@@ -8,8 +8,17 @@ run_tests() {
     local options=(-noLogo -noColor -longRunning 600 -result-trx "$PWD/$2/TestResults/$1.trx")
     [ -z "${3:-}" ] || options+=(-filterVSTest "$3")
     { timeout --kill-after=30s 60m "$2/bin/Release/net10.0/${2##*/}" "${options[@]}" 2>&1 </dev/null || touch "$logs/failed"; } |
-        awk '!/^      / { isPassed = /\[PASS\]$/ } !isPassed { print; fflush() }' |
+        drop_passed |
         tee "$logs/$1.log"
+}
+
+# Drops the lines of passed tests, and their indented output. Unlike awk, the shell doesn't buffer the other lines.
+drop_passed() {
+    local line is_passed=
+    while IFS= read -r line; do
+        case "$line" in "      "*) ;; *"[PASS]") is_passed=1 ;; *) is_passed= ;; esac
+        [ -n "$is_passed" ] || printf '%s\n' "$line"
+    done
 }
 
 # The namespaces of Grid.Tests whose tests use no sockets or timeouts.
@@ -44,7 +53,9 @@ run_socket_tests() {
     run_tests examples tests/Grid.Examples >/dev/null &
     run_tests remaining tests/Grid.Tests "${except:1}"
     wait $!
-    cat "$logs/examples.log"
+
+    # The examples log to the console, which matters only after a failure.
+    grep 'Total: [0-9]*, Errors: 0, Failed: 0,' "$logs/examples.log" || cat "$logs/examples.log"
 }
 
 # summarize RUNS
