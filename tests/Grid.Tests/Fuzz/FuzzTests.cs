@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Fuzz;
@@ -93,7 +92,7 @@ public sealed class FuzzTests
 
                 _seed++;
             }
-            while (Time is { } time ? Stopwatch.GetElapsedTime(began) < time : _seed - FirstSeed < Seeds.Share(target.Inputs));
+            while (Time is { } time ? Stopwatch.GetElapsedTime(began) < time : _seed - FirstSeed < target.Inputs);
         }
     }
 }

@@ -5,26 +5,19 @@ namespace Grid.Tests.Simulation;
 /// <summary>Selects the seeds of a simulation: <c>GRID_SEED</c> alone, or <c>GRID_SEEDS</c> seeds starting at <c>GRID_FROM</c>.</summary>
 internal static class Seeds
 {
-    /// <summary>Fewer seeds would miss the events that a test expects.</summary>
-    private const int MinShare = 4;
-
     public static ulong First => (ulong)(Setting("GRID_SEED") ?? Setting("GRID_FROM") ?? 1);
 
     /// <summary>Returns the number of seeds to run, given the test's own number.</summary>
-    public static long Count(long full) =>
-        Setting("GRID_SEED") is null ? Setting("GRID_SEEDS") ?? Math.Max(Share(full), Math.Min(full, MinShare)) : 1;
-
-    /// <summary>Returns a test's own number of seeds in a full run, and otherwise half of it, which fits into CI.</summary>
-    public static long Share(long full) => Setting("GRID_FULL_RUN") == 1 ? full : (full + 1) / 2;
+    public static long Count(long usual) => Setting("GRID_SEED") is null ? Setting("GRID_SEEDS") ?? usual : 1;
 
     /// <summary>Returns the numeric value of an environment variable, or null if it has none.</summary>
     public static long? Setting(string variable) =>
         long.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out long value) ? value : null;
 
     /// <summary>Runs the selected seeds in order, and names the seed in a failure.</summary>
-    public static void Run(long full, Action<ulong> simulate)
+    public static void Run(long usual, Action<ulong> simulate)
     {
-        for (ulong seed = First; seed < First + (ulong)Count(full); seed++)
+        for (ulong seed = First; seed < First + (ulong)Count(usual); seed++)
         {
             try
             {

@@ -7,7 +7,9 @@ namespace Grid.Tests.Simulation;
 /// <summary>Runs the simulation over many <see cref="Seeds"/>. Add <c>GRID_WEATHER=name</c> to use a fault profile.</summary>
 public sealed class SimulationTests(ITestOutputHelper output)
 {
-    private const int RandomPlans = 150;
+    /// <summary>The number of random plans. The nightly run uses more.</summary>
+    private const int SeedsInCi = 150;
+
     private const int SeedsInOnePart = 250;
     private const int PlacementSeeds = 50;
     private const int SeedsWithLosses = 20;
@@ -26,7 +28,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     {
         get
         {
-            long seeds = Seeds.Count(RandomPlans);
+            long seeds = Seeds.Count(SeedsInCi);
             TheoryData<long, long> parts = [];
             for (long done = 0; done < seeds; done += SeedsInOnePart)
                 parts.Add((long)Seeds.First + done, Math.Min(SeedsInOnePart, seeds - done));
@@ -48,8 +50,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         TestContext.Current.SendDiagnosticMessage($"Simulation, from seed {from} on: {run.Cost}");
 
         // A checker that abandons most histories as too long proves nothing.
-        bool isTypical = profile == "" && seeds >= RandomPlans / 2;
-        Assert.True(!isTypical || run.Counts.GetValueOrDefault("KeyGaveUp") <= run.Counts["KeyLinearizable"] / 1000, $"{run}");
+        Assert.True(profile != "" || seeds < SeedsInCi || run.Counts.GetValueOrDefault("KeyGaveUp") <= run.Counts["KeyLinearizable"] / 1000, $"{run}");
     }
 
     [Fact]
@@ -176,7 +177,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Profiles))]
     public void Without_a_mutant_seeds_pass_in_the_fault_profile_of(string mutant) =>
-        new SeedRun(1, Seeds.Share(SeedsPerProfile), plan => FaultProfile.For(mutant, plan)).Pass(output);
+        new SeedRun(1, SeedsPerProfile, plan => FaultProfile.For(mutant, plan)).Pass(output);
 
     [Fact]
     public void Many_weathers_differ() => Assert.True(Profiles.Count > 20, $"Only {Profiles.Count} weathers differ.");
