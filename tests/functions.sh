@@ -2,14 +2,15 @@
 
 # run_tests NAME PROJECT [FILTER]
 # Starts the test program itself, because 'dotnet test' would add three processes and a minute of CPU time to the whole run.
-# The runner names a test that takes more than 10 minutes, and the timeout stops it. The output of passed tests is left out.
+# A test that takes more than $hang_seconds is named and fails the run. The timeout stops one that never ends.
 # The duration of each test goes to PROJECT/TestResults/NAME.trx.
 run_tests() {
-    local options=(-noLogo -noColor -longRunning 600 -result-trx "$PWD/$2/TestResults/$1.trx")
+    local options=(-noLogo -noColor -longRunning "${hang_seconds:-600}" -result-trx "$PWD/$2/TestResults/$1.trx")
     [ -z "${3:-}" ] || options+=(-filterVSTest "$3")
     { timeout --kill-after=30s 60m "$2/bin/Release/net10.0/${2##*/}" "${options[@]}" 2>&1 </dev/null || touch "$logs/failed"; } |
         drop_passed |
         tee "$logs/$1.log"
+    ! grep -qF '[Long Running Test]' "$logs/$1.log" || touch "$logs/failed"
 }
 
 # Drops the lines of passed tests, and their indented output. Unlike awk, the shell doesn't buffer the other lines.
@@ -26,7 +27,7 @@ computing=(Simulation Replication Storage Formats Client Histories Harness Follo
 
 # Runs the CPU-bound tests and checks, only on an idle CPU. The caller starts this in a new session.
 run_idle_tests() {
-    local only
+    local only hang_seconds=2400
     only=$(printf '|FullyQualifiedName~Grid.Tests.%s.' "${computing[@]}")
 
     # With autogroups, Linux divides the CPU among sessions first, so lower the session too.
