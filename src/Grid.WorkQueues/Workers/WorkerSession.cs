@@ -71,7 +71,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
                     return;
                 }
 
-                if (!await TryExchangeAsync(stopping.IsCancellationRequested, ended).ConfigureAwait(false))
+                if (!await TryExchangeAsync(stopping, ended).ConfigureAwait(false))
                     await _wake.WaitAsync(lease.RenewedAt, context.RenewalInterval).ConfigureAwait(false);
             }
             catch (GridCommandException error) when (error.Code == "NOGROUP")
@@ -89,9 +89,9 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
     }
 
     /// <summary>Sends one batch, or returns false if there is nothing to send.</summary>
-    private async Task<bool> TryExchangeAsync(bool isStopping, CancellationToken token)
+    private async Task<bool> TryExchangeAsync(CancellationToken stopping, CancellationToken token)
     {
-        while (isStopping && _isolated.TryDequeue(out (StreamEntryId Entry, StoredJob Job) waiting))
+        while (stopping.IsCancellationRequested && _isolated.TryDequeue(out (StreamEntryId Entry, StoredJob Job) waiting))
             _finished.Enqueue(new Settlement(waiting.Entry, JobOutcome.Requeued, waiting.Job));
         while (_sending.Count < QueueStore.MaxBatchJobs && _finished.TryDequeue(out Settlement settlement))
             _sending.Add(settlement);
@@ -100,7 +100,9 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         int free = Math.Min(runner.FreeSlots, context.Options.MaxConcurrency - unsettled);
         bool isIsolating = _isolated.Count > 0 || (_runningAlone is { } alone && _held.Contains(alone));
         bool startsAlone = _isolated.Count > 0 && unsettled == _isolated.Count && runner.FreeSlots > 0;
-        int wanted = isStopping || isIsolating ? 0 : Math.Min(free, QueueStore.MaxBatchJobs);
+
+        // Check this after counting the slots, so that one that is freed after the stop request isn't filled.
+        int wanted = stopping.IsCancellationRequested || isIsolating ? 0 : Math.Min(free, QueueStore.MaxBatchJobs);
         if (_sending.Count == 0 && !startsAlone && !lease.IsRenewalDue && !(wanted > 0 && _mayHaveJobs))
         {
             if (wanted > 0 && !_isWatching)
