@@ -109,7 +109,7 @@ public sealed class StreamApp : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        await Cluster.DisposeAsync();
+        await Cluster.ReleaseAsync();
         await Grid.DisposeAsync();
     }
 }

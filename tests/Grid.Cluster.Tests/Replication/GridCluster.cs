@@ -314,7 +314,7 @@ internal sealed class GridCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Counters.Dispose();
-        await _cluster.DisposeAsync().AsTask().WaitAsync(StopTime);
+        await _cluster.ReleaseAsync().WaitAsync(StopTime);
     }
 
     /// <summary>Gets the grain through a silo, because its interface is not available to clients.</summary>

@@ -104,5 +104,5 @@ internal sealed class StreamCluster : IAsyncDisposable
     /// <summary>Kills a silo without a graceful shutdown.</summary>
     public Task KillAsync(InProcessSiloHandle silo) => Until.OverAsync($"silo {silo.SiloAddress} is killed", _cluster.KillSiloAsync(silo));
 
-    public ValueTask DisposeAsync() => new(_cluster.DisposeAsync().AsTask().WaitAsync(StopTime));
+    public ValueTask DisposeAsync() => new(_cluster.ReleaseAsync().WaitAsync(StopTime));
 }
