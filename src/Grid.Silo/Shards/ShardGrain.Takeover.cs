@@ -56,10 +56,14 @@ internal sealed partial class ShardGrain
     /// Ends an activation that is on the wrong silo; Orleans forwards its pending calls. It must not migrate: a migration waits for the
     /// target, which may be paused or may be migrating its own activation here, and blocks this silo's takeover meanwhile.
     /// </summary>
-    private void MoveOn()
+    /// <remarks>
+    /// It must not request that on a turn. During activation, Orleans would cancel the activation inline and complete the deactivation
+    /// inside the request. It would then mark the dead activation as deactivating, and never forward a call that is just arriving.
+    /// </remarks>
+    private async Task MoveOnAsync()
     {
         EndWork();
-        DeactivateOnIdle();
+        await Task.Run(() => GrainContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "The shard belongs on another silo.")));
         takeover.Wake(_shard);
     }
 }

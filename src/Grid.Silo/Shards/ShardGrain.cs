@@ -73,7 +73,7 @@ internal sealed partial class ShardGrain(
         await supervisor.Prepared.WaitAsync(cancellationToken);
         _turns = TaskScheduler.Current;
         _streams = ActivatorUtilities.CreateInstance<ReplicaStreams>(ServiceProvider, _shard, (Action<string, long, string>)OnRefused);
-        _attempts = new TakeoverAttempts(_shard, takeover, reports, BeginTerm, MoveOn, time, cluster.SiloEnds);
+        _attempts = new TakeoverAttempts(_shard, takeover, reports, BeginTerm, MoveOnAsync, time, cluster.SiloEnds);
         _wakes = clock.Wake(_turns, OnTick, TryTick);
         settings.Changed += OnSettingsChanged;
 

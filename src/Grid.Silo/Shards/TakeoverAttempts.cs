@@ -22,7 +22,7 @@ internal sealed class TakeoverAttempts(
     CopyTakeover takeover,
     PrimaryReports reports,
     Func<TakenCopy, bool> beginTerm,
-    Action moveOn,
+    Func<Task> moveOn,
     TimeProvider time,
     CancellationToken siloEnds)
 {
@@ -53,7 +53,7 @@ internal sealed class TakeoverAttempts(
             if (decided.Value.Plan is { Silo.Length: > 0 } plan && plan.Silo != takeover.Silo)
             {
                 reports.LogMovesOn(shard, plan.Silo, plan.Reason);
-                moveOn();
+                await moveOn();
                 return;
             }
         }
@@ -129,7 +129,7 @@ internal sealed class TakeoverAttempts(
             return $"Shard {shard} is unavailable: {plan.Reason}.";
         if (plan.Silo != takeover.Silo)
         {
-            moveOn();
+            await moveOn();
             return $"Shard {shard} belongs on silo {plan.Silo}: {plan.Reason}.";
         }
 
