@@ -97,8 +97,9 @@ internal sealed class PreviousRelease
         File.WriteAllText(Path.Combine(project, "Program.cs"), ClientProgram);
         File.WriteAllText(Path.Combine(project, "UpgradeLoad.cs"), load);
 
-        // Lower the priority, because the silos of other tests need the CPUs.
-        string[] build = ["dotnet", "build", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false"];
+        // Lower the priority, because the silos of other tests need the CPUs. A second MSBuild process would only add its startup.
+        string[] build =
+            ["dotnet", "build", "-m:1", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false"];
         (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
 
         // The folder appears in one step, so that an interrupted run leaves no incomplete release.
