@@ -57,13 +57,14 @@ internal sealed partial class ShardGrain
     /// target, which may be paused or may be migrating its own activation here, and blocks this silo's takeover meanwhile.
     /// </summary>
     /// <remarks>
-    /// It must not request that on a turn. During activation, Orleans would cancel the activation inline and complete the deactivation
-    /// inside the request. It would then mark the dead activation as deactivating, and never forward a call that is just arriving.
+    /// The request must not come from a turn. While the grain is activating, Orleans would complete the deactivation inside the request,
+    /// and then mark the dead activation as deactivating again. It would never forward a call that arrives at that moment.
     /// </remarks>
     private async Task MoveOnAsync()
     {
         EndWork();
-        await Task.Run(() => GrainContext.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "The shard belongs on another silo.")));
+        DeactivationReason reason = new(DeactivationReasonCode.ApplicationRequested, "The shard belongs on another silo.");
+        await Task.Run(() => GrainContext.Deactivate(reason));
         takeover.Wake(_shard);
     }
 }

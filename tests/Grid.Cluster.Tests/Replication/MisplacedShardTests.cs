@@ -13,7 +13,7 @@ namespace Grid.Cluster.Tests.Replication;
 [Collection(SharedSilos.Name)]
 public sealed class MisplacedShardTests(StableSilos live)
 {
-    /// <summary>A second deactivation leaves the dead activation in a state in which Orleans never forwards a call that reaches it.</summary>
+    /// <summary>After a second deactivation, Orleans never forwards a call that still reaches the dead activation.</summary>
     [Fact]
     public async Task A_misplaced_activation_is_deactivated_only_once()
     {
@@ -60,7 +60,8 @@ public sealed class MisplacedShardTests(StableSilos live)
             .. _events.GroupBy(static each => each.GrainContext).Where(static events =>
                 events.First() is GrainLifecycleEvents.Created
                 && !events.Any(static each => each is GrainLifecycleEvents.Activated)
-                && events.Any(static each => each is GrainLifecycleEvents.Deactivated { Reason.ReasonCode: DeactivationReasonCode.ApplicationRequested })),
+                && events.OfType<GrainLifecycleEvents.Deactivated>()
+                    .Any(static ended => ended.Reason.ReasonCode == DeactivationReasonCode.ApplicationRequested)),
         ];
 
         public void OnNext(GrainLifecycleEvents.LifecycleEvent value)

@@ -99,7 +99,9 @@ internal sealed class PreviousRelease
 
         // Lower the priority, because the silos of other tests need the CPUs. A second MSBuild process would only add its startup.
         string[] build =
-            ["dotnet", "build", "-m:1", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false"];
+        [
+            "dotnet", "build", "-m:1", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false",
+        ];
         (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
 
         // The folder appears in one step, so that an interrupted run leaves no incomplete release.

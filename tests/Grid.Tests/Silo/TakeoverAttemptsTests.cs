@@ -37,7 +37,11 @@ public sealed class TakeoverAttemptsTests : IDisposable
         // Only this silo is alive, and it polls itself without a call.
         ShardPolls polls = new(_services.Records, bootstrap, null!, membership, _host, _services.Options, NullLogger<ShardPolls>.Instance);
         CopyTakeover takeover = new(_host, _services.Records, polls, membership, null!, new GridSettings(_services.Options), null!, TimeProvider.System);
-        _attempts = new TakeoverAttempts(Shard, takeover, _services.Reports, Begin, () => Task.FromResult(_moves++), TimeProvider.System, _siloEnds.Token) { WaitLimit = TimeSpan.FromMinutes(2) };
+        _attempts = new TakeoverAttempts(
+            Shard, takeover, _services.Reports, Begin, () => Task.FromResult(_moves++), TimeProvider.System, _siloEnds.Token)
+        {
+            WaitLimit = TimeSpan.FromMinutes(2),
+        };
         _services.Store(ShardRecord.Fresh(Shard, Guid.NewGuid(), Guid.NewGuid()));
         _members.Set(new FakeSilo().SiloAddress, SiloStatus.Active);
     }
