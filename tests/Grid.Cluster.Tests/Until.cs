@@ -28,6 +28,9 @@ internal static class Until
         }
     }
 
+    /// <summary>Like <see cref="OverAsync"/>, but the task may also fail or be canceled.</summary>
+    public static Task HasOutcomeAsync(string what, Task task) => OverAsync(what, Task.WhenAny(task));
+
     public static Task TrueAsync(string what, Func<bool> condition) => TrueAsync(condition, () => $"it is still not so that {what}");
 
     /// <param name="condition">The condition to wait for.</param>

@@ -185,7 +185,7 @@ public sealed class HybridContractTests(EmbeddedSilo silo) : IClassFixture<Embed
             cancellationToken: Token).AsTask())];
         await Until.OverAsync("a node makes the value", began.Task);
         go.SetResult();
-        await Until.OverAsync("all have an answer", Task.WhenAll(calls).ContinueWith(static _ => { }, Token, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default));
+        await Until.HasOutcomeAsync("the calls", Task.WhenAll(calls));
         Assert.Equal(1, calls.Count(static call => call.IsFaulted));
         foreach (Task<string> call in calls.Where(static call => !call.IsFaulted))
             Assert.Equal("1", await call);

@@ -160,8 +160,8 @@ public sealed class HandOverTests(StableSilos live, ITestOutputHelper output)
         // Stay below the 30 s after which unanswered calls time out.
         await Until.OverAsync("the silo stops", cluster.StopAsync(stopping), TimeSpan.FromSeconds(25));
         await stopped.CancelAsync();
-        await Until.OverAsync("the hand-overs have an outcome", asking.ContinueWith(static _ => { }, TaskScheduler.Default));
-        await Until.OverAsync("the writes have an outcome", Task.WhenAll(unheard).ContinueWith(static _ => { }, TaskScheduler.Default));
+        await Until.HasOutcomeAsync("the hand-overs", asking);
+        await Until.HasOutcomeAsync("the writes", Task.WhenAll(unheard));
     }
 
     private static void InterlockedMax(ref long most, long value)

@@ -44,7 +44,7 @@ public sealed class MisplacedShardTests(StableSilos live)
         }
 
         // Orleans rejects a call that stale locations have misdirected too often.
-        await Until.OverAsync("the calls have an outcome", Task.WhenAll(calls).ContinueWith(static _ => { }, TaskScheduler.Default));
+        await Until.HasOutcomeAsync("the calls", Task.WhenAll(calls));
         await cluster.UntilHealthyAsync(copies: 2);
         Assert.All(lifecycles.Misplaced(), static events => Assert.Single(events.OfType<GrainLifecycleEvents.Deactivating>()));
     }

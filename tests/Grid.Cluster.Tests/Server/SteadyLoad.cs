@@ -44,7 +44,7 @@ internal sealed class SteadyLoad : IAsyncDisposable
         await _enough.CancelAsync();
 
         // Any failure was already thrown where the task was awaited.
-        await _writing.ContinueWith(static _ => { }, TaskScheduler.Default);
+        await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _enough.Dispose();
     }
 
