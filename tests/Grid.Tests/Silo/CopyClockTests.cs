@@ -1,5 +1,6 @@
 using Grid.Node.Copies;
 using Grid.Replication.Time;
+using Grid.Silo;
 using Grid.Tests.Client;
 using Microsoft.Extensions.Logging;
 using Xunit;
@@ -83,6 +84,20 @@ public sealed class CopyClockTests
         atOnce.Clear();
         _time.AdvanceTo(_time.NowMs + (2 * PeriodMs));
         Assert.Equal([many - 1, many - 1], atOnce.Values);
+        foreach (CopyWaker copy in copies)
+            copy.Dispose();
+    }
+
+    [Fact]
+    public void All_primaries_of_a_default_cluster_and_their_former_replicas_share_a_tick()
+    {
+        using CopyClock clock = new(_time, _log);
+        int all = 2 * new GridOptions().ShardCount;
+        List<long> woken = [];
+        CopyWaker[] copies = [.. Enumerable.Range(0, all).Select(_ => clock.Wake(new Turns(), () => woken.Add(_time.NowMs)))];
+        _time.AdvanceTo(_time.NowMs + PeriodMs);
+        Assert.Equal(all, woken.Count);
+        Assert.Single(woken.Distinct());
         foreach (CopyWaker copy in copies)
             copy.Dispose();
     }
