@@ -10,8 +10,12 @@ namespace Grid.Server.Commands.Status;
 /// <summary><c>grid status</c>: shows silos, shards and their copies.</summary>
 internal static class StatusCommand
 {
+    /// <summary>The most samples that one status takes while shards change their primaries.</summary>
+    internal const int MaxHandOverSamples = 10;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RateTime = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan HandOverPause = TimeSpan.FromMilliseconds(200);
 
     public static Command Create()
     {
@@ -20,7 +24,8 @@ internal static class StatusCommand
         Option<bool> all = new("--all") { Description = "List every shard. By default, healthy shards are omitted when there are many." };
         ConnectOptions connect = new();
         Command status = new("status",
-            "Show silos, shards, roles, epochs, offsets, lag and syncs in progress. Exits with code 1 if a shard has no primary.")
+            "Show silos, shards, roles, epochs, offsets, lag and syncs in progress. Exits with code 1 if a shard has no primary. " +
+            "During a rebalance, it waits about 2 s for a handover to complete.")
         { watch, json, all };
         connect.AddTo(status);
         status.SetAction(async (parsed, cancellation) =>
@@ -35,9 +40,24 @@ internal static class StatusCommand
         return status;
     }
 
+    /// <summary>Samples the status again while a rebalance may explain a missing primary, because a handover isn't an outage.</summary>
+    internal static async Task<ClusterStatus> SampleAsync(Func<Task<ClusterStatus>> ask, TimeSpan pause, CancellationToken cancellation)
+    {
+        ClusterStatus status = await ask();
+        for (int samples = 1; samples < MaxHandOverSamples && status.Rebalance is { Moving: > 0 } && LacksPrimary(status); samples++)
+        {
+            await Task.Delay(pause, cancellation);
+            status = await ask();
+        }
+
+        return status;
+    }
+
+    private static bool LacksPrimary(ClusterStatus status) => status.Shards.Any(static shard => shard.Primary is null);
+
     private static async Task<int> ShowOnceAsync(IGridOperatorGrain grid, StatusView view, bool json, CancellationToken cancellation)
     {
-        ClusterStatus status = await grid.AskStatusAsync(cancellation);
+        ClusterStatus status = await AskAsync();
         if (json)
         {
             Terminal.WriteJson(status);
@@ -49,14 +69,16 @@ internal static class StatusCommand
             {
                 // Take a second sample to compute the rate of the syncs.
                 await Task.Delay(RateTime, cancellation);
-                status = await grid.AskStatusAsync(cancellation);
+                status = await AskAsync();
                 view.Observe(status, Stopwatch.GetTimestamp());
             }
 
             Terminal.Out.Write(view.Render(status));
         }
 
-        return status.Shards.Any(shard => shard.Primary is null) ? ExitCode.Failed : ExitCode.Done;
+        return LacksPrimary(status) ? ExitCode.Failed : ExitCode.Done;
+
+        Task<ClusterStatus> AskAsync() => SampleAsync(() => grid.AskStatusAsync(cancellation), HandOverPause, cancellation);
     }
 
     private static async Task WatchAsync(IGridOperatorGrain grid, StatusView view, bool json, CancellationToken cancellation)
