@@ -12,7 +12,8 @@ public sealed class StatusCommandTests
     [Fact]
     public async Task A_handover_of_a_rebalance_is_not_reported_as_a_missing_primary()
     {
-        ClusterStatus status = await SampleAsync(Status(primary: null, moving: 1), Status(primary: null, moving: 1), Status("a", moving: 1));
+        ClusterStatus handingOver = Status(primary: null, moving: 1);
+        ClusterStatus status = await SampleAsync(handingOver, handingOver, Status("a", moving: 1));
         Assert.Equal("a", Assert.Single(status.Shards).Primary);
         Assert.Equal(3, _samples);
     }
