@@ -149,15 +149,11 @@ internal static class DoctorCommand
     /// <summary>
     /// Returns the status, retrying while a shard has no primary so that a handover or the start of a new cluster is not reported.
     /// </summary>
-    private static async Task<ClusterStatus> InspectAsync(IGridOperatorGrain grid, TimeSpan timeout, CancellationToken cancellation)
+    private static Task<ClusterStatus> InspectAsync(IGridOperatorGrain grid, TimeSpan timeout, CancellationToken cancellation)
     {
-        for (TimeSpan waited = TimeSpan.Zero; ; waited += PollDelay)
-        {
-            ClusterStatus status = await grid.AskStatusAsync(cancellation);
-            if (waited >= timeout || status.Shards.All(static shard => shard.Primary is not null))
-                return status;
-            await Task.Delay(PollDelay, cancellation);
-        }
+        int maxRetries = (int)Math.Ceiling(timeout / PollDelay);
+        return StatusSamples.UntilSettledAsync(
+            () => grid.AskStatusAsync(cancellation), StatusSamples.LacksPrimary, maxRetries, PollDelay, cancellation);
     }
 
     /// <summary>Checks the grace period of a running silo. Its other settings are covered by the silo and cluster checks.</summary>

@@ -41,19 +41,10 @@ internal static class StatusCommand
     }
 
     /// <summary>Samples the status again while a rebalance may explain a missing primary, because a handover isn't an outage.</summary>
-    internal static async Task<ClusterStatus> SampleAsync(Func<Task<ClusterStatus>> ask, TimeSpan pause, CancellationToken cancellation)
-    {
-        ClusterStatus status = await ask();
-        for (int samples = 1; samples < MaxHandOverSamples && status.Rebalance is { Moving: > 0 } && LacksPrimary(status); samples++)
-        {
-            await Task.Delay(pause, cancellation);
-            status = await ask();
-        }
+    internal static Task<ClusterStatus> SampleAsync(Func<Task<ClusterStatus>> ask, TimeSpan pause, CancellationToken cancellation) =>
+        StatusSamples.UntilSettledAsync(ask, MayBeHandingOver, MaxHandOverSamples - 1, pause, cancellation);
 
-        return status;
-    }
-
-    private static bool LacksPrimary(ClusterStatus status) => status.Shards.Any(static shard => shard.Primary is null);
+    private static bool MayBeHandingOver(ClusterStatus status) => status.Rebalance is { Moving: > 0 } && StatusSamples.LacksPrimary(status);
 
     private static async Task<int> ShowOnceAsync(IGridOperatorGrain grid, StatusView view, bool json, CancellationToken cancellation)
     {
@@ -76,7 +67,7 @@ internal static class StatusCommand
             Terminal.Out.Write(view.Render(status));
         }
 
-        return LacksPrimary(status) ? ExitCode.Failed : ExitCode.Done;
+        return StatusSamples.LacksPrimary(status) ? ExitCode.Failed : ExitCode.Done;
 
         Task<ClusterStatus> AskAsync() => SampleAsync(() => grid.AskStatusAsync(cancellation), HandOverPause, cancellation);
     }
