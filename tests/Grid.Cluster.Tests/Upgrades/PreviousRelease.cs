@@ -101,6 +101,7 @@ internal sealed class PreviousRelease
         string[] build =
         [
             "dotnet", "build", "-m:1", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false",
+            "-p:ProduceReferenceAssembly=false", "-p:Features=run-nullable-analysis=never",
         ];
         (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
 
