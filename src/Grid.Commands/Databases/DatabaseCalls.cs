@@ -12,6 +12,9 @@ internal static class DatabaseCalls
     /// <summary>Returns the engine's command for a command of Redis, or null if that is not one on a whole database.</summary>
     public static CommandSpec? Find(ReadOnlySpan<byte> name)
     {
+        // SCAN visits all shards too.
+        if (Ascii.EqualsIgnoreCase(name, "CLUSTERSCAN"u8))
+            name = "SCAN"u8;
         Span<byte> prefixed = stackalloc byte[MaxNameBytes];
         int start = Encoding.ASCII.GetBytes(DatabaseCommands.Prefix, prefixed);
         return name.TryCopyTo(prefixed[start..]) ? CommandTable.Standard.Find(prefixed[..(start + name.Length)]) : null;
@@ -35,6 +38,10 @@ internal static class DatabaseCalls
             CheckFlushOptions(arguments);
             foreach (string keyspace in arguments.Is(0, "FLUSHALL"u8) ? databases() : [])
                 command.Add(keyspace);
+        }
+        else if (arguments.Is(0, "CLUSTERSCAN"u8) && KeyScan.Parse(arguments, allowsSlot: true).Slot is not null)
+        {
+            throw new CommandException("ERR CLUSTERSCAN has no SLOT option in a script");
         }
         else
         {

@@ -83,6 +83,8 @@ public sealed class ScriptPortTests : IDisposable
     [InlineData("redis.setresp(3) return redis.call('info', 'cluster').verbatim_string.format", "$3 txt")]
     [InlineData("return {redis.acl_check_cmd('set', 'a', 1), redis.acl_check_cmd('config', 'get')}", "*2 :1 :1")]
     [InlineData("return {pcall(redis.acl_check_cmd, 'nope')}", "*2 $-1 $52 ERR Invalid command passed to server.acl_check_cmd()")]
+    [InlineData("redis.call('mset', 'a', 1, 'b', 2) return redis.call('clusterscan', 0, 'match', 'b')", "*2 $1 0 *1 $1 b")]
+    [InlineData("return redis.pcall('clusterscan', 0, 'slot', 1)", "-ERR CLUSTERSCAN has no SLOT option in a script")]
     [InlineData("return redis.pcall('move', 'a', 99)", "-ERR DB index is out of range")]
     [InlineData("return redis.pcall('copy', 'a', 'b', 'db', 'x')", "-ERR value is not an integer or out of range")]
     [InlineData("redis.call('mset', 'a', 1, 'b', 2) redis.call('move', 'a', 1) redis.call('copy', 'b', 'db', 'DB', 1, 'replace') " +
