@@ -7,6 +7,7 @@
 run_tests() {
     local options=(-noLogo -noColor -longRunning "${hang_seconds:-600}" -result-trx "$PWD/$2/TestResults/$1.trx")
     [ -z "${3:-}" ] || options+=(-filterVSTest "$3")
+    [ -z "${max_threads:-}" ] || options+=(-maxThreads "$max_threads")
     { timeout --kill-after=30s 60m "$2/bin/Release/net10.0/${2##*/}" "${options[@]}" 2>&1 </dev/null || touch "$logs/failed"; } |
         drop_passed |
         tee "$logs/$1.log"
@@ -23,7 +24,7 @@ drop_passed() {
 }
 
 # The namespaces of Grid.Tests whose tests use no sockets or timeouts.
-computing=(Simulation Replication Storage Formats Client Histories Harness Following Regions Layout Engine.Shards)
+computing=(Simulation Replication Storage Formats Client Histories Harness Following Regions Layout Scale Engine.Shards)
 
 # Runs the CPU-bound tests and checks, only on an idle CPU. The caller starts this in a new session.
 run_idle_tests() {
@@ -34,10 +35,15 @@ run_idle_tests() {
     echo 19 2>/dev/null >/proc/self/autogroup
     chrt --idle --pid 0 "$BASHPID"
 
-    # This uses one CPU, so it would leave the other one idle at the end.
-    check_site
-    run_tests mutants tests/Grid.Mutants.Tests
+    # The site and the mutants use one thread each, and fill the CPU time that the largest run leaves while it collects garbage.
+    check_site >"$logs/site.txt" 2>&1 &
+
+    # Compile optimized code at once. The one thread that recompiles hot methods can't keep up with the tests' threads.
+    export DOTNET_TC_QuickJit=0
+    max_threads=1 run_tests mutants tests/Grid.Mutants.Tests >/dev/null &
     run_tests computing tests/Grid.Tests "${only:1}"
+    wait
+    cat "$logs/mutants.log" "$logs/site.txt"
 }
 
 # Builds the documentation site, which fails on a broken link.
