@@ -21,73 +21,6 @@ public sealed class MutantTests(ITestOutputHelper output)
     /// <summary>The number of seeds within which the cluster simulation must detect a mutant, with a wide margin.</summary>
     private const int MaxClusterSeeds = 600;
 
-    /// <summary>
-    /// For rarely detected mutants, a seed that is known to detect them, which saves minutes in CI. If it no longer does, the search
-    /// continues from there. <c>GRID_FROM=1</c> searches from the start.
-    /// </summary>
-    private static readonly Dictionary<string, long> FirstSeeds = new(StringComparer.Ordinal)
-    {
-        [nameof(Mutant.AbortsLaterRound)] = 102,
-        [nameof(Mutant.AnswersAloneUnheard)] = 8,
-        [nameof(Mutant.AnswersForStrangers)] = 294,
-        [nameof(Mutant.AppliesAnyPrepare)] = 45,
-        [nameof(Mutant.ChecksOnlyRoutingKey)] = 11,
-        [nameof(Mutant.ClaimsCompleteTooEarly)] = 15,
-        [nameof(Mutant.ClearsLockedKeys)] = 5,
-        [nameof(Mutant.CountsAnyAcknowledgement)] = 44,
-        [nameof(Mutant.CountsLatestGrant)] = 12,
-        [nameof(Mutant.CountsOwnPause)] = 11,
-        [nameof(Mutant.CountsSilenceWhileCutOff)] = 54,
-        [nameof(Mutant.CutsAppliedData)] = 12,
-        [nameof(Mutant.DecidesPromotionInMemory)] = 217,
-        [nameof(Mutant.DropsUnwantedPop)] = 3,
-        [nameof(Mutant.EndsLoadedLinks)] = 10,
-        [nameof(Mutant.ExecIgnoresWatch)] = 3,
-        [nameof(Mutant.ExecutesStaleBatch)] = 5,
-        [nameof(Mutant.ExpiresLockedKeys)] = 189,
-        [nameof(Mutant.ForgetsActiveClient)] = 11,
-        [nameof(Mutant.ForgetsDecisionEarly)] = 21,
-        [nameof(Mutant.ForgetsEarlierAttempts)] = 11,
-        [nameof(Mutant.ForgetsFirstWrite)] = 212,
-        [nameof(Mutant.ForgetsReadLocks)] = 484,
-        [nameof(Mutant.ForgetsWriteLocks)] = 38,
-        [nameof(Mutant.IgnoresDraining)] = 10,
-        [nameof(Mutant.IgnoresHigherEpoch)] = 123,
-        [nameof(Mutant.IgnoresLineage)] = 48,
-        [nameof(Mutant.KeepsDivergedTail)] = 12,
-        [nameof(Mutant.KeepsHalfPatchedCopy)] = 4,
-        [nameof(Mutant.LeavesInboxOpen)] = 25,
-        [nameof(Mutant.LeavesNoMargin)] = 7,
-        [nameof(Mutant.LetsEarlierRunReturn)] = 161,
-        [nameof(Mutant.NeverAsksForOutcome)] = 60,
-        [nameof(Mutant.PassesLocks)] = 3,
-        [nameof(Mutant.PinsWithoutBound)] = 8,
-        [nameof(Mutant.PrefersDisk)] = 12,
-        [nameof(Mutant.PushOvertakesWrites)] = 4,
-        [nameof(Mutant.RecordsOnlyRoutingKey)] = 6,
-        [nameof(Mutant.RefusesBeforeLaggards)] = 6,
-        [nameof(Mutant.ReopensEvictedSession)] = 18,
-        [nameof(Mutant.RepeatsBehindLaterEffects)] = 18,
-        [nameof(Mutant.RepeatsOvertakenReads)] = 31,
-        [nameof(Mutant.RepeatsRunningCall)] = 11,
-        [nameof(Mutant.RepeatsUnknownScripts)] = 5,
-        [nameof(Mutant.ServesBeforeBarrier)] = 22,
-        [nameof(Mutant.ShrinksBeforeGrown)] = 6,
-        [nameof(Mutant.SnapshotsWithoutMembers)] = 23,
-        [nameof(Mutant.SyncsNamedMember)] = 24,
-        [nameof(Mutant.TakesForeignPieces)] = 17,
-        [nameof(Mutant.TakesLeaseForGranted)] = 9,
-        [nameof(Mutant.TakesOldPermits)] = 10,
-        [nameof(Mutant.TimesOutLocks)] = 4,
-        [nameof(Mutant.TrustsOffsetAlone)] = 12,
-        [nameof(Mutant.ValidatesLockedKeys)] = 37,
-        [nameof(Mutant.ValidatesUncommitted)] = 283,
-        [nameof(RuntimeBug.FailsWholeCohort)] = 10,
-        [nameof(RuntimeBug.ForgetsTheSilent)] = 87,
-        [nameof(RuntimeBug.HidesHigherEpoch)] = 45,
-        [nameof(RuntimeBug.VoidsGrantsOfTheLost)] = 13,
-    };
-
     private static readonly Dictionary<string, string> FileOfMutant = ReadFiles();
 
     private readonly PagePool _pages = new();
@@ -169,7 +102,7 @@ public sealed class MutantTests(ITestOutputHelper output)
     /// <summary>Finds a seed that fails with the bug, and that gets past the failure without it.</summary>
     private void Find(string name, Search search, Simulate withoutBug, Mutant mutant = Mutant.None)
     {
-        ulong first = (ulong)(Seeds.Setting("GRID_FROM") ?? FirstSeeds.GetValueOrDefault(name, 1));
+        ulong first = (ulong)(Seeds.Setting("GRID_FROM") ?? FirstSeeds.Of(name));
         for (ulong seed = first; seed < first + (ulong)search.MaxSeeds; seed++)
         {
             Replication.Mutants.Made = mutant;
