@@ -8,6 +8,8 @@ namespace Grid.Tests.Formats.Oracles;
 
 public sealed class K4osStreamsTests
 {
+    private static readonly byte[] Content = Samples.Mixed(5_000_000);
+
     public static TheoryData<int, bool, bool, bool> Modes
     {
         get
@@ -27,7 +29,6 @@ public sealed class K4osStreamsTests
     [MemberData(nameof(Modes))]
     public void We_read_its_frames(int blockSize, bool linked, bool blockChecksum, bool contentChecksum)
     {
-        byte[] content = Samples.Mixed(5_000_000);
         using MemoryStream stream = new();
         stream.Write([.. "VCS"u8, 1, 1, 0, 1]);
         LZ4EncoderSettings settings = new()
@@ -39,21 +40,20 @@ public sealed class K4osStreamsTests
             CompressionLevel = LZ4Level.L00_FAST,
         };
         using (LZ4EncoderStream encoder = LZ4Stream.Encode(stream, settings, leaveOpen: true))
-            encoder.Write(content);
-        Assert.True(VcsTesting.Read(Samples.Cut(stream.ToArray(), seed: 2, longest: 50_000)).Output.AsSpan().SequenceEqual(content));
+            encoder.Write(Content);
+        Assert.True(VcsTesting.Read(Samples.Cut(stream.ToArray(), seed: 2, longest: 50_000)).Output.AsSpan().SequenceEqual(Content));
     }
 
     [Fact]
     public void It_reads_our_frames()
     {
-        byte[] content = Samples.Mixed(5_000_000);
         foreach (Lz4FrameSettings settings in new[] { Lz4FrameSettings.Snapshot, Lz4FrameSettings.Commands, Lz4FrameSettings.WithoutChecksums })
         {
-            using MemoryStream frame = new(VcsTesting.Frame(content, settings: settings)[7..]);
+            using MemoryStream frame = new(VcsTesting.Frame(Content, settings: settings)[7..]);
             using LZ4DecoderStream decoder = LZ4Stream.Decode(frame);
             using MemoryStream output = new();
             decoder.CopyTo(output);
-            Assert.True(output.ToArray().AsSpan().SequenceEqual(content));
+            Assert.True(output.ToArray().AsSpan().SequenceEqual(Content));
         }
     }
 }

@@ -11,6 +11,8 @@ public sealed class Lz4ToolTests
 {
     private const int EnvelopeBytes = 7;
 
+    private static readonly byte[] LongContent = [.. Samples.Mixed(4_500_000), .. new byte[500_000]];
+
     public static TheoryData<string, int> Contents => new()
     {
         { "text", 0 },
@@ -73,15 +75,14 @@ public sealed class Lz4ToolTests
     [MemberData(nameof(Modes))]
     public async Task We_read_the_frames_of_the_tool_in_every_mode(string mode)
     {
-        byte[] content = [.. Samples.Mixed(4_500_000), .. new byte[500_000]];
-        byte[] frame = await Compress(content, mode);
+        byte[] frame = await Compress(LongContent, mode);
         Assert.Equal(mode.Contains("-BX", StringComparison.Ordinal), (frame[VcsTesting.FlagsAt] & 0x10) != 0);
         Assert.Equal(mode.Contains("-BD", StringComparison.Ordinal), (frame[VcsTesting.FlagsAt] & 0x20) == 0);
         Assert.Equal(mode.Contains("--content-size", StringComparison.Ordinal), (frame[VcsTesting.FlagsAt] & 0x08) != 0);
         Assert.Equal(!mode.Contains("--no-frame-crc", StringComparison.Ordinal), (frame[VcsTesting.FlagsAt] & 0x04) != 0);
         Assert.Equal(mode[2] - '0', frame[VcsTesting.BlockSizeAt] >> 4);
-        Assert.True(VcsTesting.Read(frame).Output.AsSpan().SequenceEqual(content));
-        Assert.True(VcsTesting.Read(Samples.Cut(frame, seed: 4, longest: 100_000)).Output.AsSpan().SequenceEqual(content));
+        Assert.True(VcsTesting.Read(frame).Output.AsSpan().SequenceEqual(LongContent));
+        Assert.True(VcsTesting.Read(Samples.Cut(frame, seed: 4, longest: 100_000)).Output.AsSpan().SequenceEqual(LongContent));
         Assert.Equal(VcsError.Truncated, VcsTesting.Read(frame[..^1]).Error);
     }
 

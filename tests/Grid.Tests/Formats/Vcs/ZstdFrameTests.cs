@@ -97,7 +97,7 @@ public sealed class ZstdFrameTests
             List<byte> output = [];
             while (reader.Read(ref input, out ReadOnlySpan<byte> produced) == VcsReadStatus.Produced)
                 output.AddRange(produced);
-            Assert.Equal(content, output);
+            Assert.Equal(content, output.ToArray());
             Assert.True(reader.IsBetweenBlocks);
         }
 
