@@ -4,8 +4,8 @@ using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Client.Near;
-using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
+using Grid.Cluster.Tests.Security;
 using Grid.Cluster.Tests.Server;
 using Grid.Silo;
 using Grid.Silo.Requests;
@@ -113,8 +113,8 @@ public sealed class OwnConnectionTests
         TestAuthority authority = new(home.Sub("authority"));
         IHost silo = await EmbeddedHost.StartSiloAsync($"Security:Certificate={authority.Issue("silo")}", $"Security:Authority={authority.Root}");
         IUserGrain users = silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0);
-        Assert.Null((await users.SetUserAsync(new UserRecord { Name = "boss", Password = PasswordHash.Of("boss's"), Grants = ["*=all"] }, isNew: true)).Problem);
-        Assert.Null((await users.SetUserAsync(new UserRecord { Name = "reader", Password = PasswordHash.Of("reader's"), Grants = ["*=read"] }, isNew: true)).Problem);
+        Assert.Null((await users.SetUserAsync(new UserRecord { Name = "boss", Password = CheapHash.Of("boss's"), Grants = ["*=all"] }, isNew: true)).Problem);
+        Assert.Null((await users.SetUserAsync(new UserRecord { Name = "reader", Password = CheapHash.Of("reader's"), Grants = ["*=read"] }, isNew: true)).Problem);
         using IHost client = EmbeddedHost.Build(
             static builder => builder.AddGridClient(),
             $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo)}",

@@ -42,7 +42,7 @@ public sealed class StreamApp : IAsyncLifetime
     {
         InProcessTestClusterBuilder builder = new(1);
         builder.Options.ConfigureFileLogging = false;
-        builder.ConfigureHost(host => host.Services.AddSingleton<IGrid>(Grid).AddSingleton(Probes));
+        builder.ConfigureHost(host => host.Services.AddSingleton<IGrid>(Grid).AddSingleton(Probes).UseTestCaches());
         builder.ConfigureSilo((_, silo) => silo
             .Configure<SiloMessagingOptions>(static messaging => messaging.ResponseTimeout = Until.Limit)
             .AddGridGrainStorageAsDefault()

@@ -30,7 +30,7 @@ internal static class EmbeddedHost
 
         // By default, clients use the same timeout as the tests.
         builder.Services.Configure<GridClientOptions>(static client => client.Timeout = client.ConnectTimeout = Until.Limit);
-        builder.Services.UseSmallDirectoryCache();
+        builder.Services.UseTestCaches();
         add(builder);
 
         // Silos and clients in one process stall together, and after five seconds each would abort its pending handshakes.

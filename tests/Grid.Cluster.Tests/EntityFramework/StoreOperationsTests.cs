@@ -44,7 +44,7 @@ public sealed partial class StoreOperationsTests : IAsyncLifetime
         });
         builder.Services.Configure<GridClientOptions>(static client => client.Timeout = client.ConnectTimeout = Until.Limit);
         builder.AddGrid();
-        builder.Services.UseSmallDirectoryCache();
+        builder.Services.UseTestCaches();
         builder.Services.AddScoped(_ => _database.Open());
         builder.Services.AddGridEntityStore<ShopContext, string, Product>(Keyspace, static store =>
         {

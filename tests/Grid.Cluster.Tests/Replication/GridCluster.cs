@@ -85,11 +85,11 @@ internal sealed class GridCluster : IAsyncDisposable
 #pragma warning disable ORLEANSEXP003 // Grid's design requires this directory.
         builder.Options.UseDistributedGrainDirectory = true;
 #pragma warning restore ORLEANSEXP003
+        builder.ConfigureHost(static host => host.Services.UseTestCaches());
         builder.ConfigureSilo((_, silo) =>
         {
             silo.Services.AddKeyedSingleton<IGrainStorage>(GridConstants.RecordStorage, records);
             silo.Services.AddSingleton<IMeterFactory>(counters);
-            silo.Services.UseSmallDirectoryCache();
             services?.Invoke(silo.Services);
             if (faults is not null)
                 silo.Services.AddKeyedSingleton(GridConstants.StreamProvider, faults);

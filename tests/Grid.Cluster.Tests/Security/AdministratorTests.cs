@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Security;
@@ -18,12 +17,12 @@ public sealed class AdministratorTests
     [Fact]
     public async Task A_cluster_is_closed_from_its_beginning_and_lets_in_again_whom_its_configuration_names()
     {
-        IHost first = await EmbeddedHost.StartSiloAsync("Security:Administrator=boss", $"Security:AdministratorPassword={PasswordHash.Of("forgotten")}");
+        IHost first = await EmbeddedHost.StartSiloAsync("Security:Administrator=boss", $"Security:AdministratorPassword={CheapHash.Of("forgotten")}");
         Assert.Contains("this client has no credentials", (await RefusedAsync(first)).Message, StringComparison.Ordinal);
         await SetAsync(first, "forgotten");
 
         // The password is forgotten, so start another silo with the hash of a new one.
-        string hash = PasswordHash.Of("new");
+        string hash = CheapHash.Of("new");
         IHost second = await EmbeddedHost.StartSiloAsync(
             $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(first).SiloPort}", "Security:Administrator=boss", $"Security:AdministratorPassword={hash}");
 
@@ -44,7 +43,7 @@ public sealed class AdministratorTests
         int[] ports = Ports.Free(2);
         string[] settings = [$"Silo:SiloPort={ports[0]}", $"Silo:GatewayPort={ports[1]}", $"Grid:DataDirectory={data}", "Silo:StartWaitSeconds=0"];
         IHost silo = await EmbeddedHost.StartSiloAsync(settings);
-        UserRecord boss = new() { Name = "boss", Password = PasswordHash.Of("secret"), Grants = ["*=all"] };
+        UserRecord boss = new() { Name = "boss", Password = CheapHash.Of("secret"), Grants = ["*=all"] };
         Assert.Null((await silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0).SetUserAsync(boss, isNew: true)).Problem);
         await EmbeddedHost.StopAsync(silo);
 

@@ -41,7 +41,7 @@ public sealed class ApplicationMiddlewareTests : IDisposable
     [Fact]
     public async Task Every_connection_passes_the_middleware_in_either_registration_order()
     {
-        string[] users = ["Security:Administrator=boss", $"Security:AdministratorPassword={PasswordHash.Of("secret")}"];
+        string[] users = ["Security:Administrator=boss", $"Security:AdministratorPassword={CheapHash.Of("secret")}"];
         IHost first = await StartSiloAsync(isGridFirst: true, users);
         IHost second = await StartSiloAsync(isGridFirst: false, [.. users, Join(first)]);
         using IHost client = EmbeddedHost.Build(

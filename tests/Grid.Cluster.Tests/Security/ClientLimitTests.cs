@@ -52,7 +52,7 @@ public sealed class ClientLimitTests
     [Fact]
     public async Task A_user_has_as_many_connections_as_are_allowed()
     {
-        IHost silo = await EmbeddedHost.StartSiloAsync("Grid:ClientConnectionsMax=1", "Security:Administrator=boss", $"Security:AdministratorPassword={PasswordHash.Of("secret")}");
+        IHost silo = await EmbeddedHost.StartSiloAsync("Grid:ClientConnectionsMax=1", "Security:Administrator=boss", $"Security:AdministratorPassword={CheapHash.Of("secret")}");
         using IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(), $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo)}", "Security:User=boss", "Security:UserPassword=secret");
         await client.StartAsync(Token);
         (LoginAnswer answer, string why) = await LogInAsync(silo);

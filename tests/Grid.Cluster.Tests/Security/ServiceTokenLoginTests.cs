@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Testing;
@@ -25,7 +24,7 @@ public sealed class ServiceTokenLoginTests
         string keys = Path.Combine(home.Sub("issuer"), "keys.json"), file = Path.Combine(home.Sub("pod"), "token");
         await File.WriteAllTextAsync(keys, TestIssuer.KeySet(issuer), Token);
         IHost silo = await EmbeddedHost.StartSiloAsync(
-            "Security:Administrator=boss", $"Security:AdministratorPassword={PasswordHash.Of("secret")}", $"Security:TokenKeys={keys}", $"Security:TokenIssuer={TestIssuer.Name}");
+            "Security:Administrator=boss", $"Security:AdministratorPassword={CheapHash.Of("secret")}", $"Security:TokenKeys={keys}", $"Security:TokenIssuer={TestIssuer.Name}");
         Assert.Null((await silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0).SetUserAsync(new UserRecord { Name = Subject, Grants = ["orders=data"] }, isNew: true)).Problem);
 
         await File.WriteAllTextAsync(file, issuer.Issue(Subject, -3600), Token);

@@ -1,6 +1,5 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
-using Grid.Client.Security;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
@@ -14,7 +13,7 @@ public sealed partial class UserTests
     public async Task Only_an_administrator_controls_links_and_the_audit_log_has_no_password()
     {
         await AddAsync("boss", "*=all", "boss's");
-        string password = PasswordHash.Of("viewer's");
+        string password = CheapHash.Of("viewer's");
         await ChangeAsync(new UserRecord { Name = "viewer", Password = password, Grants = ["orders=data", "*=view"] }, isNew: true);
         using IHost host = await StartClientAsync("Security:User=viewer", "Security:UserPassword=viewer's");
         IFollowGrain links = host.Services.GetRequiredService<OwnClient>().Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0);

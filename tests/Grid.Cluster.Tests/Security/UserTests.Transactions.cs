@@ -1,7 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
-using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Node.Copies;
 using Grid.Node.Time;
@@ -20,7 +19,7 @@ public sealed partial class UserTests
     public async Task Permissions_limits_and_the_audit_log_cover_every_shard_of_a_transaction()
     {
         await AddAsync("boss", "*=all", "boss's");
-        string password = PasswordHash.Of("teller's");
+        string password = CheapHash.Of("teller's");
         await ChangeAsync(new UserRecord { Name = "teller", Password = password, Grants = ["bank*=data", "*=view"] }, isNew: true);
         await EmbeddedHost.GridOf(_first).ConfigureKeyspaceAsync("bank-small", new KeyspaceSettings { EntriesMax = 3 }, Token);
         using IHost host = await StartClientAsync("Security:User=teller", "Security:UserPassword=teller's");

@@ -54,7 +54,7 @@ public sealed partial class UserTests : IAsyncLifetime
     public async Task Topic_grants_allow_subscribing_until_they_are_revoked()
     {
         await AddAsync("boss", "*=all", "boss's");
-        UserRecord listener = new() { Name = "listener", Password = PasswordHash.Of("listener's"), Grants = ["topic/news.*=read"] };
+        UserRecord listener = new() { Name = "listener", Password = CheapHash.Of("listener's"), Grants = ["topic/news.*=read"] };
         await ChangeAsync(listener, isNew: true);
         using IHost host = await StartClientAsync("Security:User=listener", "Security:UserPassword=listener's");
         IGrid grid = EmbeddedHost.GridOf(host);
@@ -111,7 +111,7 @@ public sealed partial class UserTests : IAsyncLifetime
     public async Task A_query_on_a_direct_connection_needs_both_read_and_scan()
     {
         await AddAsync("boss", "*=all", "boss's");
-        UserRecord shop = new() { Name = "shop", Password = PasswordHash.Of("shop's"), Grants = ["a=read,scan", "b=read", "c=scan"] };
+        UserRecord shop = new() { Name = "shop", Password = CheapHash.Of("shop's"), Grants = ["a=read,scan", "b=read", "c=scan"] };
         await ChangeAsync(shop, isNew: true);
         using IHost host = await StartClientAsync("Security:User=shop", "Security:UserPassword=shop's");
         await Until.AnswersAsync("a query is one request for each silo", async () =>
@@ -210,7 +210,7 @@ public sealed partial class UserTests : IAsyncLifetime
     [Trait(Suite.Name, Suite.Extended)]
     public async Task Password_guessing_does_not_affect_others_and_foreign_silos_are_rejected()
     {
-        await AddAsync("boss", "*=all", "boss's");
+        await ChangeAsync(new UserRecord { Name = "boss", Password = PasswordHash.Of("boss's"), Grants = ["*=all"] }, isNew: true);
         await AddAsync("CN=shop", "*=data", "");
         using IHost boss = await StartClientAsync("Security:User=boss", "Security:UserPassword=boss's");
         Assert.Contains("rejected user 'boss'", (await Assert.ThrowsAsync<GridAccessDeniedException>(() => StartClientAsync("Security:User=boss", "Security:UserPassword=Boss's"))).Message, StringComparison.Ordinal);
@@ -301,7 +301,7 @@ public sealed partial class UserTests : IAsyncLifetime
 
     private string[] Silos() => [.. _first.Services.GetRequiredService<Grid.Silo.Membership.SiloMembership>().Current.Alive];
 
-    private Task AddAsync(string name, string grant, string password) => ChangeAsync(new UserRecord { Name = name, Password = password.Length > 0 ? PasswordHash.Of(password) : "", Grants = [grant] }, isNew: true);
+    private Task AddAsync(string name, string grant, string password) => ChangeAsync(new UserRecord { Name = name, Password = password.Length > 0 ? CheapHash.Of(password) : "", Grants = [grant] }, isNew: true);
 
     /// <summary>
     /// Changes a user, retrying if a silo is silent for five seconds. The first user cannot be added until every silo has responded.

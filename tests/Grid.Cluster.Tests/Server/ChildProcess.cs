@@ -30,6 +30,10 @@ internal sealed class ChildProcess : IAsyncDisposable
         // Test silos live only for seconds, so disabling PGO recompilation saves scarce CPU time.
         start.Environment["DOTNET_TieredPGO"] = "0";
 
+        // MSBuild is precompiled, and few of its methods run long enough to pay for another compilation.
+        if (command.Any(static part => part.Split(' ')[0] == "dotnet"))
+            start.Environment["DOTNET_TC_CallCountThreshold"] = "0x4000";
+
         // A reused build node would keep the output open, so the build would never appear to end.
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
         IEnumerable<KeyValuePair<string, string>> runtime = command.Any(static part => part.Contains(GridBinary.Path, StringComparison.Ordinal)) ? GridBinary.Runtime : [];

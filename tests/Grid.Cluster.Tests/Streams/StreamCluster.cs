@@ -39,10 +39,10 @@ internal sealed class StreamCluster : IAsyncDisposable
 #pragma warning disable ORLEANSEXP003 // Grid's design requires this directory.
         builder.Options.UseDistributedGrainDirectory = true;
 #pragma warning restore ORLEANSEXP003
+        builder.ConfigureHost(static host => host.Services.UseTestCaches());
         builder.ConfigureSilo((_, silo) =>
         {
             silo.AddGridStreams(Provider, configure);
-            silo.Services.UseSmallDirectoryCache();
             silo.Configure<GrainDirectoryOptions>(o => o.RangeLeaseDuration = TimeSpan.Zero);
             silo.Configure<ClusterMembershipOptions>(o =>
             {
