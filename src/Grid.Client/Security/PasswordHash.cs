@@ -18,11 +18,11 @@ internal static class PasswordHash
     /// <summary>A dummy hash that matches no password and takes as long to verify as a real one.</summary>
     public static string Decoy { get; } = Text(Rounds, new byte[SaltBytes], new byte[HashBytes]);
 
-    /// <summary>Hashes a password with a new random salt. Takes about 100 ms.</summary>
-    public static string Of(string password)
+    /// <summary>Hashes a password with a new random salt. Takes about 100 ms with the default number of iterations.</summary>
+    public static string Of(string password, int rounds = Rounds)
     {
         byte[] salt = RandomNumberGenerator.GetBytes(SaltBytes);
-        return Text(Rounds, salt, Rfc2898DeriveBytes.Pbkdf2(password, salt, Rounds, HashAlgorithmName.SHA512, HashBytes));
+        return Text(rounds, salt, Rfc2898DeriveBytes.Pbkdf2(password, salt, rounds, HashAlgorithmName.SHA512, HashBytes));
     }
 
     /// <summary>Returns whether a password matches a hash. Takes as long as hashing.</summary>

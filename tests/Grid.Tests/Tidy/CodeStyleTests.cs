@@ -16,7 +16,10 @@ public sealed partial class CodeStyleTests
     public void The_enforced_rules_are_the_listed_ones()
     {
         string list = File.ReadAllText(Path.Combine(Page.Root, "tests", "Grid.CodeStyle", "EnforcedRules.cs"));
-        Assert.Equal(Rules(EnforcedRule().Matches(Settings)), Rules(ListedRule().Matches(list)));
+        string[] listed = Rules(ListedRule().Matches(list));
+
+        // The analyzer of IDE0051 reports IDE0052 too.
+        Assert.Equal(Rules(EnforcedRule().Matches(Settings)), listed.Append("IDE0052").Order());
 
         static string[] Rules(MatchCollection matches) => [.. matches.Select(static match => match.Groups[1].Value).Distinct().Order()];
     }
@@ -27,7 +30,7 @@ public sealed partial class CodeStyleTests
     [GeneratedRegex(@"dotnet_diagnostic\.(IDE\d+)\.severity *= *(warning|error)")]
     private static partial Regex EnforcedRule();
 
-    [GeneratedRegex(@"(IDE\d+)")]
+    [GeneratedRegex(@"^\[DiagnosticAnalyzer\(LanguageNames\.CSharp\)\]\npublic sealed class (IDE\d+) : SdkRule;", RegexOptions.Multiline)]
     private static partial Regex ListedRule();
 
     [GeneratedRegex(@": *(warning|error)|dotnet_analyzer_diagnostic")]
