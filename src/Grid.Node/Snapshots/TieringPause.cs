@@ -11,8 +11,8 @@ namespace Grid.Node.Snapshots;
 /// move strings are optimized from their first call, so they gain nothing from it.
 /// </para>
 /// <para>
-/// The runtime considers a process to be starting, and recompiles nothing, until no method has been called for the first time for 100 ms.
-/// This class keeps calling a new method. On a runtime that decides otherwise, it has no effect.
+/// The runtime considers a process to be starting, and recompiles nothing, until no method has been called for the first time for 100 ms,
+/// or for 50 ms in <c>grid serve</c>. This class keeps calling a new method. On a runtime that decides otherwise, it has no effect.
 /// </para>
 /// <para>Thread-safe. All pauses together take at most <see cref="MaxSteps"/> periods, so a long sync still gets optimized code.</para>
 /// </remarks>
@@ -21,23 +21,21 @@ namespace Grid.Node.Snapshots;
 internal sealed class TieringPause(TimeProvider time, Action<int> callNewMethod) : IDisposable
 {
     /// <summary>The number of periods for which a process can be paused.</summary>
-    public const int MaxSteps = 256;
+    public const int MaxSteps = 512;
 
     /// <summary>The number of periods for which the pause outlasts the last <see cref="Extend"/>.</summary>
-    public const int StepsPerExtension = 8;
+    public const int StepsPerExtension = 16;
 
-    public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(40);
+    /// <summary>Less than half of the runtime's delay, so that a late timer does not end the pause.</summary>
+    public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(20);
 
     /// <summary>With this many CPUs, the runtime's one compiling thread does not slow down a sync.</summary>
     private const int AmpleCpus = 8;
     private const int MinBytesPerCollectionByte = 8;
 
-    /// <summary>Their pairs are the type arguments of <see cref="MaxSteps"/> methods. Each instantiation over value types has its own code.</summary>
+    /// <summary>Their triples instantiate <see cref="MaxSteps"/> methods. Each instantiation over value types has its own code.</summary>
     private static readonly Type[] Arguments =
-    [
-        typeof(bool), typeof(char), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int), typeof(uint),
-        typeof(long), typeof(ulong), typeof(nint), typeof(nuint), typeof(float), typeof(double), typeof(decimal), typeof(Guid),
-    ];
+        [typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int), typeof(uint), typeof(long), typeof(ulong)];
 
     private readonly Lock _lock = new();
     private int _steps;
@@ -92,7 +90,9 @@ internal sealed class TieringPause(TimeProvider time, Action<int> callNewMethod)
     /// <summary>Calls a different method for each step below <see cref="MaxSteps"/>.</summary>
     internal static void CallNewMethod(int step)
     {
-        Type fresh = typeof(Fresh<,>).MakeGenericType(Arguments[step / Arguments.Length], Arguments[step % Arguments.Length]);
+        int count = Arguments.Length;
+        Type fresh = typeof(Fresh<,,>).MakeGenericType(
+            Arguments[step / count / count], Arguments[step / count % count], Arguments[step % count]);
         ((IFresh)RuntimeHelpers.GetUninitializedObject(fresh)).Call();
     }
 
@@ -110,8 +110,8 @@ internal sealed class TieringPause(TimeProvider time, Action<int> callNewMethod)
         }
     }
 
-    private readonly struct Fresh<TFirst, TSecond> : IFresh
+    private readonly struct Fresh<TFirst, TSecond, TThird> : IFresh
     {
-        public void Call() => GC.KeepAlive(typeof(Fresh<TFirst, TSecond>));
+        public void Call() => GC.KeepAlive(typeof(Fresh<TFirst, TSecond, TThird>));
     }
 }

@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Net;
+using System.Text.Json.Nodes;
 using System.Xml.Linq;
 using Grid.Cluster.Tests.Server;
+using Grid.Node.Snapshots;
 using Grid.Testing;
 using Xunit;
 
@@ -72,13 +74,23 @@ public sealed class DockerfileTests
     public void The_context_has_what_is_built_from_and_nothing_else(string path, bool ignored) => Assert.Equal(ignored, Dockerfile.IsIgnored(path));
 
     [Fact]
+    public async Task The_image_has_a_short_recompilation_delay_that_a_tiering_pause_can_extend()
+    {
+        string file = Path.Combine(await ImageApp.FolderAsync(), "grid.runtimeconfig.json");
+        JsonNode settings = JsonNode.Parse(File.ReadAllText(file))!["runtimeOptions"]!["configProperties"]!;
+
+        Assert.Equal(1024, (int?)settings["System.Runtime.TieredCompilation.CallCountThreshold"]);
+        int delayMs = (int?)settings["System.Runtime.TieredCompilation.CallCountingDelayMs"] ?? 100;
+        Assert.InRange(delayMs, 2 * TieringPause.Period.TotalMilliseconds, 50);
+    }
+
+    [Fact]
     public async Task The_same_commands_without_an_engine_give_an_unprivileged_silo_that_writes_nothing()
     {
         string app = await ImageApp.FolderAsync();
         Assert.True(File.Exists(Path.Combine(app, "Grid.Silo.xml")), "'grid config' describes settings from the documentation files.");
         Assert.True(IsReadyToRun(Path.Combine(app, "Grid.Silo.dll")), "Grid.Silo.dll holds no code compiled ahead.");
         Assert.True(IsReadyToRun(Path.Combine(app, "Orleans.Runtime.dll")), "Orleans.Runtime.dll holds no code compiled ahead.");
-        Assert.Contains("CallCountThreshold\": 4096", File.ReadAllText(Path.Combine(app, "grid.runtimeconfig.json")), StringComparison.Ordinal);
         string[] before = Directory.GetFiles(app, "*", SearchOption.AllDirectories);
         int[] ports = Ports.Free(3);
         string[] arguments = ["serve", $"--Silo:SiloPort={ports[0]}", $"--Silo:GatewayPort={ports[1]}", $"--Silo:HttpPort={ports[2]}", $"--Clustering:FirstSilo=127.0.0.1:{ports[0]}", "--Grid:ShardCount=4"];
