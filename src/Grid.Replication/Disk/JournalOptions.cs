@@ -18,7 +18,8 @@ public sealed record JournalOptions
     /// <summary>
     /// The mutation bytes that a copy may always have after its checkpoint. Above both this and the checkpoint's size, it needs a new one.
     /// </summary>
-    public long CopyLogBytes { get; init; } = 16 << 20;
+    /// <remarks>It is the size of a segment, because more frequent checkpoints of a busy copy would free no files.</remarks>
+    public long CopyLogBytes { get; init; } = 64 << 20;
 
     /// <summary>The bytes taken from one copy while its lock is held. One mutation may exceed this.</summary>
     public int TakeBytes { get; init; } = 1 << 20;
