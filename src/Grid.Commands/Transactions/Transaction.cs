@@ -25,7 +25,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     private const int MaxReplayedBytes = 1 << 30;
 
     /// <summary>The number of entries up to which a linear search is faster than an index.</summary>
-    private const int MaxUnindexedEntries = 8;
+    private const int MaxUnindexedEntries = 16;
     private const int MaxPooledEntries = 16;
     private const int StepsPerProgress = 4096;
 
