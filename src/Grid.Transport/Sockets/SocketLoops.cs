@@ -15,7 +15,7 @@ public sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISock
     private readonly HashSet<WatchedSocket> _sockets = [];
     private readonly LoopCount _count = new(maxLoops, MachineIdleTime.Read);
 
-    /// <summary>The number of loops, from the start of the list, that have sockets.</summary>
+    /// <summary>The number of loops, from the start of the list, that are given sockets.</summary>
     private int _used;
     private volatile SocketLoop? _first;
     private long _resizedAt;
@@ -107,7 +107,7 @@ public sealed class SocketLoops(int maxLoops, Action<Exception> onFault) : ISock
             if (_isDisposed || _used == 0 || Stopwatch.GetElapsedTime(_resizedAt) < 2 * LoopLoad.Period)
                 return;
             double[] loads = [.. _loops.Take(_used).Select(static loop => loop.Load)];
-            int wanted = Math.Min(_count.Next(loads, Stopwatch.GetElapsedTime(0)), Math.Max(_sockets.Count, 1));
+            int wanted = _count.Next(loads, Stopwatch.GetElapsedTime(0), _sockets.Count);
             if (wanted != _used)
                 Resize(wanted);
         }

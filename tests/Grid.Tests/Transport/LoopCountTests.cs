@@ -51,8 +51,41 @@ public sealed class LoopCountTests
     public void The_idle_time_includes_waits_for_disks(string line, double? seconds) =>
         Assert.Equal(seconds, MachineIdleTime.Parse(line)?.TotalSeconds);
 
+    [Theory]
+    [InlineData(0, 2)]
+    [InlineData(1, 2)]
+    [InlineData(3, 3)]
+    public void Few_sockets_limit_new_loops_but_remove_none(int sockets, int expected) =>
+        Assert.Equal(expected, _count.Next([0.9, 0.1], TimeSpan.FromSeconds(10), sockets));
+
+    [Theory]
+    [InlineData(0.55, 0.4, 1)]
+    [InlineData(0.55, 0.6, 2)]
+    [InlineData(0.65, 0.4, 2)]
+    public void Loops_merge_on_a_busy_machine_if_half_of_them_could_do_their_work(double load, double idleCpus, int expected)
+    {
+        TimeSpan now = TimeSpan.Zero;
+        LoopCount count = new(maxLoops: 6, () => now * idleCpus);
+        Assert.Equal([2, 2, 2, expected], [Next(), Next(), Next(), Next()]);
+
+        int Next() => count.Next([load, load], now += LoopLoad.Period);
+    }
+
+    [Theory]
+    [InlineData(0.001, 500)]
+    [InlineData(0.05, 1500)]
+    public void Idle_loops_are_kept_until_a_low_load_has_lasted_a_second(double load, int periodMs)
+    {
+        TimeSpan now = TimeSpan.FromSeconds(10);
+        Assert.Equal(2, _count.Next([0.6, 0.6], now));
+        for (int i = 0; i < 4; i++)
+            Assert.Equal(2, _count.Next([load, 0], now += TimeSpan.FromMilliseconds(periodMs)));
+        Assert.Equal(2, _count.Next([0.1, 0], now + TimeSpan.FromMilliseconds(900)));
+        Assert.Equal(1, _count.Next([0.1, 0], now + TimeSpan.FromSeconds(1)));
+    }
+
     [Fact]
-    public void The_count_halves_only_after_a_second_of_low_load()
+    public void With_CPU_time_to_spare_the_count_halves_only_after_a_second_of_low_load()
     {
         Assert.Equal(4, _count.Next([0.5, 0.5, 0.5, 0.5], TimeSpan.FromSeconds(10)));
         Assert.Equal(4, _count.Next([0.1, 0.1, 0.1, 0.1], TimeSpan.FromSeconds(10.9)));
