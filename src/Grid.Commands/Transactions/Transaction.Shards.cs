@@ -66,9 +66,9 @@ internal sealed partial class Transaction
     /// <summary>Opens a key that another shard has checked, and that is not open yet.</summary>
     internal Entry OpenForPeer(string keyspace, ReadOnlySpan<byte> key, bool ignoresExpiry)
     {
-        Entry entry = TakeEntry();
+        Entry entry = _pool.Rent(this);
         entry.Open(keyspace, key, KeyHash.Compute(key), ignoresExpiry ? 0 : _clockMs);
-        Add(entry);
+        _open.Add(entry);
         return entry;
     }
 
@@ -111,7 +111,7 @@ internal sealed partial class Transaction
         if (remote.Opened is { } opened)
             return opened;
         DemandRoomForKey();
-        Entry entry = TakeEntry();
+        Entry entry = _pool.Rent(this);
         entry.Open(remote);
         _remoteEntries.Add(entry);
         return entry;
@@ -129,8 +129,8 @@ internal sealed partial class Transaction
     private void EndRemote()
     {
         foreach (Entry entry in _remoteEntries)
-            Recycle(entry);
-        if (_remoteEntries.Count > MaxPooledEntries)
+            _pool.Return(entry);
+        if (_remoteEntries.Count > EntryPool.Capacity)
             _remoteEntries = [];
         _remoteEntries.Clear();
         Remote = null;

@@ -23,15 +23,11 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     public const int StagedLifetimeMs = 5 * 60_000;
 
     private const int MaxReplayedBytes = 1 << 30;
-
-    /// <summary>The number of entries up to which a linear search is faster than an index.</summary>
-    private const int MaxUnindexedEntries = 16;
-    private const int MaxPooledEntries = 16;
     private const int StepsPerProgress = 4096;
 
-    private readonly Stack<Entry> _pool = new();
+    private readonly EntryPool _pool = new();
+    private readonly OpenEntries _open = new();
     private readonly List<(Entry Source, Entry Destination, long Expiry)> _moves = [];
-    private Dictionary<ulong, Entry>? _index;
     private long _createdBytes;
     private long _steps;
     private long _stepsUntilProgress = StepsPerProgress;
@@ -39,7 +35,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     private long _wallAheadMs;
 
     /// <summary>The entries of this shard that were opened, in order.</summary>
-    public List<Entry> Entries { get; private set; } = [];
+    public List<Entry> Entries => _open.InOrder;
 
     /// <summary>The wall-clock time in Unix milliseconds. It is constant during a transaction.</summary>
     public long NowMs => _clockMs + _wallAheadMs;
@@ -120,20 +116,16 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     public Entry Open(string keyspace, ReadOnlySpan<byte> key)
     {
         ulong hash = KeyHash.Compute(key);
-        for (Entry? open = FindFirst(hash); open is not null; open = open.NextWithSameHash)
-        {
-            if (open.Keyspace == keyspace && open.Key.SequenceEqual(key))
-                return open;
-        }
-
+        if (_open.Find(keyspace, key, hash) is { } open)
+            return open;
         if (!IsValid(key))
             throw new CommandException($"ERR a key must have 1 to {store.Options.KeyBytesMax} bytes");
         if (!Owns(keyspace, key))
             return OpenRemote(keyspace, key, hash);
         DemandRoomForKey();
-        Entry entry = TakeEntry();
+        Entry entry = _pool.Rent(this);
         entry.Open(keyspace, key, hash, IsReplay ? 0 : _clockMs);
-        Add(entry);
+        _open.Add(entry);
         return entry;
     }
 
@@ -166,7 +158,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     }
 
     /// <summary>Returns whether a key with this hash was opened in any keyspace.</summary>
-    public bool HasOpened(ulong hash) => FindFirst(hash) is not null;
+    public bool HasOpened(ulong hash) => _open.Contains(hash);
 
     /// <summary>Returns a keyspace's stored data for a scan, without this transaction's changes, or null if it has none.</summary>
     public Keyspace? Scan(string keyspace, out long clockMs)
@@ -256,22 +248,20 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
             // The store never sees a key that one call creates and deletes. A call on several shards has yet to be validated.
             if (entry.IsWritten && entry.StoredState != EntryState.Live && Remote is null && !_hasImported)
                 store.AbsentKeys?.Forget(entry.Keyspace, entry.Hash);
-            Recycle(entry);
+            _pool.Return(entry);
         }
 
         if (Remote is not null)
             EndRemote();
-        if (Entries.Count > MaxPooledEntries)
-            Entries = [];
-        Entries.Clear();
+        _open.Clear();
         Scratch.Trim();
         DropFilled();
         _moves.Clear();
         (Reservation, PriorityMs, _listing) = (null, null, null);
         Misses = null;
         StoreRequest = null;
-        _moves.Capacity = Math.Min(_moves.Capacity, MaxPooledEntries);
-        (_index, WrittenBytes, _createdBytes, HasScanned, _hasImported) = (null, 0, 0, false, false);
+        _moves.Capacity = Math.Min(_moves.Capacity, EntryPool.Capacity);
+        (WrittenBytes, _createdBytes, HasScanned, _hasImported) = (0, 0, false, false);
     }
 
     /// <summary>Checks that a write of <paramref name="bytes"/> is allowed, and counts it.</summary>
@@ -318,38 +308,5 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     {
         if (Entries.Count + _remoteEntries.Count >= Limits.MaxKeys)
             throw CommandException.Limit($"a call can use at most {Limits.MaxKeys} keys; split it, or raise Grid:MaxCallKeys");
-    }
-
-    private Entry TakeEntry() => _pool.TryPop(out Entry? pooled) ? pooled : new Entry(this);
-
-    private void Recycle(Entry entry)
-    {
-        entry.Close(isReused: _pool.Count < MaxPooledEntries);
-        if (_pool.Count < MaxPooledEntries)
-            _pool.Push(entry);
-    }
-
-    private Entry? FindFirst(ulong hash)
-    {
-        if (_index is not null)
-            return _index.GetValueOrDefault(hash);
-        foreach (Entry entry in Entries)
-        {
-            if (entry.Hash == hash)
-                return entry;
-        }
-
-        return null;
-    }
-
-    private void Add(Entry entry)
-    {
-        if (FindFirst(entry.Hash) is { } first)
-            (entry.NextWithSameHash, first.NextWithSameHash) = (first.NextWithSameHash, entry);
-        Entries.Add(entry);
-        if (_index is not null)
-            _index.TryAdd(entry.Hash, entry);
-        else if (Entries.Count > MaxUnindexedEntries)
-            _index = Entries.DistinctBy(static open => open.Hash).ToDictionary(static open => open.Hash);
     }
 }
