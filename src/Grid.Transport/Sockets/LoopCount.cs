@@ -15,8 +15,11 @@ internal sealed class LoopCount(int maxLoops, Func<TimeSpan?> readIdleTime)
     private const double LowLoad = 0.25;
     private const double IdleLoad = 0.01;
 
-    /// <summary>The mean load up to which half of the loops do as much, because they are more efficient.</summary>
-    private const double MergeableLoad = 0.6;
+    /// <summary>
+    /// The share of one CPU that a merge saves. It was measured with two loops. More loops are not assumed to save more, because a merge
+    /// that overloads them costs throughput.
+    /// </summary>
+    private const double MergeSaving = 0.2;
 
     private static readonly TimeSpan ShrinkDelay = TimeSpan.FromSeconds(1);
 
@@ -29,7 +32,7 @@ internal sealed class LoopCount(int maxLoops, Func<TimeSpan?> readIdleTime)
     /// <param name="loads">The load of each loop that is in use, as a share of one CPU.</param>
     /// <param name="now">The current time on any monotonic clock.</param>
     /// <param name="sockets">The number of sockets. It limits only new loops, because clients may be reconnecting.</param>
-    public int Next(ReadOnlySpan<double> loads, TimeSpan now, int sockets = int.MaxValue)
+    public int Next(ReadOnlySpan<double> loads, TimeSpan now, int sockets)
     {
         double total = 0;
         double highest = 0;
@@ -49,7 +52,7 @@ internal sealed class LoopCount(int maxLoops, Func<TimeSpan?> readIdleTime)
         int more = Math.Min(2 * loads.Length, Math.Min(maxLoops, sockets));
         int fewer = (loads.Length + 1) / 2;
         bool wantsMore = highest >= HighLoad && more > loads.Length;
-        bool canMerge = !isLight && total < MergeableLoad * loads.Length && fewer < loads.Length;
+        bool canMerge = !isLight && total - MergeSaving < loads.Length / 2.0 && fewer < loads.Length;
         if (wantsMore || canMerge)
         {
             return _idle.Measure(now) switch

@@ -6,6 +6,8 @@ namespace Grid.Tests.Transport;
 /// <summary>Tests how the number of socket loops follows their load.</summary>
 public sealed class LoopCountTests
 {
+    private const int Sockets = 100;
+
     private readonly LoopCount _count = new(maxLoops: 6, readIdleTime: static () => null);
 
     [Theory]
@@ -15,7 +17,7 @@ public sealed class LoopCountTests
     [InlineData(2, 0.5, 0.5)]
     [InlineData(6, 1.0, 1.0, 1.0, 1.0)]
     public void The_count_doubles_when_a_loop_is_nearly_saturated(int expected, params double[] loads) =>
-        Assert.Equal(expected, _count.Next(loads, TimeSpan.FromSeconds(10)));
+        Assert.Equal(expected, _count.Next(loads, TimeSpan.FromSeconds(10), Sockets));
 
     [Theory]
     [InlineData(0.4, 1)]
@@ -26,7 +28,7 @@ public sealed class LoopCountTests
         LoopCount count = new(maxLoops: 6, () => now * idleCpus);
         Assert.Equal([1, 1, 1, expected], [Next(), Next(), Next(), Next()]);
 
-        int Next() => count.Next([0.9], now += LoopLoad.Period);
+        int Next() => count.Next([0.9], now += LoopLoad.Period, Sockets);
     }
 
     [Fact]
@@ -34,13 +36,13 @@ public sealed class LoopCountTests
     {
         TimeSpan idleTime = TimeSpan.Zero;
         LoopCount count = new(maxLoops: 6, () => idleTime);
-        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(10)));
+        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(10), Sockets));
         idleTime += TimeSpan.FromSeconds(10);
-        Assert.Equal(1, count.Next([0.1], TimeSpan.FromSeconds(20)));
-        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(20.1)));
-        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(20.5)));
+        Assert.Equal(1, count.Next([0.1], TimeSpan.FromSeconds(20), Sockets));
+        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(20.1), Sockets));
+        Assert.Equal(1, count.Next([0.9], TimeSpan.FromSeconds(20.5), Sockets));
         idleTime += TimeSpan.FromSeconds(0.4);
-        Assert.Equal(2, count.Next([0.9], TimeSpan.FromSeconds(20.9)));
+        Assert.Equal(2, count.Next([0.9], TimeSpan.FromSeconds(20.9), Sockets));
     }
 
     [Theory]
@@ -59,16 +61,18 @@ public sealed class LoopCountTests
         Assert.Equal(expected, _count.Next([0.9, 0.1], TimeSpan.FromSeconds(10), sockets));
 
     [Theory]
-    [InlineData(0.55, 0.4, 1)]
-    [InlineData(0.55, 0.6, 2)]
-    [InlineData(0.65, 0.4, 2)]
-    public void Loops_merge_on_a_busy_machine_if_half_of_them_could_do_their_work(double load, double idleCpus, int expected)
+    [InlineData(2, 0.55, 0.4, 1)]
+    [InlineData(2, 0.55, 0.6, 2)]
+    [InlineData(2, 0.65, 0.4, 2)]
+    [InlineData(16, 0.5, 0.4, 8)]
+    [InlineData(16, 0.55, 0.4, 16)]
+    public void Loops_merge_on_a_busy_machine_if_half_of_them_could_do_their_work(int loops, double load, double idleCpus, int expected)
     {
         TimeSpan now = TimeSpan.Zero;
-        LoopCount count = new(maxLoops: 6, () => now * idleCpus);
-        Assert.Equal([2, 2, 2, expected], [Next(), Next(), Next(), Next()]);
+        LoopCount count = new(maxLoops: 16, () => now * idleCpus);
+        Assert.Equal([loops, loops, loops, expected], [Next(), Next(), Next(), Next()]);
 
-        int Next() => count.Next([load, load], now += LoopLoad.Period);
+        int Next() => count.Next([.. Enumerable.Repeat(load, loops)], now += LoopLoad.Period, Sockets);
     }
 
     [Theory]
@@ -77,21 +81,21 @@ public sealed class LoopCountTests
     public void Idle_loops_are_kept_until_a_low_load_has_lasted_a_second(double load, int periodMs)
     {
         TimeSpan now = TimeSpan.FromSeconds(10);
-        Assert.Equal(2, _count.Next([0.6, 0.6], now));
+        Assert.Equal(2, _count.Next([0.6, 0.6], now, Sockets));
         for (int i = 0; i < 4; i++)
-            Assert.Equal(2, _count.Next([load, 0], now += TimeSpan.FromMilliseconds(periodMs)));
-        Assert.Equal(2, _count.Next([0.1, 0], now + TimeSpan.FromMilliseconds(900)));
-        Assert.Equal(1, _count.Next([0.1, 0], now + TimeSpan.FromSeconds(1)));
+            Assert.Equal(2, _count.Next([load, 0], now += TimeSpan.FromMilliseconds(periodMs), Sockets));
+        Assert.Equal(2, _count.Next([0.1, 0], now + TimeSpan.FromMilliseconds(900), Sockets));
+        Assert.Equal(1, _count.Next([0.1, 0], now + TimeSpan.FromSeconds(1), Sockets));
     }
 
     [Fact]
     public void With_CPU_time_to_spare_the_count_halves_only_after_a_second_of_low_load()
     {
-        Assert.Equal(4, _count.Next([0.5, 0.5, 0.5, 0.5], TimeSpan.FromSeconds(10)));
-        Assert.Equal(4, _count.Next([0.1, 0.1, 0.1, 0.1], TimeSpan.FromSeconds(10.9)));
-        Assert.Equal(2, _count.Next([0.1, 0.1, 0.1, 0.1], TimeSpan.FromSeconds(11)));
-        Assert.Equal(2, _count.Next([0.2, 0.2], TimeSpan.FromSeconds(11.9)));
-        Assert.Equal(1, _count.Next([0.2, 0.2], TimeSpan.FromSeconds(12)));
-        Assert.Equal(1, _count.Next([0.0], TimeSpan.FromSeconds(20)));
+        Assert.Equal(4, _count.Next([0.5, 0.5, 0.5, 0.5], TimeSpan.FromSeconds(10), Sockets));
+        Assert.Equal(4, _count.Next([0.1, 0.1, 0.1, 0.1], TimeSpan.FromSeconds(10.9), Sockets));
+        Assert.Equal(2, _count.Next([0.1, 0.1, 0.1, 0.1], TimeSpan.FromSeconds(11), Sockets));
+        Assert.Equal(2, _count.Next([0.2, 0.2], TimeSpan.FromSeconds(11.9), Sockets));
+        Assert.Equal(1, _count.Next([0.2, 0.2], TimeSpan.FromSeconds(12), Sockets));
+        Assert.Equal(1, _count.Next([0.0], TimeSpan.FromSeconds(20), Sockets));
     }
 }
