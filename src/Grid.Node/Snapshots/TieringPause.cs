@@ -88,12 +88,12 @@ internal sealed class TieringPause(TimeProvider time, Action<int> callNewMethod)
     }
 
     /// <summary>Calls a different method for each step below <see cref="MaxSteps"/>.</summary>
-    internal static void CallNewMethod(int step)
+    internal static void CallNewMethod(int step) => ((IFresh)RuntimeHelpers.GetUninitializedObject(TypeOfStep(step))).Call();
+
+    internal static Type TypeOfStep(int step)
     {
         int count = Arguments.Length;
-        Type fresh = typeof(Fresh<,,>).MakeGenericType(
-            Arguments[step / count / count], Arguments[step / count % count], Arguments[step % count]);
-        ((IFresh)RuntimeHelpers.GetUninitializedObject(fresh)).Call();
+        return typeof(Fresh<,,>).MakeGenericType(Arguments[step / count / count], Arguments[step / count % count], Arguments[step % count]);
     }
 
     private void Step()

@@ -52,6 +52,10 @@ public sealed class TieringPauseTests
         Assert.Equal(TieringPause.MaxSteps, _calls);
     }
 
+    [Fact]
+    public void Each_step_calls_a_method_of_another_type() =>
+        Assert.Distinct(Enumerable.Range(0, TieringPause.MaxSteps).Select(TieringPause.TypeOfStep));
+
     [Theory]
     [InlineData(VcsCodec.Lz4, 10, true)]
     [InlineData(VcsCodec.Lz4, 500, false)]
