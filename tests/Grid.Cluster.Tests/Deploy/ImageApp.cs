@@ -17,9 +17,10 @@ public sealed class ImageApp : IAsyncDisposable
     /// </summary>
     private static readonly string[] RarelyUsed =
     [
-        "Grid.DurableStreams", "Grid.EntityFrameworkCore", "Grid.Harness", "Grid.Histories", "Grid.WorkQueues", "Newtonsoft.Json", "Npgsql",
-        "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Orleans.Clustering.AdoNet", "Orleans.Clustering.Redis", "Orleans.Persistence.AdoNet",
-        "Orleans.Persistence.Redis", "Orleans.Reminders", "Orleans.Transactions", "Polly", "RESPite", "StackExchange.Redis", "ZstdSharp",
+        "Grid.DurableStreams", "Grid.EntityFrameworkCore", "Grid.Following", "Grid.Harness", "Grid.Histories", "Grid.Regions",
+        "Grid.WorkQueues", "Newtonsoft.Json", "Npgsql", "OpenTelemetry.Exporter.OpenTelemetryProtocol", "Orleans.Clustering.AdoNet",
+        "Orleans.Clustering.Redis", "Orleans.Persistence.AdoNet", "Orleans.Persistence.Redis", "Orleans.Reminders", "Orleans.Transactions",
+        "Polly", "RESPite", "Spectre.Console", "Spectre.Console.Ansi", "StackExchange.Redis", "ZstdSharp",
     ];
 
     private static readonly TemporaryDirectory Home = new();

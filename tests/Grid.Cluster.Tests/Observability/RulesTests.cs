@@ -57,6 +57,9 @@ public sealed partial class RulesTests
     {
         Assert.True(PrometheusServer.IsInstalled, "This test needs promtool: apt-get install prometheus");
         ProcessStartInfo start = new("promtool", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+
+        // Fewer garbage collections save a fifth of the CPU time.
+        start.Environment["GOGC"] = "800";
         using Process tool = Process.Start(start)!;
         Task<string> errors = tool.StandardError.ReadToEndAsync(TestContext.Current.CancellationToken);
         string output = await tool.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);

@@ -54,7 +54,8 @@ public sealed class PasswordChecksTests
         Assert.Equal(LoginAnswer.Welcome, await CheckAsync(checks, Anna, "anna's"));
     }
 
-    private static KnownUser User(string name) => new(new UserRecord { Name = name, Password = PasswordHash.Of($"{name}'s") });
+    /// <summary>The throttling doesn't depend on the cost of a hash.</summary>
+    private static KnownUser User(string name) => new(new UserRecord { Name = name, Password = PasswordHash.Of($"{name}'s", rounds: 1) });
 
     private static Task<LoginAnswer> CheckAsync(PasswordChecks checks, KnownUser user, string password, string from = "203.0.113.7") =>
         checks.CheckAsync(user.Name, user, password, new IPEndPoint(IPAddress.Parse(from), 1));
