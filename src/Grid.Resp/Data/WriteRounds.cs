@@ -6,7 +6,8 @@ namespace Grid.Resp.Data;
 /// <summary>A work queue for the port's client that sends the batches of all shards in rounds.</summary>
 /// <remarks>
 /// A replicated batch costs several times as much as a set in it, and a busy port would otherwise send nearly every write in a batch of
-/// its own. While most shards of a large round have not responded, later batches therefore wait and form the next round. Thread-safe.
+/// its own. While most shards of a large round have not responded, later batches therefore wait and form the next round. So they do for
+/// the first few rounds after a large one, which are often small only because its clients are still reading their replies. Thread-safe.
 /// </remarks>
 internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
 {
@@ -15,6 +16,9 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
 
     /// <summary>The number of writes from which a round doesn't wait, because its batches are large enough.</summary>
     public const int MaxWrites = 256;
+
+    /// <summary>The number of small rounds after a large one that also delay their next round.</summary>
+    public const int MaxTrailingRounds = 4;
 
     /// <summary>The time after which a round no longer delays the next one, such as during a failover.</summary>
     /// <remarks>It must outlast a round on a busy machine. Otherwise, the timer splits it and contends with the socket loop.</remarks>
@@ -36,6 +40,7 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
     private List<ShardPipeline>? _spare;
     private int _writes;
     private int _stragglers;
+    private int _trailingRoundsLeft;
     private long _round;
 
     /// <summary>The round that was awaited when the timer started, or null if the timer isn't running.</summary>
@@ -50,7 +55,7 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
         _timer = time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>The number of written shards from which a round delays the next one.</summary>
+    /// <summary>The number of written shards from which a round is large.</summary>
     public int MinShards { get; init; } = DefaultMinShards;
 
     /// <summary>Reports a short write that is about to join its pipeline.</summary>
@@ -132,7 +137,11 @@ internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
                     _awaited.Add(pipeline.Shard);
             }
 
-            if (_awaited.Count < MinShards)
+            if (_awaited.Count >= MinShards)
+                _trailingRoundsLeft = MaxTrailingRounds;
+            else if (_trailingRoundsLeft > 0)
+                _trailingRoundsLeft--;
+            else
                 _awaited.Clear();
             _stragglers = _awaited.Count / ShardsPerStraggler;
             return pipelines;

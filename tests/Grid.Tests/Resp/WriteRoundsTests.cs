@@ -50,6 +50,23 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     }
 
     [Fact]
+    public void Only_the_first_small_rounds_after_a_large_one_delay_the_next()
+    {
+        Write(WriteRounds.DefaultMinShards);
+        Assert.True(TrySend());
+        for (int round = 0; round <= WriteRounds.MaxTrailingRounds; round++)
+        {
+            Write(1);
+            Assert.False(TrySend());
+            Respond(round == 0 ? WriteRounds.DefaultMinShards : 1);
+            Assert.True(TrySend());
+        }
+
+        Write(1);
+        Assert.True(TrySend());
+    }
+
+    [Fact]
     public void A_delayed_round_is_queued_behind_the_replies_of_the_previous_one()
     {
         Write(32);
