@@ -6,8 +6,8 @@ namespace Grid.Resp.Data;
 /// <summary>A work queue for the port's client that sends the batches of all shards in rounds.</summary>
 /// <remarks>
 /// A replicated batch costs several times as much as a set in it, and a busy port would otherwise send nearly every write in a batch of
-/// its own. While most shards of a large round have not responded, later batches therefore wait and form the next round. So they do for
-/// the first few rounds after a large one, which are often small only because its clients are still reading their replies. Thread-safe.
+/// its own. While most shards of a large round have not responded, later batches therefore wait and form the next round. The first few
+/// rounds after a large one also delay the next. They are often small only because the clients are still reading replies. Thread-safe.
 /// </remarks>
 internal sealed class WriteRounds : IWorkQueue, IThreadPoolWorkItem, IDisposable
 {
