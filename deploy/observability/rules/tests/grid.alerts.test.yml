@@ -3,7 +3,7 @@ rule_files:
   - ../grid.recording.yml
   - ../grid.alerts.yml
 
-evaluation_interval: 15s
+evaluation_interval: 1m
 
 tests:
   - name: GridRecordsLost fires
