@@ -37,9 +37,6 @@ run_idle_tests() {
 
     # The site and the mutants use one thread each, and fill the CPU time that the largest run leaves while it collects garbage.
     check_site >"$logs/site.txt" 2>&1 &
-
-    # Compile optimized code at once. The one thread that recompiles hot methods can't keep up with the tests' threads.
-    export DOTNET_TC_QuickJit=0
     max_threads=1 run_tests mutants tests/Grid.Mutants.Tests >/dev/null &
     run_tests computing tests/Grid.Tests "${only:1}"
     wait
