@@ -42,7 +42,7 @@ public sealed class DockerfileTests
     }
 
     [Fact]
-    public void The_dependencies_of_a_restore_arecreated_before_it()
+    public void The_dependencies_of_a_restore_are_created_before_it()
     {
         string root = ConfigurationPagesTests.Root();
         HashSet<string> copied = [.. All.TakeWhile(instruction => instruction.Name != "RUN").Where(instruction => instruction.Name == "COPY").SelectMany(instruction => instruction.Words[..^1])];

@@ -50,11 +50,11 @@ public sealed class WriteRoundsTests : IWorkQueue, IDisposable
     }
 
     [Fact]
-    public void Only_the_first_small_rounds_after_a_large_one_delay_the_next()
+    public void Only_the_first_four_small_rounds_after_a_large_one_delay_the_next()
     {
         Write(WriteRounds.DefaultMinShards);
         Assert.True(TrySend());
-        for (int round = 0; round <= WriteRounds.MaxTrailingRounds; round++)
+        for (int round = 0; round <= 4; round++)
         {
             Write(1);
             Assert.False(TrySend());
