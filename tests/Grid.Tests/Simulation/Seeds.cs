@@ -7,17 +7,20 @@ internal static class Seeds
 {
     public static ulong First => (ulong)(Setting("GRID_SEED") ?? Setting("GRID_FROM") ?? 1);
 
-    /// <summary>Returns the number of seeds to run, given the test's own number.</summary>
-    public static long Count(long usual) => Setting("GRID_SEED") is null ? Setting("GRID_SEEDS") ?? usual : 1;
+    /// <summary>Returns the number of seeds to run, given the test's number for a full run.</summary>
+    public static long Count(long full) => Setting("GRID_SEED") is null ? Setting("GRID_SEEDS") ?? DefaultCount(full) : 1;
+
+    /// <summary>Returns the given number of seeds in <c>tests/run --all</c>, and otherwise half of it, rounded up.</summary>
+    public static long DefaultCount(long full) => Setting("GRID_FULL_RUN") == 1 ? full : (full + 1) / 2;
 
     /// <summary>Returns the numeric value of an environment variable, or null if it has none.</summary>
     public static long? Setting(string variable) =>
         long.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out long value) ? value : null;
 
     /// <summary>Runs the selected seeds in order, and names the seed in a failure.</summary>
-    public static void Run(long usual, Action<ulong> simulate)
+    public static void Run(long full, Action<ulong> simulate)
     {
-        for (ulong seed = First; seed < First + (ulong)Count(usual); seed++)
+        for (ulong seed = First; seed < First + (ulong)Count(full); seed++)
         {
             try
             {

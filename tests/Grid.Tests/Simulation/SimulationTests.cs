@@ -7,9 +7,7 @@ namespace Grid.Tests.Simulation;
 /// <summary>Runs the simulation over many <see cref="Seeds"/>. Add <c>GRID_WEATHER=name</c> to use a fault profile.</summary>
 public sealed class SimulationTests(ITestOutputHelper output)
 {
-    /// <summary>The number of random plans. The nightly run uses more.</summary>
-    private const int SeedsInCi = 150;
-
+    private const int RandomSeeds = 150;
     private const int SeedsInOnePart = 250;
     private const int PlacementSeeds = 50;
     private const int SeedsWithLosses = 20;
@@ -28,7 +26,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     {
         get
         {
-            long seeds = Seeds.Count(SeedsInCi);
+            long seeds = Seeds.Count(RandomSeeds);
             TheoryData<long, long> parts = [];
             for (long done = 0; done < seeds; done += SeedsInOnePart)
                 parts.Add((long)Seeds.First + done, Math.Min(SeedsInOnePart, seeds - done));
@@ -50,7 +48,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
         TestContext.Current.SendDiagnosticMessage($"Simulation, from seed {from} on: {run.Cost}");
 
         // A checker that abandons most histories as too long proves nothing.
-        Assert.True(profile != "" || seeds < SeedsInCi || run.Counts.GetValueOrDefault("KeyGaveUp") <= run.Counts["KeyLinearizable"] / 1000, $"{run}");
+        if (profile == "" && seeds >= Seeds.DefaultCount(RandomSeeds))
+            Assert.True(run.Counts.GetValueOrDefault("KeyGaveUp") <= run.Counts["KeyLinearizable"] / 1000, $"{run}");
     }
 
     [Fact]
@@ -86,7 +85,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void A_copy_from_disk_with_an_uncommitted_tail_is_patched_and_no_persisted_write_is_lost()
     {
         SeedRun run =
-            SeedRun.Pass(output, SeedsWithDeltas / 2, static plan => FaultProfile.For(FaultProfile.Power, plan) with { Delta = true });
+            SeedRun.Pass(output, SeedsWithDeltas, static plan => FaultProfile.For(FaultProfile.Power, plan) with { Delta = true });
         run.Expect(timesPerSeed: 0, "ReplicaDeltaEnded", "DeltaOfCopyWithTail");
     }
 
@@ -177,7 +176,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Profiles))]
     public void Without_a_mutant_seeds_pass_in_the_fault_profile_of(string mutant) =>
-        new SeedRun(1, SeedsPerProfile, plan => FaultProfile.For(mutant, plan)).Pass(output);
+        new SeedRun(1, Seeds.DefaultCount(SeedsPerProfile), plan => FaultProfile.For(mutant, plan)).Pass(output);
 
     [Fact]
     public void Many_weathers_differ() => Assert.True(Profiles.Count > 20, $"Only {Profiles.Count} weathers differ.");
