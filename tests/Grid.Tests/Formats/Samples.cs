@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Formats;
 
@@ -20,7 +21,7 @@ internal static class Samples
     public static byte[] RandomBytes(int length, int seed = 1)
     {
         byte[] bytes = new byte[length];
-        new Random(seed).NextBytes(bytes);
+        new SimRandom((ulong)seed).Fill(bytes);
         return bytes;
     }
 

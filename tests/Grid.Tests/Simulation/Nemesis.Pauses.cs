@@ -47,7 +47,7 @@ internal sealed partial class Nemesis
     private bool IsHealthy() =>
         world.Silos.All(silo => silo is { Up: true, DeclaredDead: false } && !world.Suspensions.Current.Contains(silo.Name)
             && world.Silos.All(other => silo.Active.Contains(other.Name)))
-        && Enumerable.Range(0, world.Plan.Shards).All(shard => world.Store.MayLand(shard).Count == 0
+        && Enumerable.Range(0, world.Plan.Shards).All(shard => world.Store.MayLand(shard).Length == 0
             && Survivors(world.Store.Current(shard), shard, null).Count() > world.Plan.Primary.Replicas);
 
     private void Pause(SimSilo victim, int ms)

@@ -30,8 +30,13 @@ internal sealed partial class Oracle
             Require(!primary.Core.IsDown && primary.Core.HoldsLease(end), $"20: {copy.Name} serves reads for longer than its primary has a lease");
         }
 
-        if (world.Steps % StepsPerLeasedRead != 0)
-            return;
+        if (world.Steps % StepsPerLeasedRead == 0)
+            CheckServedKey(copy, now);
+    }
+
+    /// <summary>Reads one key under the lease, and compares the result with the ground truth.</summary>
+    private void CheckServedKey(ShardCopy copy, Instant now)
+    {
         Term term = _terms[copy.History.LastEpoch];
         string key = world.KeyOf(shard, (int)(world.Steps / StepsPerLeasedRead % world.Plan.Keys));
         byte[] bytes = Encoding.UTF8.GetBytes(key);

@@ -111,7 +111,7 @@ internal sealed partial class Oracle(World world, int shard)
             check.VerifiedTo = VerifyMutations(copy, check.VerifiedTo + 1);
         if (copy.Log.EndOffset > 0 && copy.State == CopyState.Complete)
             Require(IsTrue(copy.Position), $"3: {copy.Name} is at {copy.Position}, which nobody ever appended");
-        if (slot.Primary is not null || slot.Ghosts.Exists(ghost => copy.IsOwnedBy(ghost.Token)))
+        if (slot.Primary is not null || IsOwnedByGhost(slot, copy))
         {
             check.AppliedAtBegin = copy.Applied;
             return;
@@ -134,6 +134,18 @@ internal sealed partial class Oracle(World world, int shard)
         Require(copy.CommittedSeen <= _committed.Offset, $"5: {copy.Name} saw {copy.CommittedSeen} committed, no primary is beyond {_committed}");
         if (slot.Replica is { } replica)
             CheckReplica(slot, replica);
+    }
+
+    private static bool IsOwnedByGhost(Slot slot, ShardCopy copy)
+    {
+        // This runs after every step, where a lambda would allocate.
+        foreach (SimPrimary ghost in slot.Ghosts)
+        {
+            if (copy.IsOwnedBy(ghost.Token))
+                return true;
+        }
+
+        return false;
     }
 
     private void CheckReplica(Slot slot, SimReplica replica)

@@ -24,7 +24,7 @@ internal sealed class RecordStore
     public ShardRecord Current(int shard) => _records[shard];
 
     /// <summary>Returns the writes that may still take effect. Called after every step, so the usual empty case is kept cheap.</summary>
-    public IReadOnlyList<ShardRecord> MayLand(int shard)
+    public ShardRecord[] MayLand(int shard)
     {
         List<ShardRecord>? found = null;
         foreach (Write write in _inFlight)
@@ -33,7 +33,7 @@ internal sealed class RecordStore
                 (found ??= []).Add(write.Record);
         }
 
-        return found ?? (IReadOnlyList<ShardRecord>)[];
+        return found?.ToArray() ?? [];
     }
 
     public void Read(SimSilo? from, int shard, Action<ShardRecord> done)

@@ -30,11 +30,19 @@ internal sealed class SimRandom(ulong seed) : IEntropy
 
     public double NextFraction() => (Next() >> 11) * (1.0 / (1UL << 53));
 
+    /// <summary>Fills a buffer, many times faster than a seeded <see cref="Random"/> does.</summary>
+    public void Fill(Span<byte> bytes)
+    {
+        for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes, Next());
+        foreach (ref byte rest in bytes)
+            rest = (byte)Next();
+    }
+
     public Guid NextGuid()
     {
         Span<byte> bytes = stackalloc byte[16];
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes, Next());
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[8..], Next());
+        Fill(bytes);
         return new Guid(bytes);
     }
 }

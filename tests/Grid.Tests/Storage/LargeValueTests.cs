@@ -1,4 +1,5 @@
 using Grid.Storage;
+using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Storage;
@@ -52,7 +53,7 @@ public sealed class LargeValueTests
     private static byte[] Pattern(int size)
     {
         byte[] value = new byte[size];
-        new Random(size).NextBytes(value);
+        new SimRandom((ulong)size).Fill(value);
         return value;
     }
 }

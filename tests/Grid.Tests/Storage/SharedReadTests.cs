@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using Grid.Storage;
+using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Storage;
@@ -225,7 +226,7 @@ public sealed class SharedReadTests
     {
         byte[] key = Key(i);
         byte[] value = new byte[8 + length];
-        new Random((int)version).NextBytes(value.AsSpan(8));
+        new SimRandom(version).Fill(value.AsSpan(8));
         MemoryMarshal.Write(value, XxHash3.HashToUInt64(value.AsSpan(8), i));
         keyspace.Set(key, KeyHash.Compute(key), value, 0, version);
     }

@@ -229,8 +229,10 @@ internal sealed class StoreModel : IDisposable
         Assert.Equal(expected.Count, actual.Count);
         foreach (var (key, entry) in expected)
         {
-            Assert.True(actual.TryGetValue(key, out ModelEntry? other), $"{key} is missing.");
-            Assert.Equal(entry, other);
+            if (!actual.TryGetValue(key, out ModelEntry? other))
+                Assert.Fail($"{key} is missing.");
+            if (!entry.Equals(other))
+                Assert.Fail($"{key} is {other} instead of {entry}.");
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using CsCheck;
 using Grid.Storage;
+using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Storage;
@@ -128,7 +129,7 @@ public sealed class StoreModelTests
     private static byte[] Value(Random random, int max)
     {
         byte[] value = new byte[random.Next(max + 1)];
-        random.NextBytes(value);
+        new SimRandom((ulong)random.Next()).Fill(value);
         return value;
     }
 }

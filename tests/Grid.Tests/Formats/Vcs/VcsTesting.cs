@@ -46,7 +46,7 @@ internal static class VcsTesting
                 VcsReadStatus status;
                 while ((status = reader.Read(ref input, out ReadOnlySpan<byte> produced)) == VcsReadStatus.Produced)
                     output.Write(produced);
-                Assert.Equal(status == VcsReadStatus.FrameEnd, reader.IsFrameEnded);
+                Assert.True(reader.IsFrameEnded == (status == VcsReadStatus.FrameEnd), "IsFrameEnded contradicts the status.");
                 left += input.Length;
             }
 
