@@ -16,8 +16,9 @@ public sealed class DockerfileTests
 {
     /// <summary>
     /// The maximum number of methods that a silo may JIT-compile at startup: 1.5 times the usual number, and fewer than without ReadyToRun.
+    /// Only a full run precompiles the framework's generics; see <see cref="ImageApp"/>.
     /// </summary>
-    private const int MethodsMax = 5500;
+    private static readonly int MethodsMax = Suite.IsFullRun ? 5500 : 12_500;
 
     private static readonly IReadOnlyList<DockerInstruction> All = Dockerfile.Read();
 

@@ -73,7 +73,7 @@ public sealed class ImageApp : IAsyncDisposable
                 string command = instruction.Text.Replace("$TARGETARCH", "amd64", StringComparison.Ordinal).Replace(" /app", $" {app}", StringComparison.Ordinal);
                 bool publishes = command.StartsWith("dotnet publish ", StringComparison.Ordinal);
                 if (publishes && !Suite.IsFullRun)
-                    ExcludeRarelyUsed(source);
+                    ShortenPrecompilation(source);
                 bool reuses = publishes && TryReuseLibraries(source);
                 await RunAsync(reuses ? $"{command} -p:BuildProjectReferences=false -p:ProduceReferenceAssembly=false" : command, source);
             }
@@ -83,13 +83,21 @@ public sealed class ImageApp : IAsyncDisposable
         return app;
     }
 
-    /// <summary>Writes the exclusions into the server project's user file, which MSBuild imports.</summary>
-    private static void ExcludeRarelyUsed(string source)
+    /// <summary>
+    /// Excludes the rarely used libraries, and leaves the framework's generics to the JIT, because they take two thirds of the compiler's
+    /// time. The settings go into the server project's user file, which MSBuild imports.
+    /// </summary>
+    private static void ShortenPrecompilation(string source)
     {
         string files = string.Join(';', RarelyUsed.Select(static name => $"{name}.dll"));
         File.WriteAllText(
             Path.Combine(source, "src", "Grid.Server", "Grid.Server.csproj.user"),
-            $"""<Project><ItemGroup><PublishReadyToRunExclude Include="{files}" /></ItemGroup></Project>""");
+            $"""
+            <Project>
+              <PropertyGroup><PublishReadyToRunCrossgen2ExtraArgs>--opt-async-methods</PublishReadyToRunCrossgen2ExtraArgs></PropertyGroup>
+              <ItemGroup><PublishReadyToRunExclude Include="{files}" /></ItemGroup>
+            </Project>
+            """);
     }
 
     /// <summary>

@@ -6,7 +6,7 @@ namespace Grid.Cluster.Tests.Server;
 
 /// <summary>
 /// The binary that tests start as processes: the one built with them or, with <c>GRID_TEST_IMAGE=1</c>, the container image's. The image
-/// takes a minute or two to build, but its silos then start with almost no JIT compilation.
+/// takes a minute or two to build, but its silos then start with much less JIT compilation.
 /// </summary>
 public sealed class GridBinary : IAsyncLifetime
 {
