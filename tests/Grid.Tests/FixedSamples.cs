@@ -1,4 +1,5 @@
 using CsCheck;
+using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests;
@@ -13,22 +14,23 @@ internal static class FixedSamples
 
     private static readonly ulong Seed = ulong.TryParse(Environment.GetEnvironmentVariable("GRID_SAMPLES"), out ulong seed) ? seed : 0;
 
-    /// <summary>Checks the samples, by default on one thread per CPU.</summary>
+    /// <summary>Checks the samples, by default on one thread per CPU. Only a full run checks all of them.</summary>
     public static void Sample<T>(this Gen<T> gen, Action<T> check, int iter = SamplesDefault, int threads = 0)
     {
         // Draw all samples first, so that thread scheduling cannot affect them.
         PCG source = new(1, Seed);
-        T[] samples = new T[iter];
-        for (int i = 0; i < iter; i++)
+        T[] samples = new T[Seeds.DefaultCount(iter)];
+        for (int i = 0; i < samples.Length; i++)
             samples[i] = gen.Generate(source, null, out _);
         if (threads == 1)
         {
-            for (int i = 0; i < iter; i++)
+            for (int i = 0; i < samples.Length; i++)
                 CheckOne(i);
         }
         else
         {
-            Parallel.For(0, iter, new ParallelOptions { MaxDegreeOfParallelism = threads == 0 ? Environment.ProcessorCount : threads }, CheckOne);
+            ParallelOptions options = new() { MaxDegreeOfParallelism = threads == 0 ? Environment.ProcessorCount : threads };
+            Parallel.For(0, samples.Length, options, CheckOne);
         }
 
         void CheckOne(int i)

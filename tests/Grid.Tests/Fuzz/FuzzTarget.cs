@@ -5,7 +5,7 @@ namespace Grid.Tests.Fuzz;
 /// <param name="Read">Parses a whole input. It catches the exceptions declared for corrupt input; any other exception is a bug.</param>
 internal sealed record FuzzTarget(byte[][] Valid, Action<byte[]> Read)
 {
-    /// <summary>The number of inputs when no duration is set, usually about half a second's worth.</summary>
+    /// <summary>The number of inputs of a full run when no duration is set, usually about half a second's worth.</summary>
     public int Inputs { get; init; } = 20_000;
 
     /// <summary>The maximum number of bytes that the parser may allocate for one input, whatever lengths the input declares.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Fuzz;
@@ -67,6 +68,7 @@ public sealed class FuzzTests
         {
             // Warm up, so that one-time initialization and pool growth are not charged to an input.
             target.Read([.. target.Valid[0]]);
+            long inputs = Seeds.DefaultCount(target.Inputs);
             long began = Stopwatch.GetTimestamp();
             do
             {
@@ -92,7 +94,7 @@ public sealed class FuzzTests
 
                 _seed++;
             }
-            while (Time is { } time ? Stopwatch.GetElapsedTime(began) < time : _seed - FirstSeed < target.Inputs);
+            while (Time is { } time ? Stopwatch.GetElapsedTime(began) < time : _seed - FirstSeed < inputs);
         }
     }
 }

@@ -10,7 +10,7 @@ internal static class Seeds
     /// <summary>Returns the number of seeds to run, given the test's number for a full run.</summary>
     public static long Count(long full) => Setting("GRID_SEED") is null ? Setting("GRID_SEEDS") ?? DefaultCount(full) : 1;
 
-    /// <summary>Returns the given number of seeds in <c>tests/run --all</c>, and otherwise half of it, rounded up.</summary>
+    /// <summary>Returns the given number of seeds or samples in <c>tests/run --all</c>, and otherwise half of it, rounded up.</summary>
     public static long DefaultCount(long full) => Setting("GRID_FULL_RUN") == 1 ? full : (full + 1) / 2;
 
     /// <summary>Returns the numeric value of an environment variable, or null if it has none.</summary>
