@@ -29,7 +29,7 @@ internal static class Tool
     /// <param name="version">An additional requirement to include in the message.</param>
     public static string Miss(string name, string version = "")
     {
-        string missing = $"This test needs {name}{version}: apt-get install {All[name][1]} ('bash tests/run' installs all that tests need)";
+        string missing = $"This test needs {name}{version}: apt-get install {All[name][1]} ('bash tests/run --all' installs every tool)";
         if (Environment.GetEnvironmentVariable("GRID_TOOLS") == "required")
             Assert.Fail(missing);
         TestContext.Current.SendDiagnosticMessage(missing);

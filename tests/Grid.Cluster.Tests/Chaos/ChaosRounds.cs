@@ -8,19 +8,20 @@ using Xunit;
 namespace Grid.Cluster.Tests.Chaos;
 
 /// <summary>
-/// Runs all rounds in one <c>grid chaos</c> plan, because starting five silos takes longer than a round. The round that must lose data is
-/// not first, because a silo that has just started or stalled during startup is never declared dead. For a long run, set GRID_CHAOS_SECONDS
-/// (the length of each round with all fault kinds), GRID_CHAOS_ROUNDS (the number of such rounds without overlap) and GRID_CHAOS_SEED, and
-/// extend the hang timeout (-p:VSTestBlameHangTimeout=10h).
+/// Runs all rounds in one <c>grid chaos</c> plan, because starting five silos takes longer than a round. For a long run, set
+/// GRID_CHAOS_SECONDS (the length of each round with all fault kinds), GRID_CHAOS_ROUNDS (the number of such rounds without overlap) and
+/// GRID_CHAOS_SEED, and extend the hang timeout (-p:VSTestBlameHangTimeout=10h).
 /// </summary>
 public sealed class ChaosRounds : IAsyncLifetime
 {
     public const int Split = 0;
-    public const int LostWrites = 1;
-    public const int Overlap = 2;
+    public const int Overlap = 1;
 
     /// <summary>The first round with all kinds of faults. All later rounds have them too.</summary>
-    public const int AllKinds = 3;
+    public const int AllKinds = 2;
+
+    /// <summary>A round that ends by fault count. The default limit is a minute, which a starved machine may need for one fault.</summary>
+    internal static readonly object SplitRound = new { faults = (string[])["Split"], count = 2, seconds = 300, seed = 3 };
 
     /// <summary>
     /// A load that leaves five silos on a small machine enough CPU time to handle faults. Few keys make the calls contend.
@@ -44,9 +45,7 @@ public sealed class ChaosRounds : IAsyncLifetime
         int seconds = Setting("GRID_CHAOS_SECONDS", 15), many = Setting("GRID_CHAOS_ROUNDS", 1), seed = Setting("GRID_CHAOS_SEED", Seed);
         object[] plan =
         [
-            // These two rounds end by fault count. The default limit is a minute, which a starved machine may need for a single fault.
-            new { faults = (string[])["Split"], count = 2, seconds = 300, seed = 3 },
-            new { mustLose = true, durability = "Primary", faults = (string[])["Isolate"], count = 4, seconds = 300, seed = 221_894 },
+            SplitRound,
             new { overlap = true, seconds, seed },
             .. Enumerable.Range(0, many).Select(i => new { seconds, seed = seed + i }),
         ];
@@ -57,7 +56,7 @@ public sealed class ChaosRounds : IAsyncLifetime
         Assert.True(RedisServer.IsInstalled, "This test needs redis-server: apt-get install redis-server lz4");
 
         // Stay below the hang timeout, which would end the run without diagnostics.
-        await RunAsync(plan, limit: TimeSpan.FromMinutes(5) + ((many + 1) * TimeSpan.FromSeconds(seconds + 60)));
+        _outcome = await RunAsync(plan, limit: TimeSpan.FromMinutes(5) + ((many + 1) * TimeSpan.FromSeconds(seconds + 60)));
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
@@ -67,17 +66,22 @@ public sealed class ChaosRounds : IAsyncLifetime
     {
         if (_problem is not null)
             Assert.Skip($"This test needs network namespaces: {_problem}.");
-        JsonElement[] reports = [.. _outcome!.Expect(_outcome.ExitCode == ExitCode.No ? ExitCode.No : ExitCode.Done).Json.EnumerateArray()];
-        Assert.True(round < reports.Length, $"The run ended before round {round}:\n{_outcome.Output}\n{_outcome.Errors}");
+        return ReportOf(_outcome!, round);
+    }
+
+    internal static JsonElement ReportOf(CommandOutcome outcome, int round)
+    {
+        JsonElement[] reports = [.. outcome.Expect(outcome.ExitCode == ExitCode.No ? ExitCode.No : ExitCode.Done).Json.EnumerateArray()];
+        Assert.True(round < reports.Length, $"The run ended before round {round}:\n{outcome.Output}\n{outcome.Errors}");
         return reports[round];
     }
 
-    private async Task RunAsync(object[] plan, TimeSpan limit)
+    internal static async Task<CommandOutcome> RunAsync(object[] plan, TimeSpan limit)
     {
         using TemporaryDirectory home = new();
         string file = Path.Combine(home.Sub("chaos"), "plan.json");
         await File.WriteAllTextAsync(file, JsonSerializer.Serialize(plan), TestContext.Current.CancellationToken);
-        _outcome = await ChaosProcess.RunAsync(home.Sub("chaos"), limit, ["--json", "--plan", file, .. Load]);
+        return await ChaosProcess.RunAsync(home.Sub("chaos"), limit, ["--json", "--plan", file, .. Load]);
     }
 
     private static int Setting(string name, int standard) =>

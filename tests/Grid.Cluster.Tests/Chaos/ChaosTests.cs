@@ -12,14 +12,6 @@ namespace Grid.Cluster.Tests.Chaos;
 public sealed class ChaosTests(ChaosRounds rounds) : IClassFixture<ChaosRounds>
 {
     /// <summary>
-    /// Proves that the checker can detect lost writes. While its lease lasts, a partitioned primary acknowledges writes that no other copy
-    /// has. This round's seed isolates four silos in turn for nearly 6 s each, the maximum. That is long enough to declare them dead even
-    /// if they reported a stall, which triples the timeout. One such death is enough; stalled silos declare no other silo dead.
-    /// </summary>
-    [Fact]
-    public void Writes_that_only_the_primary_has_are_lost_and_the_checker_finds_it() => Assert.True(rounds.Of(ChaosRounds.LostWrites).GetProperty("violated").GetInt32() > 0);
-
-    /// <summary>
     /// If two votes were enough, each side would declare the other dead. Only the majority may, and it holds the third copy of each shard.
     /// </summary>
     [Fact]
