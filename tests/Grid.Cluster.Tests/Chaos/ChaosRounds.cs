@@ -53,7 +53,6 @@ public sealed class ChaosRounds : IAsyncLifetime
         _problem = await NetworkNamespace.FindProblemAsync();
         if (_problem is not null)
             return;
-        Assert.True(RedisServer.IsInstalled, "This test needs redis-server: apt-get install redis-server lz4");
 
         // Stay below the hang timeout, which would end the run without diagnostics.
         _outcome = await RunAsync(plan, limit: TimeSpan.FromMinutes(5) + ((many + 1) * TimeSpan.FromSeconds(seconds + 60)));
@@ -78,6 +77,7 @@ public sealed class ChaosRounds : IAsyncLifetime
 
     internal static async Task<CommandOutcome> RunAsync(object[] plan, TimeSpan limit)
     {
+        Assert.True(RedisServer.IsInstalled, "This test needs redis-server: apt-get install redis-server lz4");
         using TemporaryDirectory home = new();
         string file = Path.Combine(home.Sub("chaos"), "plan.json");
         await File.WriteAllTextAsync(file, JsonSerializer.Serialize(plan), TestContext.Current.CancellationToken);
