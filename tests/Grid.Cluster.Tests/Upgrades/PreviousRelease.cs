@@ -13,9 +13,9 @@ namespace Grid.Cluster.Tests.Upgrades;
 /// </summary>
 internal sealed class PreviousRelease
 {
-    public const string Version = "0.3.0";
+    public const string Version = "0.4.0";
 
-    private const string Commit = "c2afe0ceed1cb475540ebd3a155af6ecbfd584ee";
+    private const string Commit = "4a4bb097a7a52cc8d8daf5b477d3795438383818";
 
     /// <summary>The reference to the server only makes one build produce both programs.</summary>
     private const string ClientProject = """
