@@ -1,8 +1,8 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Vcs;
 using Grid.Node.Copies;
+using Grid.Node.FullSync;
 using Grid.Node.Settings;
-using Grid.Node.Snapshots;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;

@@ -8,6 +8,7 @@ using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Security;
 using Grid.Silo.Commands;
+using Grid.Silo.CommandStream;
 using Grid.Silo.Contracts;
 using Grid.Silo.Conversion;
 using Grid.Silo.Copies;

@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Following;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 
 namespace Grid.Following.Links;
 

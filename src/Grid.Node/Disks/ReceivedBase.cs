@@ -1,5 +1,5 @@
 using Grid.Formats.Buffers;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Log;

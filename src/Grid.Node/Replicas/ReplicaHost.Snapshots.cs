@@ -2,7 +2,7 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Copies;
 using Grid.Replication.Replica;
 

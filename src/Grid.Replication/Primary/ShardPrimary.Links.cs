@@ -1,5 +1,6 @@
 using Grid.Formats.Links;
 using Grid.Formats.Vcs;
+using Grid.Replication.CommandStream;
 using Grid.Replication.Links;
 using Grid.Replication.Log;
 using Grid.Replication.Time;

@@ -1,6 +1,8 @@
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Replication.CommandStream;
 using Grid.Replication.Copies;
+using Grid.Replication.FullSync;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Records;
 using Grid.Replication.Time;

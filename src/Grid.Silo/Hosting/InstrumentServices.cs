@@ -1,4 +1,4 @@
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Node.Telemetry;
 using Grid.Silo.Events;
 using Grid.Silo.Requests;

@@ -1,9 +1,9 @@
 using Grid.Consensus;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
+using Grid.Node.FullSync;
 using Grid.Node.Pairs;
 using Grid.Node.Requests;
-using Grid.Node.Snapshots;
 using Grid.Security;
 using Grid.Silo.Copies;
 using Grid.Silo.Features;

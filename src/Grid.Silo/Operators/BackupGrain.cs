@@ -1,7 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Records;
 using Grid.Security;
 using Grid.Silo.Metadata;

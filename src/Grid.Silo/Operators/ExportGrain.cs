@@ -2,7 +2,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Node.Copies;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Node.Time;
 using Grid.Replication.Time;
 using Grid.Security;

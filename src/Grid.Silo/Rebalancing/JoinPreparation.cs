@@ -1,4 +1,4 @@
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 using Grid.Silo.Time;

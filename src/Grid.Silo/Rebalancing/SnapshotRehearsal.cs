@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 using Grid.Formats.Mutations;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;

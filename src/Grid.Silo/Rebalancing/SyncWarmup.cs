@@ -1,5 +1,5 @@
+using Grid.Node.FullSync;
 using Grid.Node.Pairs;
-using Grid.Node.Snapshots;
 using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
 using Grid.Silo.Time;

@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using System.Net;
 using Grid.Formats.Buffers;
+using Grid.Node.FullSync;
 using Grid.Node.Pairs;
-using Grid.Node.Snapshots;
 using Grid.Replication.Delta;
+using Grid.Replication.FullSync;
 using Grid.Replication.Primary;
+using Grid.Silo.CommandStream;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Shards;

@@ -1,3 +1,4 @@
+using Grid.Replication.FullSync;
 using Grid.Replication.Primary;
 
 namespace Grid.Silo.Grains;

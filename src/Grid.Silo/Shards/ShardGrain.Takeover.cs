@@ -1,6 +1,6 @@
 using Grid.Node.Copies;
+using Grid.Node.FullSync;
 using Grid.Node.Primaries;
-using Grid.Node.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Silo.Metadata;
 using Grid.Silo.Shards;

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Node.Pairs;
+using Grid.Silo.CommandStream;
 using Grid.Silo.Pairs;
 using Grid.Streams.Queues;
 using Grid.Transport;

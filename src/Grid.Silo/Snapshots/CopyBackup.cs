@@ -4,7 +4,7 @@ using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Formats.Snapshots;
 using Grid.Node.Copies;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using System.Xml.Linq;
 using Grid.Cluster.Tests.Server;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Testing;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Grid.Formats.Links;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Silo;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;

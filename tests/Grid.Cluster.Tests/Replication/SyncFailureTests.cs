@@ -1,7 +1,7 @@
 using Grid.Formats.Links;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Silo;

@@ -1,6 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Node.Disks;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Log;

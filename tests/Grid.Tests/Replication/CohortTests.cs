@@ -1,4 +1,5 @@
 using Grid.Formats.Vcs;
+using Grid.Replication.FullSync;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Tests.Replication.Rigs;

@@ -1,6 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Silo;
 using Grid.Tests.Client;
 using Grid.Tests.Formats;

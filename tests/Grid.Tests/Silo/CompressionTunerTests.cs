@@ -1,4 +1,4 @@
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Tests.Client;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using Grid.Formats.Mutations;
 using Grid.Node.Copies;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Copies;
 using Grid.Replication.Records;
 using Grid.Storage;

@@ -8,6 +8,7 @@ using Grid.Node.Pairs;
 using Grid.Node.Primaries;
 using Grid.Node.Telemetry;
 using Grid.Replication.Pairs;
+using Grid.Silo.CommandStream;
 using Grid.Silo.Contracts;
 using Grid.Silo.Pairs;
 using Grid.Silo.Services;

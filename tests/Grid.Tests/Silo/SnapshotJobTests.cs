@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Silo;

@@ -1,4 +1,4 @@
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Silo;
 using Grid.Tests.Client;
 using Microsoft.Extensions.Options;

@@ -1,5 +1,5 @@
 using Grid.Formats.Vcs;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Links;
 using Grid.Silo;
 using Microsoft.Extensions.Time.Testing;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Storage;
 using Xunit;
 

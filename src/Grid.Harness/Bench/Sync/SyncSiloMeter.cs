@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Runtime;
 using Grid.Node.Copies;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Records;
 using Grid.Silo;
 using Grid.Storage;

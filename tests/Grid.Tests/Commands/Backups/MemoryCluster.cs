@@ -8,7 +8,7 @@ using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 using Grid.Replication.Primary;

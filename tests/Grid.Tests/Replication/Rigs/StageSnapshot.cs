@@ -1,6 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
-using Grid.Node.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 

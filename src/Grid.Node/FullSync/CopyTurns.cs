@@ -1,6 +1,6 @@
 using Grid.Replication.Copies;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Runs read steps under a specific copy's lock, even if its owner has since lost the copy or it has been replaced.</summary>
 /// <param name="copy">The copy.</param>

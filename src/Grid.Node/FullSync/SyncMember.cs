@@ -1,7 +1,7 @@
 using Grid.Formats.Buffers;
 using Grid.Replication.Primary;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>The sender's view of a cohort member: its stream and whether it is still attached.</summary>
 /// <param name="identity">The member's identity.</param>

@@ -1,8 +1,9 @@
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
+using Grid.Replication.Primary;
 using Grid.Replication.Time;
 
-namespace Grid.Replication.Primary;
+namespace Grid.Replication.FullSync;
 
 /// <summary>The link operations that <see cref="FullSyncs"/> needs from the primary.</summary>
 internal interface IFullSyncLinks

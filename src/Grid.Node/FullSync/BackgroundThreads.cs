@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>
 /// A scheduler for long, low-priority work. Its tasks and their continuations run on a few dedicated threads rather than on the thread

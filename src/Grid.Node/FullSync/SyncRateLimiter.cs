@@ -1,6 +1,6 @@
 using Grid.Node.Settings;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Keeps the total rate of a silo's syncs under <see cref="NodeOptions.MaxSyncBytesPerSecond"/>.</summary>
 /// <remarks>Thread-safe. Senders reserve their bytes and are served in order. The burst is at most one piece per sender.</remarks>

@@ -3,7 +3,7 @@ using Grid.Node.Telemetry;
 using Grid.Replication.Primary;
 using Grid.Transport.Telemetry;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Adds the primary's spans, the sync window and the shared snapshot, to the traces of its replicas' syncs.</summary>
 /// <remarks>Used on the primary's turns only. Holds one entry per silo.</remarks>

@@ -8,7 +8,7 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Storage;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>A point-in-time read of a silo's copy. The data is read in short steps under the copy's lock while writes continue.</summary>
 /// <remarks>One caller at a time, on any thread.</remarks>

@@ -1,12 +1,13 @@
 using Grid.Formats.Mutations;
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;
+using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Sessions;
 using Grid.Replication.Time;
 using Grid.Storage;
 
-namespace Grid.Replication.Primary;
+namespace Grid.Replication.FullSync;
 
 /// <content>The current snapshot, sent directly to its cohort or written to a file that late replicas can join.</content>
 internal sealed partial class FullSyncs

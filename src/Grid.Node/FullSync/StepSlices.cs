@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Groups the steps of a comparison into slices, each of which holds the copy's lock once.</summary>
 internal static class StepSlices

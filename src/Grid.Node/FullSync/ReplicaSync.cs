@@ -3,7 +3,7 @@ using Grid.Node.Telemetry;
 using Grid.Replication.Replica;
 using Grid.Transport.Telemetry;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>
 /// Measures and traces a replica's sync from its attach to its end. The trace covers the sync window and the snapshot on the primary, and

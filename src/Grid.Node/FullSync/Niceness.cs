@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Controls a thread's CPU share under contention.</summary>
 internal static partial class Niceness

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Grid.Transport.Telemetry;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Publishes the size and duration of syncs on the "Grid" meter.</summary>
 /// <remarks>Thread-safe.</remarks>

@@ -3,10 +3,11 @@ using Grid.Formats.Vcs;
 using Grid.Replication.Comparison;
 using Grid.Replication.Delta;
 using Grid.Replication.Links;
+using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Storage.Snapshots;
 
-namespace Grid.Replication.Primary;
+namespace Grid.Replication.FullSync;
 
 /// <content>The current delta sync. It takes the place of a snapshot, and serves one replica, which asks for the differences.</content>
 internal sealed partial class FullSyncs

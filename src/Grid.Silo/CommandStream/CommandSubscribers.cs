@@ -1,7 +1,7 @@
 using Orleans.Metadata;
 using Orleans.Streams;
 
-namespace Grid.Silo.Shards;
+namespace Grid.Silo.CommandStream;
 
 /// <summary>
 /// Detects subscribers to the replication streams other than the replicas. The streams have public namespaces, and if application grains

@@ -4,7 +4,7 @@ using Grid.Formats.Links;
 using Grid.Replication.Delta;
 using Grid.Replication.Links;
 
-namespace Grid.Replication.Primary;
+namespace Grid.Replication.FullSync;
 
 /// <summary>The primary's side of a delta sync. It converts between link items and the messages of the comparison.</summary>
 /// <remarks>Thread-safe, but the steps of a response need the copy's lock.</remarks>

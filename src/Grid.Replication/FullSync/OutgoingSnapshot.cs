@@ -1,7 +1,8 @@
 using Grid.Formats.Vcs;
+using Grid.Replication.Primary;
 using Grid.Storage;
 
-namespace Grid.Replication.Primary;
+namespace Grid.Replication.FullSync;
 
 /// <summary>The state of the snapshot that a primary is sending, writing, or keeping for late replicas.</summary>
 internal sealed class OutgoingSnapshot(SnapshotPlan plan)

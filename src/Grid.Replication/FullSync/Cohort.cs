@@ -1,6 +1,7 @@
 using Grid.Formats.Vcs;
+using Grid.Replication.Primary;
 
-namespace Grid.Replication.Primary;
+namespace Grid.Replication.FullSync;
 
 /// <summary>Pure functions that select the replicas that share a snapshot, and its codec.</summary>
 internal static class Cohort

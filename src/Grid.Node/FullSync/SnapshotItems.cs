@@ -2,7 +2,7 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Numbers the items of one snapshot: the pieces from 1, then the end marker. All members share the same bytes.</summary>
 /// <param name="snapshotId">The snapshot ID.</param>

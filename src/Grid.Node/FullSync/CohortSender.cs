@@ -2,7 +2,7 @@ using System.Globalization;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>
 /// Sends one snapshot to its members, paced by the silo's rate limit and by the members. Each item is encoded once, regardless of the

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Grid.Node.Settings;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>
 /// Limits the number of concurrent syncs served by a silo's primaries. A sync waits for a slot before its window closes, so nothing is

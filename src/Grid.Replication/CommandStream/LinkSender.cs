@@ -2,9 +2,10 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 using Grid.Replication.Links;
 using Grid.Replication.Log;
+using Grid.Replication.Primary;
 using Grid.Replication.Time;
 
-namespace Grid.Replication.Primary;
+namespace Grid.Replication.CommandStream;
 
 /// <summary>Sends mutations, heartbeats and control items on the command streams.</summary>
 internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingReplies replies)

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using Grid.Node.Files;
 using Microsoft.Extensions.Logging;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>
 /// Manages this silo's directory for disk-based snapshots, which is deleted at shutdown. Each file is a complete snapshot: an RDB file,

@@ -7,7 +7,7 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Microsoft.Win32.SafeHandles;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>
 /// Runs one snapshot of a primary. The snapshot is sent directly to its cohort, or written to a file and sent from there.

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Postpones the runtime's background recompilation during the first full syncs of a process.</summary>
 /// <remarks>

@@ -1,4 +1,4 @@
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>Decides whether a silo's LZ4 snapshots are compressed or stored: they are stored while the link is faster than the encoder.</summary>
 /// <remarks>

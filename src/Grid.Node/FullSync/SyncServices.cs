@@ -1,4 +1,4 @@
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>The services shared by all syncs on a silo.</summary>
 /// <param name="Places">Limits their concurrency.</param>

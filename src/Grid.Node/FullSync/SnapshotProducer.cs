@@ -11,7 +11,7 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Storage;
 
-namespace Grid.Node.Snapshots;
+namespace Grid.Node.FullSync;
 
 /// <summary>
 /// Runs a step that reads a copy under the copy's lock. The step must not call the state machine.

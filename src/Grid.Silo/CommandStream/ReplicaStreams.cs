@@ -7,7 +7,7 @@ using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
 
-namespace Grid.Silo.Shards;
+namespace Grid.Silo.CommandStream;
 
 /// <summary>
 /// The channels from a shard's primary to its replicas: a command stream and a snapshot stream for each silo. If a replica supports it,
