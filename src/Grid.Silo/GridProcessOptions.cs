@@ -55,8 +55,8 @@ public sealed class GridProcessOptions
     } = TimeSpan.FromMicroseconds(50);
 
     /// <summary>
-    /// Whether the silo prepares its first full sync, when it joins a cluster with data or another silo joins. It commits memory and runs
-    /// the code of a sync once, which delays its start by at most 1.5 s. The default is true.
+    /// Whether the silo commits the memory for its first full syncs while it joins a cluster with data. That delays its start by at most
+    /// 1.5 s. The default is true.
     /// </summary>
     public bool PrepareFirstSync { get; set; } = true;
 }

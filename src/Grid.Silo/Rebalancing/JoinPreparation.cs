@@ -1,7 +1,7 @@
 using Grid.Node.FullSync;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
-using Grid.Silo.Time;
+using Grid.Silo.Requests;
 using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -9,17 +9,16 @@ using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Rebalancing;
 
-/// <summary>Prepares the memory and the code for a silo's first full syncs while it joins a cluster that has data.</summary>
+/// <summary>Prepares the memory for a silo's first full syncs while it joins a cluster that has data.</summary>
 /// <remarks>
-/// Joining keeps only one CPU busy, and no client waits for this silo yet. Later, the same page faults, collections and compilations would
-/// delay the writes of every shard whose replica is already in sync. The preparation is an optimization, so no failure stops the silo.
+/// Joining keeps only one CPU busy, and no client waits for this silo yet. Later, the same page faults would delay the writes of every shard
+/// whose replica is already in sync. The preparation is an optimization, so no failure stops the silo.
 /// </remarks>
 internal sealed partial class JoinPreparation(
     SiloMembership membership,
     IGridSiloServiceClient silos,
     PagePool pages,
-    SyncWarmup warmup,
-    CallRehearsal calls,
+    PrimaryMap primaries,
     BackgroundThreads threads,
     GridSettings settings,
     IOptions<GridProcessOptions> process,
@@ -32,6 +31,9 @@ internal sealed partial class JoinPreparation(
     /// <summary>The allowance for the copies' logs and for the free pages that the pool keeps ready.</summary>
     private const long SpareBytes = 3L * PagePool.SlabBytes;
 
+    /// <summary>A sync of less data is too short to need any preparation.</summary>
+    private const long MinDataBytes = 32 << 20;
+
     private const int MaxThreads = 4;
 
     /// <summary>How long the silo waits for the preparation before it becomes active. An unfinished preparation continues.</summary>
@@ -43,13 +45,7 @@ internal sealed partial class JoinPreparation(
     private Task _preparing = Task.CompletedTask;
     private volatile bool _isStopping;
 
-    public static void AddTo(IServiceCollection services)
-    {
-        services.AddSingleton<SerializerRehearsal>();
-        services.AddSingleton<CallRehearsal>();
-        services.AddLoop<SyncWarmup>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinPreparation>();
-    }
+    public static void AddTo(IServiceCollection services) => services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinPreparation>();
 
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -100,10 +96,9 @@ internal sealed partial class JoinPreparation(
 
             // Copies from the disk have their memory already.
             long bytes = ShareOf(facts, settings.Current) - pages.RentedBytes;
-            if (bytes < SyncWarmup.MinDataBytes)
+            if (bytes < MinDataBytes)
                 return;
-            string largest = facts.MaxBy(static silo => silo.PageBytes).Silo;
-            await Task.WhenAll(PrepareLocallyAsync(bytes), RehearseCallsAsync(largest)).ConfigureAwait(false);
+            await Task.WhenAll(ReserveAsync(bytes), FindPrimariesAsync()).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
@@ -111,20 +106,18 @@ internal sealed partial class JoinPreparation(
         }
     }
 
-    private async Task RehearseCallsAsync(string silo)
+    /// <summary>Without this map, each replica would read its shard's record and poll the copies to find its primary.</summary>
+    private async Task FindPrimariesAsync()
     {
         await _storeStarted.Task.ConfigureAwait(false);
-        await calls.RunAsync(silo).ConfigureAwait(false);
+        await primaries.RefreshAsync().ConfigureAwait(false);
     }
 
-    private async Task PrepareLocallyAsync(long bytes)
+    private async Task ReserveAsync(long bytes)
     {
         await threads.RunAsync(() => pages.Reserve(Math.Min(bytes + SpareBytes, MaxReservedBytes))).ConfigureAwait(false);
-
-        // The rehearsal starts the first slabs for the index and the records, which the sync then fills.
-        await Task.WhenAll(Enumerable.Range(0, 2).Select(_ => threads.RunAsync(() => pages.CommitReserved()))).ConfigureAwait(false);
         IEnumerable<Task> workers = Enumerable.Range(0, Math.Min(Environment.ProcessorCount, MaxThreads)).Select(_ => CommitAsync());
-        await Task.WhenAll([warmup.RehearseLocallyAsync(), .. workers]).ConfigureAwait(false);
+        await Task.WhenAll(workers).ConfigureAwait(false);
     }
 
     /// <summary>Queues each slab separately, so that other work on the threads doesn't wait for all of them.</summary>

@@ -1,10 +1,6 @@
 using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.Rebalancing;
-using Grid.Storage;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Time.Testing;
-using Orleans.Serialization;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -27,25 +23,5 @@ public sealed class JoinPreparationTests
         SiloFacts[] others = [.. Enumerable.Repeat(new SiloFacts("other", "", 100, false, false, 0) { PageBytes = 1200 }, silos)];
         GridOptions options = new() { Replicas = replicas, Weight = weight, Rebalance = rebalances };
         Assert.Equal(expected, JoinPreparation.ShareOf(others, options));
-    }
-
-    [Fact]
-    public async Task The_rehearsal_loads_a_snapshot_and_returns_all_its_memory()
-    {
-        PagePool pool = new();
-        Assert.Equal(SnapshotRehearsal.Entries, await SnapshotRehearsal.RunAsync(pool, new FakeTimeProvider()));
-        Assert.Equal((0, 0), (pool.RentedBytes, pool.Memory.UsedBytes));
-    }
-
-    [Fact]
-    public void The_serializer_rehearsal_finds_the_calls_of_every_interface_that_it_names()
-    {
-        using ServiceProvider services = new ServiceCollection()
-            .AddSerializer(static serializer => serializer.AddAssembly(typeof(ISiloBuilder).Assembly).AddAssembly(typeof(GridOptions).Assembly))
-            .BuildServiceProvider();
-
-        IReadOnlySet<string> found = ActivatorUtilities.CreateInstance<SerializerRehearsal>(services).Run();
-
-        Assert.Empty(SerializerRehearsal.Interfaces.Except(found));
     }
 }
