@@ -2,6 +2,7 @@ using BenchmarkDotNet.Running;
 using Grid.Benchmarks.Caches;
 using Grid.Benchmarks.Disk;
 using Grid.Benchmarks.DurableStreams;
+using Grid.Benchmarks.Formats;
 using Grid.Benchmarks.Grains;
 using Grid.Benchmarks.Jobs;
 using Grid.Benchmarks.Registers;
@@ -9,6 +10,8 @@ using Grid.Benchmarks.Replication;
 
 if (args is [SessionCost.CommandName])
     SessionCost.Run();
+else if (args is [Lz4Encoders.CommandName])
+    Lz4Encoders.Run();
 else if (args is [PlannerCost.CommandName])
     PlannerCost.Run();
 else if (args is [IdleCalls.CommandName, .. string[] size])

@@ -14,8 +14,8 @@ namespace Grid.Formats.Lz4;
 /// valid when the buffer slides by multiples of 64 KiB. A stale entry simply fails to match.
 /// </para>
 /// <para>
-/// On two sets of at least a million JSON records in hash order, the output is 46.5% and 46.8% of the input. The usual table of 4,096
-/// four-byte entries gives 50.9% and 52.1% and is slower, because it finds shorter matches.
+/// The encoder of K4os hashes shorter sequences into a smaller table, so it finds shorter matches and is slower. See "LZ4 encoders" in
+/// src/docs/reference/benchmarks.md.
 /// </para>
 /// <para>Not thread-safe.</para>
 /// </remarks>
