@@ -51,6 +51,14 @@ internal sealed class HarnessClient : IAsyncDisposable
             client.AddGridClient(static options => options.Timeout = BenchCallTimeout);
         }, cancellation);
 
+    /// <summary>Connects an Orleans client without Grid's services to a benchmark's cluster. It has no <see cref="Grid"/>.</summary>
+    /// <exception cref="CommandException">No silo responded in time.</exception>
+    public static Task<HarnessClient> ConnectPlainToBenchAsync(IPEndPoint[] gateways, CancellationToken cancellation) => ConnectAsync(
+        BenchCluster,
+        gateways,
+        static client => client.Configure<GridClientOptions>(static options => options.Timeout = BenchCallTimeout),
+        cancellation);
+
     /// <summary>Connects to a cluster, retrying while its silos start.</summary>
     /// <param name="clusterId">The cluster ID and service ID.</param>
     /// <param name="gateways">The silos' client endpoints.</param>

@@ -9,7 +9,7 @@ namespace Grid.Tests.Harness;
 public sealed class PeersOptionsTests
 {
     [Theory]
-    [InlineData(null, "grid,grid-embedded,grid-resp,grid-in-memory,grid-external,redis,valkey,valkey-wait,garnet")]
+    [InlineData(null, "grid,grid-embedded,grid-resp,grid-orleans,grid-grain,grid-in-memory,grid-external,redis,valkey,valkey-wait,garnet")]
     [InlineData("redis, grid", "grid,redis")]
     [InlineData("garnet", "garnet")]
     public void Names_choose_and_the_order_stays_that_of_the_table(string? names, string chosen) =>
@@ -74,8 +74,8 @@ public sealed class PeersOptionsTests
         Assert.All(PeersRow.All, static row => Assert.Contains(row.Setup, Peer.All.Single(static peer => peer.Name == Peer.Ours).Setups));
 
     [Theory]
-    [InlineData("production-set-50x1", "grid,grid-embedded,grid-resp,redis,valkey,valkey-wait")]
-    [InlineData("production-get-50x1", "grid,grid-embedded,grid-resp,redis,valkey")]
+    [InlineData("production-set-50x1", "grid,grid-embedded,grid-resp,grid-orleans,grid-grain,redis,valkey,valkey-wait")]
+    [InlineData("production-get-50x1", "grid,grid-embedded,grid-resp,grid-orleans,grid-grain,redis,valkey")]
     [InlineData("production-bullmq", "grid,redis,valkey")]
     public void Production_rows_compare_sets_with_and_without_WAIT(string name, string peers)
     {

@@ -1,12 +1,13 @@
 using System.Net;
 using Grid.Client;
+using Grid.Client.Contracts;
 using Grid.Harness.Bench.Collections;
 using Grid.Silo.Operators;
 
 namespace Grid.Harness.Bench.Peers;
 
 /// <summary>A Grid cluster on loopback, and its clients.</summary>
-internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServer
+internal sealed class GridPeer(ServedSilos silos, PeersSetup setup, ClientApi api) : IPeerServer
 {
     private const string Keyspace = "bench";
 
@@ -30,18 +31,21 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
 
     /// <summary>Starts the silos and waits until every shard has all its copies. If the setup has applications, they host the silos.</summary>
     public static Task<IPeerServer> StartAsync(PeersSetup setup, string folder, CancellationToken cancellation) =>
-        StartAsync(setup, folder, isEmbedded: setup.Load == PeersLoad.Applications, cancellation);
+        StartAsync(setup, folder, isEmbedded: setup.Load == PeersLoad.Applications, ClientApi.GridClient, cancellation);
 
     /// <summary>Like <see cref="StartAsync(PeersSetup, string, CancellationToken)"/>, but the setup's applications are external clients.</summary>
     public static Task<IPeerServer> StartStandaloneAsync(PeersSetup setup, string folder, CancellationToken cancellation) =>
-        StartAsync(setup, folder, isEmbedded: false, cancellation);
+        StartAsync(setup, folder, isEmbedded: false, ClientApi.GridClient, cancellation);
+
+    /// <summary>Returns the start of a cluster whose clients use a grain client API.</summary>
+    public static PeerStart Through(ClientApi api) =>
+        (setup, folder, cancellation) => StartAsync(setup, folder, isEmbedded: false, api, cancellation);
 
     public async Task<ILoadStore> ConnectAsync(int clients, CancellationToken cancellation)
     {
         while (_clients.Count < clients)
-            _clients.Add(await silos.ConnectAsync(cancellation));
-        KeyspaceOptions options = new() { Durability = setup.Durability };
-        return new ClientGroup([.. _clients.Take(clients).Select(client => new GridLoadStore(client.Grid.GetKeyspace(Keyspace, options)))]);
+            _clients.Add(await ConnectClientAsync(cancellation));
+        return new ClientGroup([.. _clients.Take(clients).Select(StoreOf)]);
     }
 
     public async Task<ILoadStore> ConnectAsync(int clients, CollectionWorkload workload, CancellationToken cancellation)
@@ -59,7 +63,8 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
         await silos.DisposeAsync();
     }
 
-    private static async Task<IPeerServer> StartAsync(PeersSetup setup, string folder, bool isEmbedded, CancellationToken cancellation)
+    private static async Task<IPeerServer> StartAsync(
+        PeersSetup setup, string folder, bool isEmbedded, ClientApi api, CancellationToken cancellation)
     {
         (string, object)[] settings =
         [
@@ -74,7 +79,7 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
             Keepers = setup.IsProduction ? setup.Servers : 1,
             HasRespPorts = setup is { Load: PeersLoad.RespBenchmark } or { IsProduction: true, Load: not PeersLoad.Applications },
         };
-        GridPeer peer = new(silos, setup);
+        GridPeer peer = new(silos, setup, api);
         try
         {
             await peer.StartProcessesAsync(isEmbedded, cancellation);
@@ -90,6 +95,16 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup) : IPeerServe
     /// <summary>Rejects writes that no replica has, which is the equivalent of checking the result of WAIT.</summary>
     private static (string, object)[] ReplicationSettings(PeersSetup setup) =>
         [("Grid:Replicas", 1), ("Grid:MinInSync", setup.Servers > 1 ? 1 : 0)];
+
+    private Task<HarnessClient> ConnectClientAsync(CancellationToken cancellation) => api == ClientApi.GridClient
+        ? silos.ConnectAsync(cancellation)
+        : HarnessClient.ConnectPlainToBenchAsync([.. Enumerable.Range(0, setup.Servers).Select(silos.GatewayOf)], cancellation);
+
+    private ILoadStore StoreOf(HarnessClient client)
+    {
+        GridLoadStore store = new(client.Cluster.GetGrid().GetKeyspace(Keyspace, new KeyspaceOptions { Durability = setup.Durability }));
+        return api == ClientApi.KeyspaceGrain ? new KeyspaceGrainLoadStore(client.Grains.GetGrain<IKeyspaceGrain>(Keyspace), store) : store;
+    }
 
     private async Task StartSiloAsync(int silo, bool isEmbedded, CancellationToken cancellation)
     {

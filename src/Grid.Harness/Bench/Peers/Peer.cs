@@ -26,6 +26,9 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
     /// <summary>The names of Grid with its other kinds of clients. They do not count as competitors of <see cref="Ours"/>.</summary>
     public const string OursEmbedded = "grid-embedded", OursThroughResp = "grid-resp";
 
+    /// <inheritdoc cref="OursEmbedded"/>
+    public const string OursThroughOrleans = "grid-orleans", OursThroughGrain = "grid-grain";
+
     /// <summary>All servers, in report order.</summary>
     public static IReadOnlyList<Peer> All { get; } =
     [
@@ -43,6 +46,10 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
 
         // The same calls from Redis clients. They need their own cluster, because their silo attracts the primaries.
         new(OursThroughResp, null, [PeersSetup.Production], GridPeer.StartAsync) { IsCalledThroughResp = true },
+
+        // The same calls from plain Orleans clients.
+        new(OursThroughOrleans, null, [PeersSetup.Production], GridPeer.Through(ClientApi.GetGrid)),
+        new(OursThroughGrain, null, [PeersSetup.Production], GridPeer.Through(ClientApi.KeyspaceGrain)),
 
         // The baseline that shows the cost of a data directory.
         new("grid-in-memory", null, [PeersSetup.ReplicatedOnDisk],

@@ -67,7 +67,8 @@ internal sealed record PeersRowReport(
         PeersServerReport[] known = [.. servers.Where(static server => server.Value > 0)];
         PeersServerReport? grid = known.FirstOrDefault(static server => server.Server == Peer.Ours);
         IEnumerable<PeersServerReport> others =
-            known.Where(static server => server.Server is not (Peer.Ours or Peer.OursEmbedded or Peer.OursThroughResp));
+            known.Where(static server => server.Server
+                is not (Peer.Ours or Peer.OursEmbedded or Peer.OursThroughResp or Peer.OursThroughOrleans or Peer.OursThroughGrain));
         PeersServerReport? best = row.MoreIsBetter ? others.MaxBy(static server => server.Value) : others.MinBy(static server => server.Value);
         double? ratio = grid?.Value / best?.Value;
         double[] ratios =

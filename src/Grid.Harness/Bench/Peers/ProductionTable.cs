@@ -11,6 +11,8 @@ internal static class ProductionTable
         (Peer.Ours, "valkey"),
         (Peer.Ours, "valkey-wait"),
         (Peer.OursEmbedded, Peer.Ours),
+        (Peer.OursThroughOrleans, Peer.Ours),
+        (Peer.OursThroughGrain, Peer.Ours),
         (Peer.OursThroughResp, "valkey"),
         (Peer.OursThroughResp, "valkey-wait"),
     ];
