@@ -1,4 +1,5 @@
 using Grid.Formats.Snapshots;
+using Grid.Node.FullSync;
 using Grid.Node.Settings;
 
 namespace Grid.Silo;
@@ -25,7 +26,7 @@ public sealed partial class GridOptions
         MaxCheckpointLogBytes = MaxCheckpointLogBytes,
         MaxLoadBufferBytes = KeptBytesMax,
         MaxScanKeptBytes = SnapshotKeptBytesMax,
-        MaxConcurrentSyncs = SnapshotsPerSiloMax,
+        MaxConcurrentSyncs = SnapshotsPerSiloMax > 0 ? SnapshotsPerSiloMax : SyncSlots.DefaultCount,
         MaxSyncBytesPerSecond = SyncBytesPerSecondMax,
         KeepsSpareCopies = DeltaSync && Rebalance,
         RebalanceDelayMs = RebalanceDelayMs,

@@ -27,10 +27,10 @@ public enum ReplicationCompression
 /// <summary>Specifies how much of an LZ4 snapshot is compressed.</summary>
 public enum CompressionEffort
 {
-    /// <summary>Sends blocks uncompressed while that is faster, because the link outruns the encoder or the data is incompressible.</summary>
+    /// <summary>Compresses on every link, but only samples the blocks while the data is incompressible.</summary>
     Adaptive = 0,
 
-    /// <summary>Compresses every block, which minimizes traffic.</summary>
+    /// <summary>Tries to compress every block, which minimizes traffic.</summary>
     Full = 1,
 }
 
@@ -98,7 +98,7 @@ public sealed partial class GridOptions
     public ReplicationCompression Compression { get; set; } = ReplicationCompression.Lz4;
 
     /// <summary>
-    /// Whether the primary sends blocks of an LZ4 snapshot uncompressed while that is faster, or always compresses to minimize traffic.
+    /// Whether the primary only samples the blocks of an LZ4 snapshot while they are incompressible, or tries to compress all of them.
     /// </summary>
     [Setting]
     public CompressionEffort CompressionEffort { get; set; }
@@ -116,8 +116,8 @@ public sealed partial class GridOptions
     public bool DualChannel { get; set; } = true;
 
     /// <summary>
-    /// Whether the links from and to this silo carry mutations on the Orleans stream <c>grid-commands</c>, instead of in calls that all
-    /// shards share. Streams are slower. A link chooses when it attaches.
+    /// Whether the links from and to this silo keep their mutations on the Orleans stream <c>grid-commands</c> after a full sync, instead
+    /// of handing off to the link that all shards share. Streams are slower. A link chooses when it attaches.
     /// </summary>
     [Setting]
     public bool ReplicateOverStreams { get; set; }
@@ -161,9 +161,10 @@ public sealed partial class GridOptions
 
     /// <summary>
     /// The maximum number of concurrent full syncs served by a silo's primaries. Other sync windows stay open until a slot is free.
+    /// 0 = one for each CPU that the silo may use, from 4 to 16.
     /// </summary>
-    [Setting(Least = 1, Most = 64)]
-    public int SnapshotsPerSiloMax { get; set; } = 4;
+    [Setting(Least = 0, Most = 64)]
+    public int SnapshotsPerSiloMax { get; set; }
 
     /// <summary>The maximum total rate of a silo's syncs, in bytes per second. 0 = no limit.</summary>
     [Setting(Least = 1 << 20, OrZero = true)]

@@ -164,11 +164,13 @@ public static class GridSiloExtensions
         services.AddLoop<PairConnections>();
         services.AddSingleton<ISiloConnections>(static sp => sp.GetRequiredService<PairConnections>());
         services.AddSingleton<CommandSubscribers>();
-        services.AddKeyedSingleton<IDirectRoutes, SnapshotRoutes>(GridConstants.StreamProvider);
+        services.AddKeyedSingleton<IDirectRoutes, StreamRoutes>(GridConstants.StreamProvider);
 
         TopicService.AddTo(services);
         services.AddGridClient();
-        builder.AddGridStreams(GridConstants.StreamProvider);
+
+        // Each replica has two streams, which count on both of its silos.
+        builder.AddGridStreams(GridConstants.StreamProvider, static streams => streams.StreamsMax = 65_536);
         StreamDeliveryTimeout.AddTo(services);
         builder.ConfigureForGrid();
         RefusedClients.AddTo(services);

@@ -23,9 +23,12 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     /// <summary>Starts one thread per CPU, up to a limit.</summary>
     public BackgroundThreads()
     {
-        for (int i = 0; i < Math.Min(Environment.ProcessorCount, ThreadsMax); i++)
+        for (int i = 0; i < Count; i++)
             new Thread(Run) { IsBackground = true, Name = "grid background", Priority = ThreadPriority.BelowNormal }.Start();
     }
+
+    /// <summary>The number of threads.</summary>
+    public static int Count => Math.Min(Environment.ProcessorCount, ThreadsMax);
 
     /// <summary>Runs an action on these threads.</summary>
     public Task RunAsync(Action work) =>

@@ -1,7 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 using Grid.Formats.Lz4;
-using Grid.Formats.Vcs;
 using Grid.Node.Files;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
@@ -41,7 +40,7 @@ internal sealed class SnapshotJob : IDisposable
     {
         CohortSender cohort = NewSender(_cohort, new SnapshotItems(Plan.SnapshotId, _setting.Epoch));
         await cohort.SendEachAsync(member => AnnouncementFor(member.Identity, Plan.Announcement), _cancelled);
-        using SnapshotProducer producer = NewProducer(_setting.Tuner);
+        using SnapshotProducer producer = NewProducer();
         await using IAsyncEnumerator<PooledBuffer> chunks = producer.ProduceAsync(_cancelled).GetAsyncEnumerator(_cancelled);
         while (await cohort.WhileProducingAsync(chunks.MoveNextAsync()))
         {
@@ -64,9 +63,7 @@ internal sealed class SnapshotJob : IDisposable
         _file = _setting.Files.PathOf(_setting.Shard, Plan.SnapshotId, Plan.Announcement.Compressed);
         using SafeFileHandle file =
             PrivateFiles.OpenHandle(_file, FileMode.Create, FileAccess.Write, FileShare.Read | FileShare.Delete, FileOptions.Asynchronous);
-
-        // The links of the members that will read the file are not known yet.
-        using SnapshotProducer producer = NewProducer(tuner: null);
+        using SnapshotProducer producer = NewProducer();
         long written = 0;
         await foreach (PooledBuffer chunk in producer.ProduceAsync(_cancelled))
         {
@@ -91,7 +88,7 @@ internal sealed class SnapshotJob : IDisposable
                 return stream(item);
             },
             bytes => _setting.WhenHeldAtMost(identity, bytes),
-            () => _setting.IsWithinHost ? _setting.ChunkBytes : _setting.PieceBytes(identity, _setting.ChunkBytes));
+            () => _setting.PieceBytes(identity, _setting.ChunkBytes));
         _members.Add(member);
         return member;
     }
@@ -148,15 +145,7 @@ internal sealed class SnapshotJob : IDisposable
         return outcome;
     }
 
-    private SnapshotProducer NewProducer(CompressionTuner? tuner)
-    {
-        bool adapts = !_setting.CompressesFully && Plan.Announcement is { Compressed: true, Codec: VcsCodec.Lz4 };
-        return new SnapshotProducer(Plan, _setting.Shard, _setting.ChunkBytes, _setting.OnTurn, tuner: adapts ? tuner : null)
-        {
-            Effort = _setting.CompressesFully ? Lz4Effort.Full : Lz4Effort.Normal,
-            IsWithinHost = _setting.IsWithinHost,
-        };
-    }
+    private SnapshotProducer NewProducer() => new(Plan, _setting.Shard, _setting.ChunkBytes, _setting.OnTurn) { Effort = _setting.Effort };
 
     private CohortSender NewSender(IReadOnlyList<SyncMember> members, SnapshotItems items) =>
         new(members, items, _setting.RateLimiter, _setting.StallTime, (member, problem) => _setting.MemberFailed(member.Identity, problem), _setting.Time);
@@ -198,13 +187,7 @@ internal sealed record SnapshotJobSetting
 
     public required SyncRateLimiter RateLimiter { get; init; }
 
-    /// <summary>Whether LZ4 compresses every block with full effort, even if storing blocks would be faster.</summary>
-    public required bool CompressesFully { get; init; }
-
-    public required CompressionTuner Tuner { get; init; }
-
-    /// <summary>Whether all members have the primary's IP address, so that there is no link to adapt the compression or the pieces to.</summary>
-    public bool IsWithinHost { get; init; }
+    public required Lz4Effort Effort { get; init; }
 
     public required SnapshotFiles Files { get; init; }
 

@@ -34,7 +34,6 @@ internal sealed class SnapshotProducer : IDisposable
     private readonly SnapshotPlan _plan;
     private readonly int _shard;
     private readonly OnTurn _onTurn;
-    private readonly CompressionTuner? _tuner;
     private readonly SnapshotPayloadEncoder _encoder;
     private readonly SnapshotWriter _writer;
     private readonly SliceSink _sink;
@@ -45,29 +44,27 @@ internal sealed class SnapshotProducer : IDisposable
     /// <param name="chunkBytes">The maximum chunk size, including the headroom.</param>
     /// <param name="onTurn">Runs the scan slices.</param>
     /// <param name="headRoom">The bytes reserved at the start of each chunk.</param>
-    /// <param name="tuner">Decides for each slice whether to compress it, or null to compress all of them.</param>
-    public SnapshotProducer(
-        SnapshotPlan plan, int shard, int chunkBytes, OnTurn onTurn, int headRoom = LinkItem.HeadLength, CompressionTuner? tuner = null)
+    public SnapshotProducer(SnapshotPlan plan, int shard, int chunkBytes, OnTurn onTurn, int headRoom = LinkItem.HeadLength)
     {
         _plan = plan;
         _shard = shard;
         _onTurn = onTurn;
-        _tuner = tuner;
         SnapshotCodec codec = !plan.Announcement.Compressed ? SnapshotCodec.None
             : plan.Announcement.Codec == VcsCodec.Zstd ? SnapshotCodec.Zstd
             : SnapshotCodec.Lz4;
 
-        // On a fast link most blocks are stored, so a content checksum would only repeat theirs.
-        _encoder = new SnapshotPayloadEncoder(codec, plan.Checksums, chunkBytes - headRoom, headRoom, contentChecksum: tuner is null);
+        // The items of a stream are numbered and the blocks have checksums, so only a file needs a checksum of the whole content.
+        bool isFile = plan.Transport == SyncTransport.Disk;
+        _encoder = new SnapshotPayloadEncoder(codec, plan.Checksums, chunkBytes - headRoom, headRoom, contentChecksum: isFile);
         _writer = new SnapshotWriter(_slice);
         _sink = new SliceSink(_writer);
     }
 
-    /// <summary>The effort for LZ4 blocks, unless the tuner decides to store them.</summary>
-    public Lz4Effort Effort { get; init; }
-
-    /// <summary>Whether all members are on this host.</summary>
-    public bool IsWithinHost { get; init; }
+    /// <summary>The effort for LZ4 blocks.</summary>
+    public Lz4Effort Effort
+    {
+        init => _encoder.Effort = value;
+    }
 
     /// <summary>The number of entries so far.</summary>
     public long Entries => _writer.Entries;
@@ -89,7 +86,7 @@ internal sealed class SnapshotProducer : IDisposable
         for (bool more = true; more; cancellation.ThrowIfCancellationRequested())
         {
             more = await _onTurn(slice);
-            Encode(_slice.Span);
+            _encoder.Write(_slice.Span);
             _slice.Truncate(0);
             if (!more)
                 _encoder.Finish();
@@ -103,16 +100,6 @@ internal sealed class SnapshotProducer : IDisposable
     {
         _encoder.Dispose();
         _slice.Release();
-    }
-
-    private void Encode(ReadOnlySpan<byte> slice)
-    {
-        (long began, long before) = (Stopwatch.GetTimestamp(), WireBytes);
-        bool compresses = _tuner is null || _tuner.ShouldCompress(IsWithinHost);
-        _encoder.Effort = compresses ? Effort : Lz4Effort.None;
-        _encoder.Write(slice);
-        if (compresses || !IsWithinHost)
-            _tuner?.OnEncoded(slice.Length, WireBytes - before, Stopwatch.GetElapsedTime(began));
     }
 
     private void Begin()

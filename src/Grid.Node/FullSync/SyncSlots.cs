@@ -21,6 +21,9 @@ internal sealed class SyncSlots : IDisposable
         settings.Changed += GrantFree;
     }
 
+    /// <summary>One slot for each thread. A small machine gets more, so that it encodes some snapshots while others wait for the link.</summary>
+    public static int DefaultCount => Math.Max(4, BackgroundThreads.Count);
+
     /// <summary>The number of syncs that hold a slot.</summary>
     public int Held
     {

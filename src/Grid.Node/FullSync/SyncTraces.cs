@@ -5,11 +5,12 @@ using Grid.Transport.Telemetry;
 
 namespace Grid.Node.FullSync;
 
-/// <summary>Adds the primary's spans, the sync window and the shared snapshot, to the traces of its replicas' syncs.</summary>
+/// <summary>Adds the primary's spans to the traces of its replicas' syncs: the sync window, both streams and the handoff.</summary>
 /// <remarks>Used on the primary's turns only. Holds one entry per silo.</remarks>
 internal sealed class SyncTraces(int shard)
 {
     private readonly Dictionary<string, (ActivityContext Sync, DateTimeOffset At)> _attached = [];
+    private readonly Dictionary<string, Member> _members = [];
 
     /// <summary>Records the trace context of an attaching replica.</summary>
     public void OnAttach(string silo, string? traceParent)
@@ -34,7 +35,8 @@ internal sealed class SyncTraces(int shard)
             if (!_attached.Remove(member.Silo, out (ActivityContext Sync, DateTimeOffset At) attached))
                 continue;
             syncs.Add(attached.Sync);
-            GridSpans.Write("grid.sync.window", ActivityKind.Server, attached.Sync, attached.At, new(GridAttributes.Shard, shard), new(GridAttributes.Silo, GridAttributes.EndpointOf(member.Silo)));
+            _members[member.Silo] = new Member(attached.Sync, DateTimeOffset.UtcNow);
+            GridSpans.Write("grid.sync.window", ActivityKind.Server, attached.Sync, attached.At, TagsOf(member.Silo));
         }
 
         if (syncs.Count == 0)
@@ -48,4 +50,29 @@ internal sealed class SyncTraces(int shard)
             new("grid.sync.members", plan.Members.Count),
         ]);
     }
+
+    /// <summary>Writes the span of a member's command stream, which ends where its handoff starts.</summary>
+    public void OnHandoffBegan(string silo, long mutations)
+    {
+        if (!_members.TryGetValue(silo, out Member member))
+            return;
+        KeyValuePair<string, object?>[] tags = [.. TagsOf(silo), new("grid.sync.mutations", mutations)];
+        GridSpans.Write("grid.sync.commands", ActivityKind.Server, member.Sync, member.StepBegan, tags);
+        _members[silo] = member with { StepBegan = DateTimeOffset.UtcNow };
+    }
+
+    /// <summary>Writes the span of a member's handoff.</summary>
+    public void OnHandedOff(string silo)
+    {
+        if (_members.Remove(silo, out Member member))
+            GridSpans.Write("grid.sync.handoff", ActivityKind.Server, member.Sync, member.StepBegan, TagsOf(silo));
+    }
+
+    /// <summary>Forgets a member whose link has ended.</summary>
+    public void OnLeft(string silo) => _members.Remove(silo);
+
+    private KeyValuePair<string, object?>[] TagsOf(string silo) =>
+        [new(GridAttributes.Shard, shard), new(GridAttributes.Silo, GridAttributes.EndpointOf(silo))];
+
+    private readonly record struct Member(ActivityContext Sync, DateTimeOffset StepBegan);
 }

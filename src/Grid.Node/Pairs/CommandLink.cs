@@ -3,7 +3,7 @@ using Grid.Replication.Pairs;
 
 namespace Grid.Node.Pairs;
 
-/// <summary>One link's command stream, whose items are batched with those of other links to the same silo.</summary>
+/// <summary>One replica's part of the shared link. Its items are batched with those of other links to the same silo.</summary>
 /// <param name="silo">The replica's silo.</param>
 /// <param name="line">The line to that silo.</param>
 /// <param name="shard">The link's shard.</param>

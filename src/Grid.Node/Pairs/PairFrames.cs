@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Replication.Links;
@@ -10,9 +9,6 @@ namespace Grid.Node.Pairs;
 /// <summary>Encodes the silo-to-silo messages on a direct connection. src/docs/reference/formats.md describes the format.</summary>
 internal static class PairFrames
 {
-    /// <summary>The size of the shard number that precedes a snapshot item.</summary>
-    public const int ShardBytes = sizeof(int);
-
     private const int CopyIdBytes = 16;
 
     /// <summary>Returns the text of a silo's handshake.</summary>
@@ -22,18 +18,6 @@ internal static class PairFrames
 
     /// <summary>Returns the silos named in a handshake. The sender is empty for a client's handshake.</summary>
     public static (string To, string From) ReadSilos(string text) => text.Split(' ') is [var to, var from] ? (to, from) : (text, "");
-
-    /// <summary>Encodes the shard number that precedes a snapshot item.</summary>
-    public static byte[] WriteShard(int shard)
-    {
-        byte[] prefix = new byte[ShardBytes];
-        BinaryPrimitives.WriteInt32LittleEndian(prefix, shard);
-        return prefix;
-    }
-
-    /// <summary>Decodes the shard number that precedes a snapshot item.</summary>
-    /// <exception cref="MalformedException">The payload is too short.</exception>
-    public static int ReadShard(ReadOnlySpan<byte> payload) => (int)new SpanReader(payload).ReadUInt32();
 
     /// <summary>Appends a response to a buffer.</summary>
     public static void WriteAnswer(PairResults results, PooledBuffer to)

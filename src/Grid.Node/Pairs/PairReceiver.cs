@@ -1,5 +1,4 @@
 using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 using Grid.Node.Copies;
 using Grid.Replication.Links;
 
@@ -23,10 +22,6 @@ internal sealed class PairReceiver(CopyHost host)
         while (reader.TryRead(out int shard, out ReadOnlySpan<byte> item))
             Deliver(shard, item, results);
     }
-
-    /// <inheritdoc cref="ICommandReceiver.TakeSnapshotItemAsync"/>
-    public Task<bool> TakeSnapshotItemAsync(int shard, PooledBuffer buffer, int start) =>
-        host.Find(shard) is { Commands: { } replica } hosted ? replica.TakeSnapshotItemAsync(hosted, buffer, start) : Task.FromResult(false);
 
     /// <summary>Processes one item, and adds its outcome to <paramref name="results"/>.</summary>
     public void Deliver(int shard, ReadOnlySpan<byte> item, PairResults results)

@@ -23,7 +23,7 @@ internal sealed class PairSender(
     private readonly ConcurrentDictionary<string, PairLine> _lines = new(StringComparer.Ordinal);
     private volatile bool _isOver;
 
-    /// <summary>Opens a link's command stream.</summary>
+    /// <summary>Adds a replica's link to the line to its silo.</summary>
     /// <param name="silo">The replica's silo.</param>
     /// <param name="shard">The shard.</param>
     /// <param name="refused">Called on any thread with the reason when the other silo rejects the link's items.</param>
@@ -45,6 +45,10 @@ internal sealed class PairSender(
         if (isLast)
             _lines.TryRemove(KeyValuePair.Create(link.Silo, link.Line));
     }
+
+    /// <summary>Returns the size of the next snapshot piece for a silo, so that the writes on its line do not wait behind the piece.</summary>
+    public int NextPieceBytes(string silo, int chunkBytes) =>
+        _lines.TryGetValue(silo, out PairLine? line) ? line.NextPieceBytes(chunkBytes) : chunkBytes;
 
     /// <summary>Stops retries at shutdown.</summary>
     public void Dispose() => _isOver = true;

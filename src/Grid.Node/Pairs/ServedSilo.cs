@@ -33,14 +33,17 @@ internal sealed partial class ServedSilo(
     /// <summary>Responds to heartbeats and lease requests. Null if the node's host sends none.</summary>
     public IControlResponder? Control { get; init; }
 
+    /// <summary>Takes stream items. Null if the node's host has no stream provider.</summary>
+    public IStreamReceiver? Streams { get; init; }
+
     protected override void Handle(in Frame request)
     {
         if (request.Kind == FrameKind.Replicate && request.Payload.Length <= PairReceiver.MaxInlineBytes)
             Replicate(request.Id, request.Payload, _results, _answer);
         else if (request.Kind == FrameKind.Replicate)
             ReplicateOnPool(request.Id, request.Keep());
-        else if (request.Kind == FrameKind.SnapshotItem)
-            _ = TakeSnapshotItemAsync(request.Id, PairFrames.ReadShard(request.Payload), request.Keep());
+        else if (request.Kind is FrameKind.StreamItem or FrameKind.SnapshotItem && Streams is not null)
+            _ = ReplyWhenDeliveredAsync(request.Id, Streams.ReceiveAsync(request));
         else if (request.Kind == FrameKind.ShardMessage)
             routes.ReceiveMessage(request.Id, request.Payload);
         else if (request.Kind == FrameKind.Duplex && OnDuplex is not null)
@@ -113,24 +116,15 @@ internal sealed partial class ServedSilo(
         return true;
     }
 
-    /// <summary>The sender limits the items in flight for each shard.</summary>
-    private async Task TakeSnapshotItemAsync(int id, int shard, PooledBuffer payload)
+    /// <summary>The stream provider limits the items in flight, and logs its failures.</summary>
+    private async Task ReplyWhenDeliveredAsync(int id, Task delivery)
     {
-        try
-        {
-            bool isTaken = await replicas.TakeSnapshotItemAsync(shard, payload, PairFrames.ShardBytes).ConfigureAwait(false);
-            payload.ReleaseReceived();
-            using FlushScope scope = FlushScope.Begin();
-            if (isTaken)
-                Reply(id, []);
-            else
-                Fail(id, $"shard {shard} has no active replica");
-        }
-        catch (Exception internalError)
-        {
-            LogInternalError(logger, internalError, silo);
-            Fail(id, internalError.Message);
-        }
+        await delivery.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using FlushScope scope = FlushScope.Begin();
+        if (delivery.IsCompletedSuccessfully)
+            Reply(id, []);
+        else
+            Fail(id, "the stream item was not delivered");
     }
 
     [LoggerMessage(EventId = 2407, Level = LogLevel.Warning,

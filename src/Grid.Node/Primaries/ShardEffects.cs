@@ -53,6 +53,10 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
 
     public void AbandonLink(string silo) => OnTurn(() => owner.AbandonLink(silo));
 
+    void IPrimaryOutput.DrainCommandStream(string silo, long attach) => OnTurn(() => owner.DrainCommandStream(silo, attach));
+
+    void IPrimaryOutput.UseSharedLink(string silo, long attach) => OnTurn(() => owner.UseSharedLink(silo, attach));
+
     public void RequestSync(long request) => OnTurn(() => owner.RequestSync(request));
 
     public void ReleaseSync() => OnTurn(owner.ReleaseSync);

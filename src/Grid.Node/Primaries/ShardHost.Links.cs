@@ -22,6 +22,23 @@ internal sealed partial class ShardHost : IFlushable
             _ = NoteSentLaterAsync(sending, silo, attach);
     }
 
+    /// <summary>Reports the outcome of <see cref="IPrimaryOutput.DrainCommandStream"/> on a later turn.</summary>
+    /// <param name="draining">Completes when the replica has processed all items, and faults if the stream has failed.</param>
+    /// <param name="silo">The replica's silo.</param>
+    /// <param name="attach">The link's attach number.</param>
+    public async Task ReportDrainedAsync(Task draining, string silo, long attach)
+    {
+        try
+        {
+            await draining.ConfigureAwait(false);
+            Post(static (primary, link, now) => primary.OnCommandStreamDrained(link.silo, link.attach, now), (silo, attach));
+        }
+        catch (Exception failure)
+        {
+            FailLink(silo, attach, failure.Message);
+        }
+    }
+
     /// <summary>Ends a link on the next turn, because its stream has failed or the replica's silo has rejected its items.</summary>
     public void FailLink(string silo, long attach, string reason) =>
         Post(static (primary, link, now) => primary.OnLinkFailed(link.silo, link.attach, link.reason, now), (silo, attach, reason));

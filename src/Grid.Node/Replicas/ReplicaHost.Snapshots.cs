@@ -1,6 +1,5 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
-using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.FullSync;
 using Grid.Replication.Copies;
@@ -14,65 +13,51 @@ namespace Grid.Node.Replicas;
 /// </content>
 internal sealed partial class ReplicaHost
 {
-    private readonly Lock _itemOrder = new();
-    private Task<bool> _lastItem = Task.FromResult(true);
+    private Task _lastItem = Task.CompletedTask;
 
     /// <summary>Set under the copy's lock, and cleared on a turn after its load has ended.</summary>
     private volatile ReceivedBase? _base;
 
-    /// <inheritdoc/>
-    Task<bool> ICommandReceiver.TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start) =>
-        _hosted == hosted ? QueueSnapshotItem(buffer, start) : Task.FromResult(false);
-
-    /// <summary>Handles snapshot stream items one at a time, in the order of the calls. Callable from any thread.</summary>
-    /// <returns>Whether the host had a replica for the item.</returns>
-    public Task<bool> QueueSnapshotItem(PooledBuffer buffer, int start)
+    /// <summary>
+    /// Handles snapshot stream items one at a time, in the order of the calls, because a repeated delivery can overlap the first one. The
+    /// caller keeps the item until the task completes.
+    /// </summary>
+    public Task QueueSnapshotItem(PooledBuffer item)
     {
         const TaskContinuationOptions Options = TaskContinuationOptions.DenyChildAttach;
-        TaskScheduler loaders = services.Background;
-        lock (_itemOrder)
-        {
-            return _lastItem = buffer.Span[start..] is [_, (byte)LinkItemKind.SnapshotChunk, ..]
-                ? _lastItem.ContinueWith(_ => LoadChunkAsync(buffer, start), CancellationToken.None, Options, loaders).Unwrap()
-                : _lastItem.ContinueWith(_ => TakeOnTurn(buffer, start), CancellationToken.None, Options, turns);
-        }
+        return _lastItem = item.Span is [_, (byte)LinkItemKind.SnapshotChunk, ..]
+            ? _lastItem.ContinueWith(_ => LoadChunkAsync(item), CancellationToken.None, Options, services.Background).Unwrap()
+            : _lastItem.ContinueWith(_ => TakeOnTurn(item), CancellationToken.None, Options, turns);
     }
 
-    private bool TakeOnTurn(PooledBuffer buffer, int start)
-    {
-        bool hasReplica = _replica is not null;
-        Run((replica, now) => replica.OnSnapshot(buffer.Span[start..], now));
-        return hasReplica;
-    }
+    private void TakeOnTurn(PooledBuffer item) => Run((replica, now) => replica.OnSnapshot(item.Span, now));
 
-    private async Task<bool> LoadChunkAsync(PooledBuffer buffer, int start)
+    private async Task LoadChunkAsync(PooledBuffer item)
     {
         if (_hosted is not { } hosted)
-            return false;
+            return;
 
         // A load allocates continuously, and preparing large pages in advance is cheapest.
         services.Copies.Pages.Prepare();
         SnapshotPiece? piece = null;
         ReceivedBase? checkpoint = null;
-        bool hasReplica = RunOffTurn(hosted, (replica, now) =>
+        RunOffTurn(hosted, (replica, now) =>
         {
-            piece = replica.BeginSnapshotItem(buffer.Span[start..], now);
+            piece = replica.BeginSnapshotItem(item.Span, now);
             checkpoint = piece is null ? null : BaseFor(piece.Of);
         });
         if (piece is null)
-            return hasReplica;
+            return;
 
         // Always dispose the piece, even if the replica was replaced or removed, because it keeps all loaded data alive.
         using (piece)
         {
-            Task written = checkpoint?.AppendAsync(buffer, start + LinkItem.HeadLength) ?? Task.CompletedTask;
-            piece.Load(buffer.Span[start..]);
+            Task written = checkpoint?.AppendAsync(item, LinkItem.HeadLength) ?? Task.CompletedTask;
+            piece.Load(item.Span);
             TieringPause.OfProcess.OnChunk(piece.Of.Announcement, piece.Of.RawBytes, piece.Of.CollectionBytes);
             await written;
             RunOffTurn(hosted, (replica, now) => replica.EndPiece(piece, now));
         }
-
-        return true;
     }
 
     /// <summary>Returns the writer that saves the incoming snapshot as the new copy's checkpoint.</summary>

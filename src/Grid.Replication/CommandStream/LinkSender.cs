@@ -84,8 +84,9 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     /// <summary>Returns whether a transaction may have committed a while ago without being applied here, so that replicas are stale.</summary>
     private bool MayLackCommits(Instant now) => term.Locks.HasLocksFromBefore(now.MonotonicMs - MaxResolutionMs);
 
-    /// <summary>Returns whether the link's send window has space for an item with this many mutation bytes.</summary>
-    private bool HasCapacityFor(PrimaryLink link, int bytes) => link.Unsent.HasCapacityFor(LinkItem.HeadLength + bytes, term.Options);
+    /// <summary>Returns whether the link can now take an item with this many mutation bytes.</summary>
+    private bool HasCapacityFor(PrimaryLink link, int bytes) =>
+        link.Handoff.MaySend && link.Unsent.HasCapacityFor(LinkItem.HeadLength + bytes, term.Options);
 
     /// <summary>
     /// Reserves space in a loading replica's mutation buffer. When the buffer is full, mutations wait in the log under the link's budget.

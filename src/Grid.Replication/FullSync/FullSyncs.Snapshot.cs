@@ -14,6 +14,13 @@ internal sealed partial class FullSyncs
 {
     private OutgoingSnapshot? _snapshot;
 
+    /// <summary>Records the sizes of the current snapshot for the status.</summary>
+    public void OnEncoded(long snapshotId, long rawBytes, long wireBytes)
+    {
+        if (_snapshot?.Id == snapshotId && LastWindow is { } window)
+            LastWindow = window with { RawBytes = rawBytes, WireBytes = wireBytes };
+    }
+
     /// <summary>Handles a completed snapshot file. The scan has been disposed.</summary>
     /// <param name="snapshotId">The snapshot's id.</param>
     /// <param name="bytes">The file length.</param>
@@ -148,8 +155,9 @@ internal sealed partial class FullSyncs
         _snapshot = new OutgoingSnapshot(new SnapshotPlan(announcement, at.Epoch, sessions, scan, members, Options.Transport, Options.Checksums, reason));
         foreach (PrimaryLink link in cohort)
             BeginSync(link, announcement, _snapshot.IsOnDisk, now);
-        LastWindow = Describe(_snapshot, at, why, Cohort.WithoutLz4(cohort), leftForNext, reason);
-        output.Report(PrimaryEvent.WindowClosed, string.Join(", ", LastWindow.Members), LastWindow.Text);
+        long openMs = now.MonotonicMs - cohort.Min(static link => link.EnteredWindowAtMs);
+        LastWindow = Describe(_snapshot, at, why, Cohort.WithoutLz4(cohort), leftForNext, reason) with { OpenMs = openMs };
+        output.Report(PrimaryEvent.WindowClosed, string.Join(", ", LastWindow.Members), $"{LastWindow.Text}; window of {openMs} ms");
         if (!_snapshot.IsOnDisk)
         {
             foreach (PrimaryLink link in cohort)
@@ -186,6 +194,7 @@ internal sealed partial class FullSyncs
         link.Copy = new CopyName(link.Silo, link.Request.NextCopyId);
         link.SnapshotId = announcement.SnapshotId;
         link.NextOffset = announcement.BaseOffset + 1;
+        link.Handoff.OnSyncBegan(announcement.BaseOffset);
         link.ReceivedAtMs = now.MonotonicMs;
         link.DualChannel = MemberOf(link).DualChannel;
         link.HoldsBack = isOnDisk || !link.DualChannel;

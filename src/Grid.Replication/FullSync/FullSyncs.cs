@@ -61,6 +61,7 @@ internal sealed partial class FullSyncs(ShardCopy copy, LinkTable links, IEntrop
             _windowClosesAtMs = now.MonotonicMs + Options.SyncWindowMs;
         link.Phase = LinkPhase.Waiting;
         link.EnteredWindow = _windowEntries++;
+        link.EnteredWindowAtMs = now.MonotonicMs;
         if (CanJoin(link))
         {
             if (_place == SyncPlace.Held)

@@ -80,6 +80,9 @@ public sealed record AttachRequest
 
     /// <summary>Whether the replica prefers a delta sync to a full sync.</summary>
     internal bool AcceptsDelta { get; init; }
+
+    /// <summary>Whether both silos allow the link's items on the link that all shards share.</summary>
+    internal bool AcceptsSharedLink { get; init; }
 }
 
 /// <summary>A primary's response to an attach request. The sync itself follows on the command stream.</summary>

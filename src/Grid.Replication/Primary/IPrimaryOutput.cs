@@ -88,6 +88,16 @@ public interface IPrimaryOutput
     void AbandonLink(string silo);
 
     /// <summary>
+    /// Waits until the replica has processed every item on the link's command stream. The host then reports
+    /// <see cref="ShardPrimary.OnCommandStreamDrained"/> once, or <see cref="ShardPrimary.OnLinkFailed"/>.
+    /// </summary>
+    /// <remarks>Only a host that sets <see cref="AttachRequest.AcceptsSharedLink"/> implements this and the next effect.</remarks>
+    internal void DrainCommandStream(string silo, long attach) => throw new NotSupportedException();
+
+    /// <summary>Sends the link's further items on the link that all shards share, instead of on its command stream.</summary>
+    internal void UseSharedLink(string silo, long attach) => throw new NotSupportedException();
+
+    /// <summary>
     /// Reports the end of a handover. If <paramref name="surrendered"/> is true, <paramref name="receiver"/> holds exactly the same data,
     /// every request has been answered, and <see cref="StepDown"/> follows. The host must then have the receiver take over. Otherwise the
     /// primary continues, or steps down for another reason.
@@ -226,6 +236,9 @@ public enum PrimaryEvent
 
     /// <summary>A replica began to compare its data with a snapshot, to receive only the differences.</summary>
     DeltaBegan,
+
+    /// <summary>A replica caught up after its sync, and moved from its command stream to the link that all shards share.</summary>
+    HandedOff,
 }
 
 /// <summary>Describes one snapshot for one cohort.</summary>

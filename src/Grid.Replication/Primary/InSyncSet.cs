@@ -113,14 +113,15 @@ internal sealed partial class InSyncSet
     }
 
     /// <summary>
-    /// Returns whether a replica can join. It must have granted a lease and acknowledged, in this epoch, both the committed offset and the
-    /// term's barrier.
+    /// Returns whether a replica can join. It must have finished its handoff, granted a lease and acknowledged, in this epoch, both the
+    /// committed offset and the term's barrier.
     /// </summary>
     /// <param name="link">The replica's link.</param>
     /// <param name="mustHave">The higher of those two offsets.</param>
     /// <param name="now">The current time.</param>
     public bool MayJoin(PrimaryLink link, long mustHave, Instant now) =>
         link.Phase == LinkPhase.Online
+        && !link.Handoff.IsPending
         && _lease.HasGrant(link.Copy, now.MonotonicMs)
         && link.Acknowledged >= mustHave
         && !AwaitsFirstBase(link, now);

@@ -1,4 +1,5 @@
 using Grid.Formats.Vcs;
+using Grid.Replication.CommandStream;
 
 namespace Grid.Replication.Primary;
 
@@ -36,4 +37,10 @@ public readonly record struct LinkView(
 {
     /// <summary>The codec of the command stream, or null for plaintext.</summary>
     public VcsCodec? Codec { get; init; }
+
+    /// <summary>Whether the items use the link that all shards share, instead of the command stream.</summary>
+    internal bool IsShared { get; init; }
+
+    /// <inheritdoc cref="Handoff.StreamedMutations"/>
+    internal long StreamedMutations { get; init; }
 }

@@ -1,3 +1,4 @@
+using Grid.Replication.CommandStream;
 using Grid.Replication.Links;
 using Grid.Replication.Records;
 
@@ -33,6 +34,8 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
     public CopyName Copy { get; set; } = request.Copy;
 
     public LinkPhase Phase { get; set; }
+
+    public Handoff Handoff => field ??= new Handoff(this);
 
     /// <summary>The sequence number of the next item on the command stream.</summary>
     public long Sequence { get; set; }
@@ -76,6 +79,8 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
 
     /// <summary>The link's arrival order among those waiting for a snapshot.</summary>
     public long EnteredWindow { get; set; }
+
+    public long EnteredWindowAtMs { get; set; }
 
     /// <summary>The time of the copy's last acknowledgement, on this link or an earlier one. In-sync membership depends on it.</summary>
     public long AcknowledgedAtMs { get; set; } = nowMs;

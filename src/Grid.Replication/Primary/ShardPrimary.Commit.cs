@@ -39,6 +39,7 @@ public sealed partial class ShardPrimary
         NoteDisk(link, acknowledgement);
         if (link.Phase == LinkPhase.Syncing && !GoOnline(link, now))
             return;
+        link.Handoff.OnAcknowledged(_output);
         AdvanceCommitted(now);
         if (_down)
             return;
@@ -92,6 +93,7 @@ public sealed partial class ShardPrimary
     private bool GoOnline(PrimaryLink link, Instant now)
     {
         link.Phase = LinkPhase.Online;
+        link.Handoff.OnLoaded(LogEnd);
         _targets.OnFollows(link.Silo);
         _output.Report(PrimaryEvent.ReplicaOnline, link.Silo, $"loaded, at {link.Acknowledged} of {LogEnd}");
         AskGrants([link.Copy], now);

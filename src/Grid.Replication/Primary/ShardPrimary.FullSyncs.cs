@@ -68,6 +68,9 @@ public sealed partial class ShardPrimary : IFullSyncLinks
             _fullSyncs.Suspect(snapshotId, _copy.Name.Silo, reason);
     }
 
+    /// <inheritdoc cref="FullSyncs.OnEncoded"/>
+    internal void OnSnapshotEncoded(long snapshotId, long rawBytes, long wireBytes) => _fullSyncs.OnEncoded(snapshotId, rawBytes, wireBytes);
+
     /// <summary>Returns the delta sync that answers a replica's requests, or null if its link has none.</summary>
     internal OutgoingDelta? FindDelta(string silo, long attach) =>
         IsStillPrimary() && _links.TryFind(silo, out PrimaryLink? link) && link.Attach == attach ? _fullSyncs.DeltaOf(link) : null;

@@ -44,6 +44,7 @@ public sealed partial class ShardPrimary
         _links.Add(link);
         _fullSyncs.Suspect(request.FailedSnapshot, link.Silo, "the replica found its payload corrupt");
         string? problem = WhyNoPartialResync(request, out long common);
+        link.Handoff.Open(needsSync: problem is not null, _output);
         if (problem is null)
             Continue(link, common, now);
         else
@@ -71,6 +72,16 @@ public sealed partial class ShardPrimary
             return;
         link.Unsent.RemoveFirst();
         _sender.SendMutations(link, now);
+    }
+
+    /// <summary>Completes a link's handoff, because the replica has processed every item on its command stream.</summary>
+    internal void OnCommandStreamDrained(string silo, long attach, Instant now)
+    {
+        if (!IsStillPrimary() || !_links.TryFind(silo, out PrimaryLink? link) || link.Attach != attach)
+            return;
+        link.Handoff.OnDrained(_output);
+        _sender.SendMutations(link, now);
+        UpdateInSync(now);
     }
 
     /// <summary>Closes a link whose command stream failed. The replica will reattach.</summary>

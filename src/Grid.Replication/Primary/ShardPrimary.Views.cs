@@ -1,3 +1,5 @@
+using Grid.Replication.CommandStream;
+
 namespace Grid.Replication.Primary;
 
 /// <content>Reports status for operators.</content>
@@ -23,6 +25,8 @@ public sealed partial class ShardPrimary
         _retention.Laggards.Contains(link.Silo))
     {
         Codec = link.Packer?.Codec,
+        IsShared = link.Handoff.Step == HandoffStep.Done,
+        StreamedMutations = link.Handoff.StreamedMutations,
     };
 
     /// <summary>Returns the replica's acknowledged offset, clamped to the start of the log.</summary>

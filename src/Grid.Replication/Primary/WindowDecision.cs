@@ -14,6 +14,15 @@ public sealed record WindowDecision(
     /// <summary>The snapshot's codec: <c>none</c>, <c>lz4</c> or <c>zstd</c>.</summary>
     internal string CodecName { get; init; } = "none";
 
+    /// <summary>How long the window was open, including its wait for a sync permit.</summary>
+    internal long OpenMs { get; init; }
+
+    /// <summary>The size of the snapshot before compression, or 0 until it is complete.</summary>
+    internal long RawBytes { get; init; }
+
+    /// <summary>The size of the snapshot that each member receives, or 0 until it is complete.</summary>
+    internal long WireBytes { get; init; }
+
     /// <summary>Whether the snapshot is written to a file before it is sent.</summary>
     internal bool IsOnDisk { get; init; }
 

@@ -4,8 +4,8 @@ using Orleans.Streams;
 namespace Grid.Silo.CommandStream;
 
 /// <summary>
-/// Detects subscribers to the replication streams other than the replicas. The streams have public namespaces, and if application grains
-/// subscribe to one, Orleans must deliver all of its items.
+/// Detects subscribers to the command streams other than the replicas. The streams have a public namespace, and if application grains
+/// subscribe to it, all mutations must stay on the streams.
 /// </summary>
 /// <remarks>Thread-safe. Subscriptions are implicit, so Orleans knows a silo's subscribers as soon as it joins.</remarks>
 internal sealed class CommandSubscribers(
@@ -18,9 +18,6 @@ internal sealed class CommandSubscribers(
     /// <summary>Whether links must use the command streams, because of a setting or of other subscribers.</summary>
     public bool RequireStreams => settings.Current.ReplicateOverStreams || Latest.HasCommandSubscribers;
 
-    /// <summary>Whether pulling agents must deliver the snapshot streams, because of a setting or of other subscribers.</summary>
-    public bool RequireSnapshotAgents => settings.Current.ReplicateOverStreams || Latest.HasSnapshotSubscribers;
-
     private Poll Latest
     {
         get
@@ -28,26 +25,22 @@ internal sealed class CommandSubscribers(
             (MajorMinorVersion version, var all) = bindings.GetAllBindings();
             Poll? latest = Volatile.Read(ref _latest);
             if (latest is null || latest.Version != version)
-                Volatile.Write(ref _latest, latest = Inspect(version, all.Values));
+                Volatile.Write(ref _latest, latest = new Poll(version, all.Values.Any(Follows)));
             return latest;
         }
     }
 
-    private Poll Inspect(MajorMinorVersion version, IEnumerable<GrainBindings> grains) => new(
-        version,
-        grains.Any(grain => Follows(grain, GridConstants.CommandStreams)),
-        grains.Any(grain => Follows(grain, GridConstants.SnapshotStreams)));
-
-    private bool Follows(GrainBindings grain, string streams) => grain.GrainType != Replicas && grain.Bindings.Any(binding =>
+    private bool Follows(GrainBindings grain) => grain.GrainType != Replicas && grain.Bindings.Any(binding =>
         binding.GetValueOrDefault(WellKnownGrainTypeProperties.BindingTypeKey) == WellKnownGrainTypeProperties.StreamBindingTypeValue
         && binding.GetValueOrDefault(WellKnownGrainTypeProperties.StreamBindingPatternKey) is { } pattern
-        && Matches(pattern, streams));
+        && Matches(pattern));
 
-    private bool Matches(string pattern, string streams)
+    private bool Matches(string pattern)
     {
         try
         {
-            return patterns.Any(provider => provider.TryGetPredicate(pattern, out IStreamNamespacePredicate? names) && names.IsMatch(streams));
+            return patterns.Any(provider =>
+                provider.TryGetPredicate(pattern, out IStreamNamespacePredicate? names) && names.IsMatch(GridConstants.CommandStreams));
         }
         catch (Exception)
         {
@@ -56,5 +49,5 @@ internal sealed class CommandSubscribers(
         }
     }
 
-    private sealed record Poll(MajorMinorVersion Version, bool HasCommandSubscribers, bool HasSnapshotSubscribers);
+    private sealed record Poll(MajorMinorVersion Version, bool HasCommandSubscribers);
 }

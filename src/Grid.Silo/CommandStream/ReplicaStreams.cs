@@ -10,8 +10,8 @@ using Orleans.Streams;
 namespace Grid.Silo.CommandStream;
 
 /// <summary>
-/// The channels from a shard's primary to its replicas: a command stream and a snapshot stream for each silo. If a replica supports it,
-/// commands use the pair calls that all shards share instead.
+/// The channels from a shard's primary to its replicas: a command stream and a snapshot stream for each silo. After its handoff, a
+/// replica gets its commands on the link that all shards share instead.
 /// </summary>
 /// <remarks>Used on the grain's turns only, except for <see cref="FindPairLink"/> and the delegates passed to a snapshot.</remarks>
 /// <param name="shard">The shard.</param>
@@ -34,26 +34,24 @@ internal sealed class ReplicaStreams(
     /// <summary>Replaced as a whole. Every item searches it, and a shard has too few replicas for hashing their names to pay off.</summary>
     private volatile Replica[] _replicas = [];
 
-    /// <summary>Records a replica's attach.</summary>
-    /// <param name="silo">The replica's silo.</param>
-    /// <param name="attach">The attach number.</param>
-    /// <param name="takesPairCalls">Whether the link may use pair calls if the attach is accepted.</param>
-    public void OnAttach(string silo, long attach, bool takesPairCalls)
+    /// <summary>Whether this silo allows links to hand off to the shared link.</summary>
+    public bool AllowsSharedLink => !subscribers.RequireStreams;
+
+    /// <summary>Completes when the replica has processed every item on its command stream.</summary>
+    public Task DrainCommandsAsync(string silo) => control.WhenHeldAtMostAsync(Of(silo).Commands.StreamId, 0);
+
+    /// <summary>Sends a link's further items on the shared link, until it is abandoned.</summary>
+    public void UseSharedLink(string silo, long attach)
     {
-        // Attach calls can arrive out of order. A late one is rejected, and must not move the newer link to the slower stream.
         Replica replica = Of(silo);
-        if (attach < replica.LatestAttach)
-            return;
-        replica.LatestAttach = attach;
-        replica.PairAttach = takesPairCalls && !subscribers.RequireStreams ? attach : 0;
+        replica.Attach = attach;
+        replica.Link = pairs.Open(silo, shard, reason => refused(silo, attach, reason));
     }
 
     /// <summary>Sends a command item and takes over its reference. Completes when there is capacity for more.</summary>
-    public Task SendAsync(string silo, long attach, PooledBuffer item)
+    public Task SendAsync(string silo, PooledBuffer item)
     {
         Replica replica = Of(silo);
-        if (replica.Attach != attach)
-            Begin(replica, silo, attach);
         if (replica.Link is null)
             return replica.Commands.OnNextAsync(item);
         if (!subscribers.RequireStreams)
@@ -76,8 +74,6 @@ internal sealed class ReplicaStreams(
     public Func<PooledBuffer, Task> SnapshotsTo(SnapshotMember member)
     {
         Replica replica = Of(member.Silo);
-        if (!member.DualChannel && replica.Link is not null)
-            return RefuseAsync;
         IAsyncStream<PooledBuffer> stream = member.DualChannel ? replica.Snapshots : replica.Commands;
         return item => stream.OnNextAsync(item);
     }
@@ -91,8 +87,7 @@ internal sealed class ReplicaStreams(
     /// <summary>
     /// Returns the size of a member's next snapshot piece, so that writes to its silo do not wait behind it. Callable from any thread.
     /// </summary>
-    public int NextPieceBytes(SnapshotMember member, int chunkBytes) =>
-        Find(member.Silo)?.Link?.Line.NextPieceBytes(chunkBytes) ?? chunkBytes;
+    public int NextPieceBytes(SnapshotMember member, int chunkBytes) => pairs.NextPieceBytes(member.Silo, chunkBytes);
 
     /// <summary>Discards the items queued for a replica whose link has ended.</summary>
     public void Abandon(string silo)
@@ -104,22 +99,6 @@ internal sealed class ReplicaStreams(
             pairs.Close(link);
             replica.Link = null;
         }
-    }
-
-    /// <summary>Chooses a link's channel with its first item, because order is guaranteed only within one channel.</summary>
-    private void Begin(Replica replica, string silo, long attach)
-    {
-        if (replica.Link is { } before)
-            pairs.Close(before);
-        replica.Attach = attach;
-        replica.Link = replica.PairAttach == attach ? pairs.Open(silo, shard, reason => refused(silo, attach, reason)) : null;
-    }
-
-    /// <summary>Rejects a snapshot item that could be reordered relative to its announcement or to later commands.</summary>
-    private static Task RefuseAsync(PooledBuffer item)
-    {
-        item.Release();
-        return Task.FromException(new InvalidOperationException("snapshots were switched to the command stream after the replica attached, so it must attach again"));
     }
 
     private string KeyOf(string silo) => SiloBoundKey.ForReplica(shard, silo);
@@ -159,16 +138,10 @@ internal sealed class ReplicaStreams(
 
         public IAsyncStream<PooledBuffer> Snapshots => snapshots;
 
-        /// <summary>The highest attach number received.</summary>
-        public long LatestAttach { get; set; }
-
-        /// <summary>The latest attach number if its link may use pair calls; otherwise 0.</summary>
-        public long PairAttach { get; set; }
-
-        /// <summary>The attach number of the link that last sent an item.</summary>
+        /// <summary>The attach number of the link that last moved to the shared link.</summary>
         public long Attach { get; set; }
 
-        /// <summary>That link, if it uses pair calls and is still open.</summary>
+        /// <summary>That link, if it is still open.</summary>
         public CommandLink? Link { get; set; }
     }
 }

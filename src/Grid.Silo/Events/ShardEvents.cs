@@ -26,6 +26,7 @@ internal static class ShardEvents
             PrimaryEvent.PartialResync => (EventKind.SyncEnded, EventSeverity.Info, $"partial sync: {details}"),
             PrimaryEvent.WindowClosed => (EventKind.SyncBegan, EventSeverity.Info, $"full sync: {details}"),
             PrimaryEvent.DeltaBegan => (EventKind.SyncBegan, EventSeverity.Info, $"delta sync: {details}"),
+            PrimaryEvent.HandedOff => (EventKind.SyncEnded, EventSeverity.Info, $"handoff from the command stream to the shared link {details}"),
             PrimaryEvent.LinkEnded => (EventKind.LinkEnded, EventSeverity.Info, details),
             PrimaryEvent.InSyncChanged => (EventKind.InSyncChanged, isUnderReplicated ? EventSeverity.Warning : EventSeverity.Info, details),
             PrimaryEvent.SnapshotGivenUp => (EventKind.SyncFailed, EventSeverity.Warning, $"a snapshot was aborted: {details}"),

@@ -42,7 +42,6 @@ internal static class NodeServices
         services.AddSingleton<SyncSlots>();
         services.AddSingleton<SyncRateLimiter>();
         services.AddSingleton(CreateSnapshotFiles);
-        services.AddSingleton<CompressionTuner>();
         services.AddSingleton<BackgroundThreads>();
         services.AddSingleton<SyncServices>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TieringPauseRequest>();

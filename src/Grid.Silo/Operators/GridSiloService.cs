@@ -288,6 +288,9 @@ internal sealed class GridSiloService(
         Transport = decided.IsDelta ? "delta" : decided.IsOnDisk ? "disk" : "diskless",
         SingleChannel = decided.SingleChannel,
         SplitFrom = StatusOf(decided.SplitFrom),
+        OpenMs = decided.OpenMs,
+        RawBytes = decided.RawBytes,
+        WireBytes = decided.WireBytes,
     };
 
     private static LinkStatus StatusOf(LinkView link) => new()
@@ -302,6 +305,8 @@ internal sealed class GridSiloService(
         PinnedBytes = link.PinnedBytes,
         PinBudgetBytes = link.PinBudgetBytes,
         KeptBytes = link.KeptBytes,
+        Channel = link.IsShared ? "shared_link" : "command_stream",
+        StreamedMutations = link.StreamedMutations,
     };
 
     private static CopyStatus StatusOf(HostedCopy hosted, ShardCopy copy)

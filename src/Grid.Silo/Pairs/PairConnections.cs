@@ -15,7 +15,7 @@ namespace Grid.Silo.Pairs;
 /// </summary>
 /// <remarks>
 /// Thread-safe. Two silos share one duplex connection, which the one with the lower name opens. While that isn't open, as with a silo of
-/// version 0.3.0, the other one uses a connection of its own. Snapshots have a separate connection once it is needed.
+/// version 0.3.0, the other one uses a connection of its own. Each stream namespace has a separate connection once it is needed.
 /// </remarks>
 internal sealed class PairConnections(
     SiloConnector connector, SiloMembership membership, TimeProvider time, ILogger<PairConnections> logger) : SiloLoop, ISiloConnections
@@ -42,11 +42,16 @@ internal sealed class PairConnections(
     public Task Want(string silo) => Keep(new Route(silo))?.Attempt ?? Task.CompletedTask;
 
     /// <summary>
-    /// Returns the connection for snapshots to a silo, and starts connecting if necessary. Writes would queue behind snapshots on a shared
-    /// connection.
+    /// Returns the connection for the streams of a namespace to a silo, and starts connecting if necessary. Mutations would queue behind
+    /// snapshots on a shared connection.
     /// </summary>
     /// <returns>Null if the silo is unreachable.</returns>
-    public ConnectionSlot? ForSnapshots(string silo) => Keep(new Route(silo, CarriesSnapshots: true));
+    public ConnectionSlot? ForStreams(string silo, string streamNamespace)
+    {
+        // A sync ends with a handoff to the shared connection.
+        Keep(new Route(silo));
+        return Keep(new Route(silo, streamNamespace));
+    }
 
     /// <summary>Registers an inbound connection, so that it is closed when its silo is declared dead.</summary>
     /// <returns>A registration to dispose when the connection closes.</returns>
@@ -129,8 +134,8 @@ internal sealed class PairConnections(
 
     private void MaintainConnection(Route route, ConnectionSlot kept)
     {
-        if (route.CarriesSnapshots || FindAccepted(route.Silo) is null)
-            kept.EnsureConnected(cancellation => connector.ConnectAsync(route.Silo, route.CarriesSnapshots, cancellation));
+        if (route.CarriesStreams || FindAccepted(route.Silo) is null)
+            kept.EnsureConnected(cancellation => connector.ConnectAsync(route.Silo, route.CarriesStreams, cancellation));
     }
 
     private bool IsExpectedToRespond(string silo) =>
@@ -152,7 +157,10 @@ internal sealed class PairConnections(
             kept.Dispose();
     }
 
-    private readonly record struct Route(string Silo, bool CarriesSnapshots = false);
+    private readonly record struct Route(string Silo, string? StreamNamespace = null)
+    {
+        public bool CarriesStreams => StreamNamespace is not null;
+    }
 
     private sealed class Received(PairConnections connections, ConnectionContext connection) : IDisposable
     {

@@ -18,7 +18,8 @@ namespace Grid.Silo.Pairs;
 /// </summary>
 internal sealed partial class PairListener(
     PairReceiver replicas, SiloFront front, SiloTransport transport, ShardMessenger messenger, PairConnections connections,
-    SiloMembership membership, ILogger<PairListener> logger, ControlResponder? control = null) : ISiloRoutes
+    SiloMembership membership, ILogger<PairListener> logger, ControlResponder? control = null, StreamFrames? streams = null)
+    : ISiloRoutes
 {
     /// <summary>The handshake timeout.</summary>
     internal TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);
@@ -31,6 +32,7 @@ internal sealed partial class PairListener(
         services.AddSingleton<PairListener>();
         services.AddSingleton<ControlCalls>();
         services.AddSingleton<ControlResponder>();
+        services.AddSingleton<StreamFrames>();
         services.HandleSilos<PairListener>(static (handler, next, context) => handler.RunAsync(next, context));
     }
 
@@ -63,6 +65,7 @@ internal sealed partial class PairListener(
         {
             OnDuplex = onDuplex,
             Control = control,
+            Streams = streams,
         };
 
     void ISiloRoutes.ReceiveMessage(int shard, ReadOnlySpan<byte> message) => messenger.Receive(shard, message);
@@ -74,7 +77,7 @@ internal sealed partial class PairListener(
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         (string to, string from) = PairFrames.ReadSilos(handshake.Text);
         string? problem = WhyRejected(handshake.Version, to, from);
-        Handshake response = Handshake.Response(problem, Handshake.Queries, Handshake.Snapshots, Handshake.Duplex);
+        Handshake response = Handshake.Response(problem, Handshake.Queries, Handshake.Snapshots, Handshake.Duplex, Handshake.Streams);
         await context.Transport.Output.WriteAsync(response.ToBytes(), cancellation).ConfigureAwait(false);
         if (problem is not null)
         {

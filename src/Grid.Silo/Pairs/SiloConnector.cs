@@ -26,13 +26,13 @@ internal sealed class SiloConnector(
 
     /// <summary>Opens a connection.</summary>
     /// <exception cref="Exception">The silo is unreachable or rejects the connection.</exception>
-    public async Task<RequestConnection?> ConnectAsync(string silo, bool carriesSnapshots, CancellationToken cancellation)
+    public async Task<RequestConnection?> ConnectAsync(string silo, bool carriesStreams, CancellationToken cancellation)
     {
         _pipeline ??= Build();
         ConnectionContext context = await ReachAsync(SiloAddress.FromParsableString(silo).Endpoint, cancellation).ConfigureAwait(false);
 
         // The listener's parts send on these connections, so it cannot be a constructor argument.
-        PairListener? listener = !carriesSnapshots && OpensDuplex(silo) ? services.GetService<PairListener>() : null;
+        PairListener? listener = !carriesStreams && OpensDuplex(silo) ? services.GetService<PairListener>() : null;
         string names = PairFrames.NameSilos(silo, membership.Local);
         ConnectionOpener opener = new(names, ThreadPoolWorkQueue.Instance, WatchdogTime.Of(time), cancellation)
         {

@@ -1,12 +1,12 @@
 using System.Diagnostics;
-using System.Net;
 using Grid.Formats.Buffers;
+using Grid.Formats.Lz4;
 using Grid.Node.FullSync;
-using Grid.Node.Pairs;
 using Grid.Replication.Delta;
 using Grid.Replication.FullSync;
 using Grid.Replication.Primary;
 using Grid.Silo.CommandStream;
+using Grid.Silo.Pairs;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Shards;
@@ -35,8 +35,10 @@ internal sealed class PrimarySnapshots(
     PrimaryReports reports,
     TimeProvider time) : IDisposable
 {
-    private readonly SyncTraces _traces = new(shard);
     private SnapshotJob? _job;
+
+    /// <summary>The primary's part of the syncs' traces.</summary>
+    public SyncTraces Traces { get; } = new(shard);
 
     /// <summary>Requests one of the silo's sync slots and notifies the primary when it is granted.</summary>
     public void RequestPlace(long request) => syncs.Places.Request(primary, () => turns.Post(() =>
@@ -50,26 +52,21 @@ internal sealed class PrimarySnapshots(
     /// <summary>Releases the sync slot.</summary>
     public void ReleasePlace() => syncs.Places.Release(primary);
 
-    /// <summary>Records the trace context of an attaching replica.</summary>
-    public void OnAttach(string silo, string? traceParent) => _traces.OnAttach(silo, traceParent);
-
     /// <summary>Starts a snapshot.</summary>
     public void Begin(SnapshotPlan plan)
     {
         reports.OnSnapshotBegins(plan);
-        Activity? span = _traces.OnSnapshot(plan);
+        Activity? span = Traces.OnSnapshot(plan);
         _job = new SnapshotJob(plan, new SnapshotJobSetting
         {
             Shard = shard,
             Epoch = primary.Epoch,
 
-            // A received chunk includes the shard number, and the buffer pool rounds up to a power of two.
-            ChunkBytes = settings.Current.SnapshotChunkBytes - PairFrames.ShardBytes,
+            // A received chunk includes its stream's ID, and the buffer pool rounds up to a power of two.
+            ChunkBytes = settings.Current.SnapshotChunkBytes - StreamFrames.MaxIdBytes,
             StallTime = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs),
             RateLimiter = syncs.RateLimiter,
-            CompressesFully = settings.Current.CompressionEffort == CompressionEffort.Full,
-            Tuner = syncs.Tuner,
-            IsWithinHost = plan.Transport == SyncTransport.Diskless && plan.Members.All(IsOnThisHost),
+            Effort = settings.Current.CompressionEffort == CompressionEffort.Full ? Lz4Effort.Full : Lz4Effort.Normal,
             Files = syncs.Files,
             Instruments = syncs.Instruments,
             StreamOf = streams.SnapshotsTo,
@@ -104,7 +101,11 @@ internal sealed class PrimarySnapshots(
     }
 
     /// <summary>Removes a member whose link has ended.</summary>
-    public void Leave(string silo) => _job?.Leave(silo);
+    public void Leave(string silo)
+    {
+        _job?.Leave(silo);
+        Traces.OnLeft(silo);
+    }
 
     /// <summary>Cancels a snapshot if it is still running, and deletes its file.</summary>
     public void Cancel(long snapshotId)
@@ -128,11 +129,6 @@ internal sealed class PrimarySnapshots(
         item.Release();
         return bytes;
     }
-
-    private static IPAddress AddressOf(string silo) => SiloAddress.FromParsableString(silo).Endpoint.Address;
-
-    private bool IsOnThisHost(SnapshotMember member) =>
-        primary.Record.Primary is { } local && AddressOf(member.Silo).Equals(AddressOf(local.Silo));
 
     private async Task SendAsync(SnapshotJob job, Activity? span)
     {
@@ -194,6 +190,7 @@ internal sealed class PrimarySnapshots(
             SnapshotOutcome outcome = await syncs.Threads.RunAsync(work)
                 .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding);
             reports.LogSnapshotTaken(shard, primary.Epoch, job.Plan.SnapshotId, outcome.Entries, outcome.RawBytes, outcome.WireBytes, outcome.MembersServed);
+            ReportEncoded(job.Plan, outcome);
             span?.SetTag("grid.sync.entries", outcome.Entries);
             span?.SetTag("grid.sync.raw.size", outcome.RawBytes);
             span?.SetTag("grid.sync.wire.size", outcome.WireBytes);
@@ -217,6 +214,11 @@ internal sealed class PrimarySnapshots(
 
         return null;
     }
+
+    private void ReportEncoded(SnapshotPlan plan, in SnapshotOutcome outcome) => turns.Run(
+        primary,
+        static (primary, sizes, _) => primary.OnSnapshotEncoded(sizes.SnapshotId, sizes.RawBytes, sizes.WireBytes),
+        (plan.SnapshotId, outcome.RawBytes, outcome.WireBytes));
 
     private void ReportSent(in SnapshotMember member) =>
         turns.Run(primary, static (primary, link, now) => primary.OnSnapshotSent(link.Silo, link.Attach, now), member);

@@ -179,7 +179,7 @@ internal sealed partial class ReplicaGrain(
             else
             {
                 foreach (SequentialItem<PooledBuffer> item in items)
-                    await grain._host!.QueueSnapshotItem(item.Item, start: 0);
+                    await grain._host!.QueueSnapshotItem(item.Item);
             }
 
             foreach (SequentialItem<PooledBuffer> item in items)

@@ -17,7 +17,7 @@ internal sealed partial class ShardGrain : IShardOwner
     IFlushable IShardOwner.Links => _streams!.Calls;
 
     void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item) =>
-        _host!.NoteSending(_streams!.SendAsync(silo, attach, item), silo, attach);
+        _host!.NoteSending(_streams!.SendAsync(silo, item), silo, attach);
 
     bool IShardOwner.TrySendInline(string silo, long attach, PooledBuffer item)
     {
@@ -43,6 +43,18 @@ internal sealed partial class ShardGrain : IShardOwner
     {
         _snapshots!.Leave(silo);
         _streams!.Abandon(silo);
+    }
+
+    void IPrimaryOutput.DrainCommandStream(string silo, long attach)
+    {
+        _snapshots!.Traces.OnHandoffBegan(silo, Array.Find(_host!.Primary.ViewLinks(), link => link.Silo == silo).StreamedMutations);
+        _ = _host.ReportDrainedAsync(_streams!.DrainCommandsAsync(silo), silo, attach);
+    }
+
+    void IPrimaryOutput.UseSharedLink(string silo, long attach)
+    {
+        _streams!.UseSharedLink(silo, attach);
+        _snapshots!.Traces.OnHandedOff(silo);
     }
 
     void IPrimaryOutput.RequestSync(long request) => _snapshots!.RequestPlace(request);

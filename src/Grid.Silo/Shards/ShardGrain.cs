@@ -123,15 +123,13 @@ internal sealed partial class ShardGrain(
         if (Math.Max(call.SupportedFormatLevel, FormatLevels.Initial) < format.Level)
             return AttachAnswer.Later;
         AttachAnswer answer = AttachAnswer.NotPrimary;
-        bool isDual = settings.Current.DualChannel && ((ReplicaCapabilities)call.Capabilities).HasFlag(ReplicaCapabilities.DualChannel);
         await _host!.RunAsync(
             (primary, request, now) =>
             {
-                _snapshots!.OnAttach(call.Silo, call.TraceParent);
-                _streams!.OnAttach(request.Copy.Silo, call.Attach, takesPairCalls: isDual && call.TakesPairCalls);
+                _snapshots!.Traces.OnAttach(call.Silo, call.TraceParent);
                 answer = primary.OnAttach(request, now);
             },
-            call.ToRequest());
+            call.ToRequest() with { AcceptsSharedLink = call.TakesPairCalls && _streams!.AllowsSharedLink });
         return answer;
     }
 

@@ -1,3 +1,4 @@
+using Grid.Formats.Buffers;
 using Grid.Streams.Lanes;
 using Grid.Streams.Queues;
 using Microsoft.Extensions.Logging;
@@ -7,7 +8,7 @@ namespace Grid.Streams.Hosting;
 
 /// <summary>Adapts the provider to Orleans persistent streams, and owns all of its state on this silo.</summary>
 internal sealed partial class GridStreamAdapter :
-    IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache, IStreamFailureHandler, IGridStreamControl,
+    IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache, IStreamFailureHandler, IGridStreamControl, IStreamInbox,
     ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private readonly StreamTable _streams;
@@ -35,7 +36,7 @@ internal sealed partial class GridStreamAdapter :
             new StreamSetting(options, time, _instruments, faults, OnFailed) { DirectRoutes = directRoutes },
             Balancer.OnLanesAdded);
 
-        // Starting agents delays a new silo, and a provider with direct routes might never need one.
+        // With direct routes, a producer needs a lane only after a route has failed.
         if (directRoutes is null)
             _streams.AddLanesAhead();
 
@@ -77,6 +78,9 @@ internal sealed partial class GridStreamAdapter :
             ? _streams.Enqueue<T>(streamId, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(list))
             : _streams.Enqueue<T>(streamId, events.ToArray());
     }
+
+    /// <inheritdoc/>
+    public Task DeliverAsync(StreamId stream, PooledBuffer item) => _streams.DeliverInboundAsync(stream, item);
 
     /// <inheritdoc/>
     public int Abandon(StreamId streamId) => _streams.Find(streamId)?.Abandon() ?? 0;

@@ -5,8 +5,8 @@ using Grid.Streams.Queues;
 namespace Grid.Streams.Lanes;
 
 /// <summary>
-/// Delivers one stream's items over a <see cref="DirectRoute"/> in place of a pulling agent. The producer's thread sends each item at once,
-/// while it is in that CPU's cache. If the route fails, an agent takes over the stream and repeats the unacknowledged items.
+/// Sends one stream's items over a <see cref="DirectRoute"/> to the pulling agent on the consumer's silo. The producer's thread sends each
+/// item at once. If the route fails, an agent on this silo takes over the stream and repeats the unacknowledged items.
 /// </summary>
 /// <remarks>Thread-safe. Its lock orders the sends, and is taken before the stream's lock.</remarks>
 /// <param name="route">The route.</param>
@@ -22,7 +22,7 @@ internal sealed class DirectLane(DirectRoute route, Func<StreamQueue, Lane> assi
     public Lane? Fallback => _fallback;
 
     /// <inheritdoc/>
-    public void Ring() => _fallback?.Ring();
+    public void Ring(StreamQueue stream) => _fallback?.Ring(stream);
 
     /// <inheritdoc/>
     public void Nudge()

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Grid.Streams.Queues;
 using Orleans.Streams;
@@ -5,8 +6,8 @@ using Orleans.Streams;
 namespace Grid.Streams.Lanes;
 
 /// <summary>
-/// An Orleans queue that carries one stream at a time. Each lane has its own pulling agent, so a stalled consumer does not block other
-/// streams. A lane is reused after its stream closes.
+/// An Orleans queue with its own pulling agent. The agent pauses while it subscribes a consumer, which takes long if that consumer's silo
+/// has failed. Streams therefore share a lane only if their consumers are on this silo.
 /// </summary>
 /// <remarks>
 /// The agent reads a <see cref="WakeSignal"/> through <see cref="IQueueAdapterReceiver"/> and then gets the items from the cache cursor.
@@ -14,35 +15,36 @@ namespace Grid.Streams.Lanes;
 /// </remarks>
 internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAgentSignal
 {
-    private readonly Channel<Signal> _signals = Channel.CreateUnbounded<Signal>(new() { SingleReader = true });
+    /// <summary>Holds each stream that has items at most once, and null for a nudge.</summary>
+    private readonly Channel<StreamQueue?> _signals = Channel.CreateUnbounded<StreamQueue?>(new() { SingleReader = true });
     private readonly IBatchContainer[] _received = new IBatchContainer[1];
-    private volatile StreamQueue? _stream;
+    private readonly ConcurrentDictionary<StreamId, StreamQueue> _streams = new(concurrencyLevel: 1, capacity: 1);
+    private StreamQueue? _lastSignaled;
     private volatile bool _isStopped;
     private int _nudges;
-
-    private enum Signal
-    {
-        WakeSignal,
-        Nudge,
-    }
 
     /// <summary>The lane's Orleans queue ID.</summary>
     public QueueId Id => id;
 
-    /// <summary>Whether the lane's agent has been stopped, which happens when the silo stops.</summary>
-    public bool IsStopped => _isStopped;
+    /// <summary>Assigns a stream to the lane.</summary>
+    public void Add(StreamQueue stream)
+    {
+        _streams[stream.Id] = stream;
+        if (_isStopped)
+            stream.Fail(GridStreamFailureReason.Stopped);
+    }
 
-    /// <summary>Assigns the lane to a stream, or frees it if <paramref name="stream"/> is null.</summary>
-    public void Assign(StreamQueue? stream) => _stream = stream;
+    /// <summary>Removes a stream that has closed.</summary>
+    public void Remove(StreamQueue stream) => _streams.TryRemove(KeyValuePair.Create(stream.Id, stream));
 
     /// <inheritdoc/>
-    public void Ring() => _signals.Writer.TryWrite(Signal.WakeSignal);
+    public void Ring(StreamQueue stream) => _signals.Writer.TryWrite(stream);
 
     /// <inheritdoc/>
     public void Nudge()
     {
         if (Interlocked.Exchange(ref _nudges, 1) == 0)
-            _signals.Writer.TryWrite(Signal.Nudge);
+            _signals.Writer.TryWrite(null);
     }
 
     /// <inheritdoc/>
@@ -56,7 +58,8 @@ internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAg
     public Task Shutdown(TimeSpan timeout)
     {
         _isStopped = true;
-        _stream?.Fail(GridStreamFailureReason.Stopped);
+        foreach (StreamQueue stream in _streams.Values)
+            stream.Fail(GridStreamFailureReason.Stopped);
         return Task.CompletedTask;
     }
 
@@ -70,13 +73,13 @@ internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAg
     /// </summary>
     public async Task<IList<IBatchContainer>> GetQueueMessagesAsync(int maxCount, CancellationToken cancellationToken)
     {
-        _stream?.OnAgentIdle();
+        _lastSignaled?.OnAgentIdle();
+        _lastSignaled = null;
         try
         {
-            while (await _signals.Reader.ReadAsync(cancellationToken) == Signal.WakeSignal)
+            if (await _signals.Reader.ReadAsync(cancellationToken) is { } stream)
             {
-                if (_stream is not { } stream)
-                    continue;
+                _lastSignaled = stream;
 
                 // The list can be reused, because the agent finishes with it before the next read.
                 _received[0] = new WakeSignal(stream);
@@ -120,7 +123,7 @@ internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAg
 
     /// <inheritdoc/>
     public IQueueCacheCursor GetCacheCursor(StreamId streamId, StreamSequenceToken? token) =>
-        _stream is { } stream && stream.Id == streamId ? stream.Open() : StreamCursor.OfNothing();
+        _streams.TryGetValue(streamId, out StreamQueue? stream) ? stream.Open() : StreamCursor.OfNothing();
 
     /// <inheritdoc/>
     public bool IsUnderPressure() => false;

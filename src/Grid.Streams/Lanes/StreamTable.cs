@@ -7,42 +7,42 @@ using Orleans.Streams;
 namespace Grid.Streams.Lanes;
 
 /// <summary>
-/// The streams that this silo produces, each on its own lane or direct route. Lanes are added a few at a time and reused. They are never
-/// removed, because Orleans keeps their agents.
+/// The streams that this silo produces, each on its own lane or direct route, and the inbound streams that other silos send to it. Lanes
+/// are added a few at a time and reused. They are never removed, because Orleans keeps their agents.
 /// </summary>
 /// <remarks>Thread-safe. Lookups are lock-free; creating and removing streams takes a lock.</remarks>
 internal sealed class StreamTable(string name, StreamSetting setting, Action onLanesAdded) : IStreamQueueMapper
 {
     private const int LanesAhead = 4;
 
+    /// <summary>Enough that a new stream's subscription seldom pauses the lane of a busy one.</summary>
+    private const int InboundLanes = 16;
+
     private readonly ConcurrentDictionary<StreamId, StreamQueue> _streams = new();
     private readonly Lock _lock = new();
     private readonly Stack<Lane> _free = new();
+    private readonly Queue<Lane> _inbound = new();
+    private readonly StreamSetting _inboundSetting = setting.ForInbound();
     private List<Lane> _lanes = [];
     private bool _isStopped;
 
     /// <summary>Queues items, see <see cref="StreamQueue{T}.Enqueue"/>. Takes ownership of their references, even on failure.</summary>
-    public Task Enqueue<T>(StreamId id, ReadOnlySpan<T> items)
-    {
-        if (FirstError(items) is { } error)
-            return Refuse(items, new ArgumentException($"Stream {id}: {error}"));
-        while (true)
-        {
-            if (!_streams.TryGetValue(id, out StreamQueue? stream))
-                stream = Add<T>(id);
-            if (stream is null)
-                return Refuse(items, GridStreamException.For(id, GridStreamFailureReason.TooManyStreams));
-            if (stream is not StreamQueue<T> queue)
-                return Refuse(items, new InvalidOperationException($"Stream {id} carries items of a type other than {typeof(T)}."));
-            if (queue.Enqueue(items) is { } room)
-            {
-                (stream.WakeSignal as DirectLane)?.Send(stream);
-                return room;
-            }
+    public Task Enqueue<T>(StreamId id, ReadOnlySpan<T> items) => Enqueue(id, items, isInbound: false);
 
-            // The stream was just closed as idle. Remove it and retry.
-            RemoveClosed(stream);
+    /// <inheritdoc cref="IStreamInbox.DeliverAsync"/>
+    public Task DeliverInboundAsync(StreamId id, PooledBuffer item)
+    {
+        Task queued = Enqueue(id, [item], isInbound: true);
+        if (!queued.IsFaulted)
+        {
+            // The producer's silo applies the backpressure.
+            queued.Ignore();
+            return Find(id)?.WhenAtMost(0) ?? Task.CompletedTask;
         }
+
+        // A later item must not follow the gap.
+        Find(id)?.Fail(GridStreamFailureReason.DeliveryFailed);
+        return queued;
     }
 
     /// <summary>Returns the stream's queue, or null.</summary>
@@ -54,8 +54,9 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
     /// <summary>Whether there are no streams.</summary>
     public bool IsEmpty => _streams.IsEmpty;
 
-    /// <summary>Returns the state of every stream.</summary>
-    public IReadOnlyList<GridStreamStatistics> GetStatistics() => [.. _streams.Values.Select(static s => s.GetStatistics())];
+    /// <summary>Returns the state of every stream that this silo produces.</summary>
+    public IReadOnlyList<GridStreamStatistics> GetStatistics() =>
+        [.. _streams.Values.Where(static stream => !stream.IsInbound).Select(static stream => stream.GetStatistics())];
 
     /// <summary>Returns the lane with this ID.</summary>
     public Lane GetLane(QueueId id)
@@ -132,7 +133,30 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
         return Task.FromException(exception);
     }
 
-    private StreamQueue? Add<T>(StreamId id)
+    private Task Enqueue<T>(StreamId id, ReadOnlySpan<T> items, bool isInbound)
+    {
+        if (FirstError(items) is { } error)
+            return Refuse(items, new ArgumentException($"Stream {id}: {error}"));
+        while (true)
+        {
+            if (!_streams.TryGetValue(id, out StreamQueue? stream))
+                stream = Add<T>(id, isInbound);
+            if (stream is null)
+                return Refuse(items, GridStreamException.For(id, GridStreamFailureReason.TooManyStreams));
+            if (stream is not StreamQueue<T> queue)
+                return Refuse(items, new InvalidOperationException($"Stream {id} carries items of a type other than {typeof(T)}."));
+            if (queue.Enqueue(items) is { } room)
+            {
+                (stream.WakeSignal as DirectLane)?.Send(stream);
+                return room;
+            }
+
+            // The stream was just closed as idle. Remove it and retry.
+            RemoveClosed(stream);
+        }
+    }
+
+    private StreamQueue? Add<T>(StreamId id, bool isInbound)
     {
         StreamQueue stream;
         lock (_lock)
@@ -141,14 +165,15 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
                 return other;
             if (_streams.Count >= setting.Options.StreamsMax && !MakeRoom())
                 return null;
-            if (typeof(T) == typeof(PooledBuffer) && setting.DirectRoutes?.Find(id) is { } route)
+            if (!isInbound && typeof(T) == typeof(PooledBuffer) && setting.DirectRoutes?.Find(id) is { } route)
             {
                 stream = new StreamQueue<T>(id, setting, new DirectLane(route, AssignLane));
             }
             else
             {
-                Lane lane = TakeLane();
-                Assign(lane, stream = new StreamQueue<T>(id, setting, lane));
+                Lane lane = isInbound ? NextInboundLane() : TakeLane();
+                stream = new StreamQueue<T>(id, isInbound ? _inboundSetting : setting, lane);
+                lane.Add(stream);
             }
 
             if (_isStopped)
@@ -162,17 +187,17 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
 
     private static Lane? LaneOf(StreamQueue stream) => stream.WakeSignal is DirectLane direct ? direct.Fallback : (Lane)stream.WakeSignal;
 
-    private static void Assign(Lane lane, StreamQueue stream)
-    {
-        lane.Assign(stream);
-        if (lane.IsStopped)
-            stream.Fail(GridStreamFailureReason.Stopped);
-    }
-
     private Lane AssignLane(StreamQueue stream)
     {
         Lane lane = TakeLane();
-        Assign(lane, stream);
+        lane.Add(stream);
+        return lane;
+    }
+
+    private Lane NextInboundLane()
+    {
+        Lane lane = _inbound.Count < InboundLanes ? TakeLane() : _inbound.Dequeue();
+        _inbound.Enqueue(lane);
         return lane;
     }
 
@@ -203,7 +228,9 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
     {
         if (!_streams.TryRemove(KeyValuePair.Create(stream.Id, stream)) || LaneOf(stream) is not { } lane)
             return;
-        lane.Assign(null);
+        lane.Remove(stream);
+        if (stream.IsInbound)
+            return;
         lock (_lock)
         {
             _free.Push(lane);

@@ -4,7 +4,7 @@ using Grid.Formats.Buffers;
 namespace Grid.Streams.Queues;
 
 /// <summary>
-/// Delivers an item to a stream's only consumer without an Orleans message, in the order of the calls, which are not concurrent. The caller
+/// Carries an item to the <see cref="IStreamInbox"/> of its consumer's silo, in the order of the calls, which are not concurrent. The caller
 /// keeps its reference until the task completes. It must not block or throw.
 /// </summary>
 /// <returns>
@@ -20,6 +20,6 @@ public delegate Task<bool> DirectRoute(PooledBuffer item);
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IDirectRoutes
 {
-    /// <summary>Returns the route of a new stream, or null if it needs a pulling agent. Must not block or use the provider.</summary>
+    /// <summary>Returns the route of a new stream, or null if this silo's agent delivers it. Must not block or use the provider.</summary>
     DirectRoute? Find(StreamId stream);
 }

@@ -3,7 +3,7 @@ using Grid.Streams.Items;
 namespace Grid.Streams.Queues;
 
 /// <summary>
-/// The state of one stream on its producer's silo: subscription cursors, agent signaling, waiting producers and any failure.
+/// The state of one stream on one silo: subscription cursors, agent signaling, waiting producers and any failure.
 /// <see cref="StreamQueue{T}"/> adds the items.
 /// </summary>
 /// <remarks>
@@ -37,6 +37,9 @@ internal abstract partial class StreamQueue(StreamId id, StreamSetting setting, 
 
     /// <summary>The lane that carries the stream.</summary>
     public IAgentSignal WakeSignal => wakeSignal;
+
+    /// <summary>Whether another silo produces the stream, and sends its items to this one.</summary>
+    public bool IsInbound => setting.IsInbound;
 
     protected Lock Gate { get; } = new();
 
@@ -287,7 +290,7 @@ internal abstract partial class StreamQueue(StreamId id, StreamSetting setting, 
         if (_isRung || (_cursors.Count > 0 && !_cursors.Exists(static c => c.IsIdle)))
             return;
         _isRung = true;
-        wakeSignal.Ring();
+        wakeSignal.Ring(this);
     }
 
     private static StreamBatch? EndFlight(StreamCursor cursor)
@@ -314,7 +317,7 @@ internal abstract partial class StreamQueue(StreamId id, StreamSetting setting, 
         long bytes = before - HeldBytes - items * GridStreamOptions.ItemOverheadBytes;
         _deliveredItems += items;
         _deliveredBytes += bytes;
-        setting.Instruments.OnDelivered(items, bytes);
+        setting.Instruments?.OnDelivered(items, bytes);
         if (_room is not null && HeldBytes < setting.Options.BytesPerStreamMax)
             EndHold(null);
         for (int i = _draining.Count - 1; i >= 0; i--)
@@ -352,7 +355,7 @@ internal abstract partial class StreamQueue(StreamId id, StreamSetting setting, 
         }
 
         if (dropped > 0)
-            setting.Instruments.OnDropped(dropped);
+            setting.Instruments?.OnDropped(dropped);
         return dropped;
     }
 

@@ -64,7 +64,7 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
         RequestConnection connection = new(context.Transport, work, time)
         {
             AcceptsQueries = response.Offers(Handshake.Queries),
-            AcceptsSnapshots = response.Offers(Handshake.Snapshots),
+            AcceptsStreams = response.Offers(Handshake.Streams),
             IsFallback = IsFallback,
         };
         connection.Start();

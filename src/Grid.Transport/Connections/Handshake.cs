@@ -23,6 +23,9 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
     /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.SnapshotItem"/>.</summary>
     public const string Snapshots = "snapshots";
 
+    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.StreamItem"/>.</summary>
+    public const string Streams = "streams";
+
     /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Duplex"/>.</summary>
     public const string Duplex = "duplex";
 

@@ -55,8 +55,8 @@ public sealed class RequestConnection : IRequestChannel
     /// <summary>Gets whether the silo accepts <see cref="FrameKind.Query"/>. One of version 0.2.0 would close the connection.</summary>
     public bool AcceptsQueries { get; init; }
 
-    /// <summary>Gets whether the silo accepts <see cref="FrameKind.SnapshotItem"/>. One of version 0.2.0 would close the connection.</summary>
-    public bool AcceptsSnapshots { get; init; }
+    /// <summary>Gets whether the silo accepts <see cref="FrameKind.StreamItem"/>. One of version 0.4.0 would close the connection.</summary>
+    public bool AcceptsStreams { get; init; }
 
     /// <summary>Gets whether the connection is duplex, so that the silo accepts heartbeats and lease requests on it.</summary>
     public bool IsDuplex { get; init; }

@@ -36,7 +36,7 @@ public enum FrameKind : byte
     /// <summary>A request with a query for several shards. The silo answers it immediately, if its handshake offered to.</summary>
     Query = 10,
 
-    /// <summary>A request from another silo with an item of a snapshot stream, if the handshake offered to accept them.</summary>
+    /// <summary>A request from a silo of version 0.4.0 or 0.3.0 with an item of a shard's snapshot stream.</summary>
     SnapshotItem = 11,
 
     /// <summary>A transaction's message from another silo, at format level 3. The id is the receiving shard, and there is no reply.</summary>
@@ -50,6 +50,9 @@ public enum FrameKind : byte
 
     /// <summary>The lease requests of another silo's primaries, on a duplex connection.</summary>
     Leases = 15,
+
+    /// <summary>A request from another silo with an item of a replication stream, if the handshake offered to accept them.</summary>
+    StreamItem = 16,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -95,7 +98,7 @@ public readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> payl
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Leases)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.StreamItem)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

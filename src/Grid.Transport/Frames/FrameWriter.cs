@@ -53,7 +53,7 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
         {
             if (_hasFailed)
                 return false;
-            AppendHeader(kind, id, payload.Length, payload);
+            AppendHeader(kind, id, payload.Length, [], payload);
             return TakeFlush();
         }
     }
@@ -66,14 +66,14 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     /// <returns>True if the caller must arrange a flush.</returns>
     public bool Append(FrameKind kind, int id, PooledBuffer payload, ReadOnlySpan<byte> prefix = default)
     {
-        if (payload.Length <= MaxCopiedBytes && prefix.IsEmpty)
-            return Append(kind, id, payload.Span);
         lock (_lock)
         {
             if (_hasFailed)
                 return false;
-            AppendHeader(kind, id, prefix.Length + payload.Length, prefix);
-            CloseOpen().Add(payload.Retain());
+            bool isCopied = payload.Length <= MaxCopiedBytes;
+            AppendHeader(kind, id, prefix.Length + payload.Length, prefix, isCopied ? payload.Span : []);
+            if (!isCopied)
+                CloseOpen().Add(payload.Retain());
             return TakeFlush();
         }
     }
@@ -144,13 +144,14 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
             throw new IOException("The connection was closed.");
     }
 
-    private void AppendHeader(FrameKind kind, int id, int payloadBytes, ReadOnlySpan<byte> copied)
+    private void AppendHeader(FrameKind kind, int id, int payloadBytes, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> copied)
     {
-        PooledBuffer open = Reserve(Frame.HeaderBytes + copied.Length);
+        PooledBuffer open = Reserve(Frame.HeaderBytes + prefix.Length + copied.Length);
         Span<byte> frame = open.GetSpan();
         Frame.WriteHeader(frame, kind, id, payloadBytes);
-        copied.CopyTo(frame[Frame.HeaderBytes..]);
-        open.Advance(Frame.HeaderBytes + copied.Length);
+        prefix.CopyTo(frame[Frame.HeaderBytes..]);
+        copied.CopyTo(frame[(Frame.HeaderBytes + prefix.Length)..]);
+        open.Advance(Frame.HeaderBytes + prefix.Length + copied.Length);
         _waitingBytes += Frame.HeaderBytes + payloadBytes;
     }
 

@@ -127,7 +127,8 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
             && cluster.Receiver.Spans.Any(span => span.TraceId == sync.TraceId && span.Name == "grid.sync.snapshot" && span.Attributes.ContainsKey("grid.sync.entries")));
         await Until.TrueAsync("a full sync and its snapshot were received", () => Found() is not null);
         ReceivedSpan sync = Found()!;
-        ReceivedSpan[] trace = await TraceAsync(sync.TraceId, "grid.sync", "grid.sync.window", "grid.sync.snapshot", "grid.sync.load");
+        ReceivedSpan[] trace = await TraceAsync(
+            sync.TraceId, "grid.sync", "grid.sync.window", "grid.sync.snapshot", "grid.sync.load", "grid.sync.commands", "grid.sync.handoff");
         Assert.All(trace.Where(static span => span.Name != "grid.sync"), span => Assert.Equal(sync.SpanId, span.ParentId));
         Assert.Equal(sync.Silo, One(trace, "grid.sync.load").Silo);
         ReceivedSpan snapshot = One(trace, "grid.sync.snapshot");

@@ -1,4 +1,5 @@
 using Grid.Node.FullSync;
+using Grid.Node.Settings;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 
@@ -23,7 +24,7 @@ internal sealed class HeldSyncs : IDisposable
         foreach (InProcessSiloHandle silo in cluster.Silos)
         {
             SyncSlots places = cluster.ServicesOf(silo).GetRequiredService<SyncSlots>();
-            for (int place = 0; place < cluster.SettingsOf(silo).Current.SnapshotsPerSiloMax; place++)
+            for (int place = 0; place < ((INodeSettings)cluster.SettingsOf(silo)).Current.MaxConcurrentSyncs; place++)
             {
                 object owner = new();
                 TaskCompletionSource free = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -15,15 +15,17 @@ public sealed class PairTests
     private const int Keys = 1000;
 
     [Fact]
-    public async Task Shards_share_their_calls_and_the_command_streams_are_not_used()
+    public async Task Shards_share_their_calls_and_leave_the_command_streams_after_their_full_syncs()
     {
         await using GridCluster cluster = await StartAsync();
         (long calls, long items) = Carried(cluster);
+        long streamed = cluster.Silos.Sum(silo => StreamedItems(cluster, silo));
         await WriteAsync(cluster, "shared");
         (calls, items) = (Carried(cluster).Calls - calls, Carried(cluster).Items - items);
         Assert.True(calls > 0 && items > calls, $"{items} items went in {calls} calls.");
         await Until.TrueAsync("calls go on connections of their own", () => Direct(cluster) > 0);
-        Assert.All(cluster.Silos, silo => Assert.Empty(CommandStreamsOf(cluster, silo)));
+        Assert.True(streamed >= Shards, $"The syncs sent {streamed} items on the command streams.");
+        Assert.InRange(cluster.Silos.Sum(silo => StreamedItems(cluster, silo)), 0, streamed);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
     }
 
@@ -62,8 +64,11 @@ public sealed class PairTests
         GridSettings settings = cluster.ServicesOf(chosen).GetRequiredService<GridSettings>();
         Assert.Empty(settings.Change(static options => options.ReplicateOverStreams = true));
         await ReattachAsync(cluster, chosen);
+        long[] streamed = [.. cluster.Silos.Select(silo => StreamedItems(cluster, silo))];
         await WriteAsync(cluster, "beside");
-        await Until.TrueAsync("the streams carry the mutations from and to that silo", () => cluster.Silos.All(silo => CommandStreamsOf(cluster, silo).Length > 0));
+        await Until.TrueAsync(
+            "the streams carry the mutations from and to that silo",
+            () => cluster.Silos.Index().All(silo => StreamedItems(cluster, silo.Item) > streamed[silo.Index]));
         await cluster.UntilHealthyAsync(copies: 2);
         await cluster.UntilDigestsAreEqualAsync(copies: 2);
 
@@ -106,9 +111,10 @@ public sealed class PairTests
         }
     }
 
-    private static GridStreamStatistics[] CommandStreamsOf(GridCluster cluster, InProcessSiloHandle silo) =>
-        [.. cluster.ServicesOf(silo).GetRequiredKeyedService<IGridStreamControl>(GridConstants.StreamProvider).GetStatistics()
-            .Where(static stream => stream.StreamId.GetNamespace() == GridConstants.CommandStreams)];
+    private static long StreamedItems(GridCluster cluster, InProcessSiloHandle silo) =>
+        cluster.ServicesOf(silo).GetRequiredKeyedService<IGridStreamControl>(GridConstants.StreamProvider).GetStatistics()
+            .Where(static stream => stream.StreamId.GetNamespace() == GridConstants.CommandStreams)
+            .Sum(static stream => stream.DeliveredItems);
 
     /// <summary>Makes the replicas on a silo reattach, because each link chooses its transport when it attaches.</summary>
     private static async Task ReattachAsync(GridCluster cluster, InProcessSiloHandle silo)

@@ -34,7 +34,7 @@ internal sealed class SimCluster : IControlPlane
             Primary = Options.ToPrimaryOptions(),
             Replica = Options.ToReplicaOptions(),
             CallDelayUsMax = 450,
-            PlacesMax = Options.SnapshotsPerSiloMax,
+            PlacesMax = Options.SnapshotsPerSiloMax > 0 ? Options.SnapshotsPerSiloMax : 4,
             CopiesRest = true,
         };
         World = new World(seed: 1, plan, new SimRandom(1), new PagePool()) { Chaos = false, ControlPlane = this };

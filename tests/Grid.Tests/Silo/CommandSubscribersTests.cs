@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Grid.Silo;
 using Grid.Silo.CommandStream;
-using Grid.Silo.Shards;
 using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 using Orleans.Streams;

@@ -11,7 +11,6 @@ using Grid.Replication.Links;
 using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.Pairs;
-using Grid.Silo.Shards;
 using Grid.Streams.Queues;
 using Grid.Tests.Streams;
 using Grid.Transport;
@@ -37,6 +36,7 @@ public sealed class PairConnectionTests : IDisposable
     private readonly PairSenderTests.OtherSilo _silo = new();
     private readonly PairConnections _connections;
     private readonly PairSender _sender;
+    private readonly Inbox _inbox = new();
     private readonly PairEnd _far;
 
     public PairConnectionTests()
@@ -55,7 +55,7 @@ public sealed class PairConnectionTests : IDisposable
             ThreadPoolWorkQueue.Instance,
             NullLogger<PairSender>.Instance);
 
-        _far = new PairEnd(There, _members);
+        _far = new PairEnd(There, _members, _inbox);
         _peers.Port = _far.AcceptAsync;
     }
 
@@ -119,32 +119,49 @@ public sealed class PairConnectionTests : IDisposable
         answer.SetResult(new PairAnswer([], []));
     }
 
-    [Fact]
-    public async Task Snapshot_items_reach_their_replica_on_a_connection_of_their_own()
+    [Theory]
+    [InlineData(GridConstants.SnapshotStreams)]
+    [InlineData(GridConstants.CommandStreams)]
+    public async Task Stream_items_reach_the_provider_of_their_replicas_silo_on_a_connection_of_their_own(string name)
     {
-        SnapshotReceiver replica = new();
-        _far.Copies.GetOrCreate(7).Commands = replica;
-        await _connections.ForSnapshots(Other)!.Attempt;
-        DirectRoute route = SnapshotRoute(shard: 7);
+        await _connections.ForStreams(Other, name)!.Attempt;
+        DirectRoute route = RouteOf(StreamOf(name));
 
         Assert.DoesNotContain(false, await Task.WhenAll(route(Item(1, 300_000)), route(Item(2, 10))).WaitAsync(Limit, Ending));
-        Assert.Equal([(1, 300_000), (2, 10)], replica.Items);
-        Assert.Null(_connections.Find(Other));
-        Assert.False(await SnapshotRoute(shard: 8)(Item(3, 10)));
+        Assert.Equal([(StreamOf(name), 1, 300_000), (StreamOf(name), 2, 10)], _inbox.Items);
+        Assert.NotSame(_connections.Find(Other), _connections.ForStreams(Other, name)!.Current);
+        Assert.False(await RouteOf(StreamOf(name))(Item(Inbox.Undeliverable, 10)));
 
         // Nothing may overtake an item that does not fit in a frame.
         Assert.DoesNotContain(true, await Task.WhenAll(route(Item(4, Frame.MaxRequestBytes)), route(Item(5, 10))).WaitAsync(Limit, Ending));
-        Assert.Equal(2, replica.Items.Count);
+        Assert.Equal(2, _inbox.Items.Count);
     }
 
     [Fact]
-    public async Task Snapshot_items_are_not_sent_to_a_silo_that_does_not_offer_to_accept_them()
+    public async Task The_snapshot_items_of_version_0_4_reach_the_same_stream()
+    {
+        await ConnectAsync();
+        ReplyTask reply = new();
+
+        Assert.True(_connections.Find(Other)!.TrySend(FrameKind.SnapshotItem, Item(1, 10), reply, inline: true, prefix: [7, 0, 0, 0]));
+
+        await reply.Task.WaitAsync(Limit, Ending);
+        Assert.Equal([(StreamOf(GridConstants.SnapshotStreams), 1, 10)], _inbox.Items);
+    }
+
+    [Fact]
+    public void The_layout_of_a_stream_id_is_stable() =>
+        Assert.Equal("026162" + "0163", Convert.ToHexString(StreamFrames.WriteId(StreamId.Create("ab", "c"))));
+
+    [Fact]
+    public async Task Stream_items_are_not_sent_to_a_silo_that_does_not_offer_to_accept_them()
     {
         Task<long>? received = null;
+        await ConnectAsync();
         _peers.Port = context => received = ReceiveAsync(context);
-        await _connections.ForSnapshots(Other)!.Attempt;
+        await _connections.ForStreams(Other, GridConstants.SnapshotStreams)!.Attempt;
 
-        Assert.False(await SnapshotRoute(shard: 7)(Item(1, 10)).WaitAsync(Limit, Ending));
+        Assert.False(await RouteOf(StreamOf(GridConstants.SnapshotStreams))(Item(1, 10)).WaitAsync(Limit, Ending));
 
         _peers.Cut();
         Assert.Equal(0, await received!);
@@ -269,8 +286,9 @@ public sealed class PairConnectionTests : IDisposable
 
     private static PooledBuffer Item(byte value, int length) => QueueBench.Item(value, length);
 
-    private DirectRoute SnapshotRoute(int shard) => new SnapshotRoutes(_connections, CommandSubscribersTests.Create(new()))
-        .Find(StreamId.Create(GridConstants.SnapshotStreams, SiloBoundKey.ForReplica(shard, Other)))!;
+    private static StreamId StreamOf(string name) => StreamId.Create(name, SiloBoundKey.ForReplica(7, Other));
+
+    private DirectRoute RouteOf(StreamId stream) => new StreamRoutes(_connections, new FakeSilo()).Find(stream)!;
 
     private async Task ConnectAsync()
     {
@@ -301,21 +319,20 @@ public sealed class PairConnectionTests : IDisposable
             acknowledgement = new Acknowledgement { Shard = hosted.Shard, Offset = ++_items };
             return true;
         }
-
-        public Task<bool> TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start) => throw new NotSupportedException();
     }
 
-    private sealed class SnapshotReceiver : ICommandReceiver
+    private sealed class Inbox : IStreamInbox
     {
-        public List<(int First, int Length)> Items { get; } = [];
+        public const byte Undeliverable = 3;
 
-        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement) =>
-            throw new NotSupportedException();
+        public List<(StreamId Stream, int First, int Length)> Items { get; } = [];
 
-        public Task<bool> TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start)
+        public Task DeliverAsync(StreamId stream, PooledBuffer item)
         {
-            Items.Add((buffer.Span[start], buffer.Length - start));
-            return Task.FromResult(true);
+            if (item.Span[0] == Undeliverable)
+                return Task.FromException(new IOException("The subscriber failed."));
+            Items.Add((stream, item.Span[0], item.Length));
+            return Task.CompletedTask;
         }
     }
 }

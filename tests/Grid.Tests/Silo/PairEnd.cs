@@ -2,10 +2,12 @@ using Grid.Client;
 using Grid.Node.Copies;
 using Grid.Node.Pairs;
 using Grid.Node.Primaries;
+using Grid.Silo;
 using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
 using Grid.Silo.Requests;
 using Grid.Storage;
+using Grid.Streams.Queues;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -23,13 +25,14 @@ internal sealed class PairEnd : IDisposable
     private readonly ServiceProvider _services;
     private readonly FrontCalls _calls = new(TimeProvider.System);
 
-    public PairEnd(FakeSilo silo, FakeMembership members)
+    public PairEnd(FakeSilo silo, FakeMembership members, IStreamInbox? inbox = null)
     {
         TimeProvider time = TimeProvider.System;
         SiloMembership membership = new(members, silo);
         _services = new ServiceCollection()
             .AddKeyedSingleton<IConnectionFactory>("silos", Network)
             .AddSingleton(_ => Listener!)
+            .AddKeyedSingleton(GridConstants.StreamProvider, (_, _) => inbox!)
             .BuildServiceProvider();
 
         // The connections' watchdogs must not close them on a starved machine.
@@ -53,7 +56,8 @@ internal sealed class PairEnd : IDisposable
         Control = new ControlCalls(Connections, ControlTime);
         Responder = new ControlResponder(Copies, membership, Control, ControlTime) { CountPendingWork = () => PendingWork };
         Listener = new PairListener(
-            new PairReceiver(Copies), front, transport, null!, Connections, membership, NullLogger<PairListener>.Instance, Responder)
+            new PairReceiver(Copies), front, transport, null!, Connections, membership, NullLogger<PairListener>.Instance, Responder,
+            new StreamFrames(_services, silo))
         {
             HandshakeTimeout = Limit,
         };

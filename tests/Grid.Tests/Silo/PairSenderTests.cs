@@ -12,7 +12,6 @@ using Grid.Silo.CommandStream;
 using Grid.Silo.Contracts;
 using Grid.Silo.Pairs;
 using Grid.Silo.Services;
-using Grid.Silo.Shards;
 using Grid.Tests.Streams;
 using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
@@ -84,14 +83,16 @@ public sealed class PairSenderTests : IDisposable
     }
 
     [Fact]
-    public async Task An_attach_call_that_arrives_late_does_not_move_the_newer_link_to_the_stream()
+    public async Task Only_the_attach_that_has_handed_off_uses_the_shared_link()
     {
         CommandSubscribers none = CommandSubscribersTests.Create(new());
         ReplicaStreams streams = new(3, new NoStreams(), null!, _sender, _flush, none, static (_, _, reason) => Assert.Fail(reason));
-        streams.OnAttach(Other, attach: 2, takesPairCalls: true);
-        streams.OnAttach(Other, attach: 1, takesPairCalls: true);
+        Assert.Null(streams.FindPairLink(Other, attach: 2));
 
-        await streams.SendAsync(Other, attach: 2, QueueBench.Item(1));
+        streams.UseSharedLink(Other, attach: 2);
+
+        await streams.SendAsync(Other, QueueBench.Item(1));
+        Assert.Null(streams.FindPairLink(Other, attach: 1));
         Assert.NotNull(streams.FindPairLink(Other, attach: 2));
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Grid.Formats.Lz4;
 using Grid.Node.FullSync;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
@@ -22,7 +23,6 @@ public sealed class SnapshotJobTests : IDisposable
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly GridSettings _settings = new(Options.Create(new GridOptions()));
     private readonly SyncSlots _places;
-    private readonly CompressionTuner _tuner;
     private readonly SnapshotFiles _files = new(directory: null, new FakeSilo().SiloAddress.Endpoint, generation: 1, NullLogger<SnapshotFiles>.Instance);
     private readonly Dictionary<string, Taker> _takers = [];
     private readonly List<string> _failed = [];
@@ -30,12 +30,11 @@ public sealed class SnapshotJobTests : IDisposable
     private PrimaryRig _rig = new();
     private SnapshotJob? _job;
     private ReplicaCapabilities _capabilities = ReplicaCapabilities.DualChannel;
-    private CompressionEffort _effort;
     private bool _holdsSlices;
     private int _slices;
     private int _failsAtSlice = int.MaxValue;
 
-    public SnapshotJobTests() => (_places, _tuner) = (new SyncSlots(_settings), new CompressionTuner(_time));
+    public SnapshotJobTests() => _places = new SyncSlots(_settings);
 
     public void Dispose()
     {
@@ -59,23 +58,16 @@ public sealed class SnapshotJobTests : IDisposable
         Assert.Equal(["b", "c"], _rig.Core.Links.Select(static link => link.Silo));
     }
 
-    [Theory]
-    [InlineData(CompressionEffort.Adaptive, false)]
-    [InlineData(CompressionEffort.Full, true)]
-    public async Task Blocks_are_stored_at_the_tuners_request_unless_full_effort_is_set(CompressionEffort effort, bool isCompressed)
+    [Fact]
+    public async Task A_snapshot_is_compressed_however_fast_its_members_are()
     {
-        (_effort, _capabilities) = (effort, ReplicaCapabilities.DualChannel | ReplicaCapabilities.Lz4);
+        _capabilities |= ReplicaCapabilities.Lz4;
         SnapshotJob job = Begin(new Taker("b", _time, 0));
-        while (_tuner.ShouldCompress())
-        {
-            _time.AdvanceTo(_time.NowMs + 100);
-            _tuner.OnEncoded(8 << 20, 4 << 20, encoding: TimeSpan.FromMilliseconds(100));
-        }
 
         await _time.RunAsync(async () =>
         {
             SnapshotOutcome outcome = await job.SendAsync();
-            Assert.Equal(isCompressed, outcome.WireBytes < outcome.RawBytes);
+            Assert.InRange(outcome.WireBytes, 1, outcome.RawBytes / 20);
         });
         Assert.True(job.Plan.Announcement.Compressed);
     }
@@ -198,8 +190,7 @@ public sealed class SnapshotJobTests : IDisposable
             ChunkBytes = 128 << 10,
             StallTime = TimeSpan.FromMilliseconds(StallMs),
             RateLimiter = new SyncRateLimiter(_settings, _time),
-            CompressesFully = _effort == CompressionEffort.Full,
-            Tuner = _tuner,
+            Effort = Lz4Effort.Normal,
             Files = _files,
             Instruments = new SyncInstruments(_services.GetRequiredService<IMeterFactory>(), _places),
             StreamOf = member => _takers[member.Silo].Send,

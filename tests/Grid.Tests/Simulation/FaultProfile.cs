@@ -304,6 +304,7 @@ internal static partial class FaultProfile
         ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)))),
         ([FrameTakeovers, "TakesItemsAfterTakeover", "DropsRestOfFrame", "RefusesWrongLink"], FrameWorkload.WithTakeovers),
         ([MixedVersions, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithOlderSilo),
+        (["HandsOffUndrained", "SendsWhileDraining", "JoinsBeforeHandoff", "SkipsCommandStream", "NeverHandsOff"], HandoffCrash.AtAnyStep),
         ([SlowShard, "WaitsForSlowLink", "MergesShardsInResponse"], FrameWorkload.WithSlowShard),
         ([WriteBehind, "ForgetsMarks", "SendsUncommitted"], plan => StoreWorkload.AddTo(plan, StoreMode.WriteBehind)),
         ([WriteThrough, "DecidesBeforeStoring", "SkipsUndo", "UndoesWithoutOldValue"],

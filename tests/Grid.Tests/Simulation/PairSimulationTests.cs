@@ -1,3 +1,6 @@
+using Grid.Replication.CommandStream;
+using Grid.Storage;
+using Grid.Tests.Simulation.Pairs;
 using Xunit;
 
 namespace Grid.Tests.Simulation;
@@ -6,6 +9,8 @@ namespace Grid.Tests.Simulation;
 public sealed class PairSimulationTests(ITestOutputHelper output)
 {
     private const int RandomSeeds = 4;
+
+    public static TheoryData<HandoffFault> HandoffFaults => [.. Enum.GetValues<HandoffFault>()];
 
     [Fact]
     public void A_takeover_within_a_frame_fences_its_own_shard_and_affects_no_other()
@@ -22,6 +27,32 @@ public sealed class PairSimulationTests(ITestOutputHelper output)
     public void Links_survive_broken_connections_and_an_upgrade_among_silos_of_different_versions() =>
         Pass(FaultProfile.MixedVersions, RandomSeeds, "DuplexRead", "OneWayRead", "PairCall", "PairReset")
             .Expect(timesPerSeed: 0, "PairCallFailed");
+
+    [Theory]
+    [MemberData(nameof(HandoffFaults))]
+    public void No_item_or_write_is_lost_by_a_failure_at_any_step_of_a_handoff(HandoffFault fault)
+    {
+        PagePool pages = new();
+        Seeds.Run(2, seed =>
+        {
+            List<HandoffStep> steps = [];
+            while (Interrupt(seed, steps.Count) is { } step)
+                steps.Add(step);
+            output.WriteLine($"Seed {seed}: {string.Join(' ', steps)}");
+            Assert.Equal([HandoffStep.Streaming, HandoffStep.Draining, HandoffStep.Done], steps.Distinct());
+        });
+
+        HandoffStep? Interrupt(ulong seed, int step)
+        {
+            HandoffCrash crash = new(fault, step);
+            Simulator.Run(seed, crash.Plan, pages);
+            return crash.InterruptedAt;
+        }
+    }
+
+    [Fact]
+    public void A_handoff_waits_for_the_mutations_that_are_still_on_the_command_stream() =>
+        SeedRun.Pass(output, 4 * RandomSeeds, HandoffCrash.AtAnyStep).Expect(timesPerSeed: 0, "StreamedMutations", "DrainOfItems");
 
     private SeedRun Pass(string profile, int seeds, params string[] events)
     {

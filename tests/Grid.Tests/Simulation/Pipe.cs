@@ -11,6 +11,7 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
     private const long TimeoutUs = 700_000;
 
     private readonly Queue<(PooledBuffer Item, long Attach, Action? Taken)> _queue = new();
+    private TaskCompletionSource? _drained;
     private long _run;
     private bool _pumping;
     private long _headSinceUs;
@@ -22,8 +23,12 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
             Pump();
     }
 
+    /// <summary>Completes, on the sender's silo, after the queued items have been delivered. It never completes if they are dropped.</summary>
+    public Task DrainAsync() => _queue.Count == 0 ? Task.CompletedTask : (_drained ??= new TaskCompletionSource()).Task;
+
     public void Clear()
     {
+        _drained = null;
         _run++;
         _pumping = false;
         bool tooLate = world.Chaos && world.Random.Chance(world.Plan.ItemsLeftOver);
@@ -50,9 +55,15 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
     {
         _pumping = _queue.Count > 0;
         if (!_pumping)
+        {
+            if (_drained is { } drained)
+                world.After(world.CallDelayUs(sender.Silo) / 2, sender.Silo, drained.SetResult);
+            _drained = null;
             return;
+        }
+
         _headSinceUs = world.NowUs;
-        Try(world.CallDelayUs(world.Find(target)) / 2);
+        Try((world.CallDelayUs(world.Find(target)) / 2) + world.Plan.StreamDelayUs);
     }
 
     private void Try(long delayUs)

@@ -55,6 +55,9 @@ internal sealed record SimPlan
     /// </summary>
     public bool HasPairs { get; init; }
 
+    /// <summary>The time by which an item on a stream is slower than other messages.</summary>
+    public int StreamDelayUs { get; init; }
+
     /// <summary>The mode of the keyspace that has a backing store, or null if there is none.</summary>
     public StoreMode? Store { get; init; }
 

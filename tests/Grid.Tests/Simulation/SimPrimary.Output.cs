@@ -93,6 +93,7 @@ internal sealed partial class SimPrimary
     {
         CheckTurn();
         _oracle.OnProposal(this, record);
+        _pairLinks?.CheckNewMembers(record);
         _world.Store.CompareAndSet(Silo, record, Core.Record.Nonce, () => !_gone && !Core.IsDown, (outcome, current) =>
             Turn(() => Core.OnRecordWritten(outcome, current, Now)));
     }
@@ -175,6 +176,20 @@ internal sealed partial class SimPrimary
             sending.Abandon();
     }
 
+    void IPrimaryOutput.DrainCommandStream(string silo, long attach)
+    {
+        CheckTurn();
+        Task draining = CommandPipe(silo).DrainAsync();
+        _world.Count(draining.IsCompleted ? "DrainOfEmptyStream" : "DrainOfItems");
+        _ = Host.ReportDrainedAsync(draining, silo, attach);
+    }
+
+    void IPrimaryOutput.UseSharedLink(string silo, long attach)
+    {
+        CheckTurn();
+        _pairLinks!.Open(silo, attach);
+    }
+
     void IPrimaryOutput.EndHandOver(CopyName receiver, bool surrendered, string details)
     {
         _world.Count(surrendered ? "Surrendered" : "HandOverGivenUp");
@@ -214,13 +229,16 @@ internal sealed partial class SimPrimary
 
     private void Send(string silo, long attach, PooledBuffer item)
     {
-        if (_pairLinks is not null)
+        if (_pairLinks?.IsOpen(silo, attach) == true)
         {
             _pairLinks.Send(silo, attach, item);
             return;
         }
 
-        HasUnflushedItems = true;
+        if (_pairLinks is null)
+            HasUnflushedItems = true;
+        else if (LinkItem.HasMutations(item.Span))
+            _world.Count("StreamedMutations");
         Damage(item, silo);
         CommandPipe(silo).Send(item, attach, () => ItemSent(silo, attach));
     }

@@ -125,7 +125,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
             _attached[(request.Copy.Silo, request.Attach)] = request.Capabilities;
             ExpireBacklog();
             long? expected = _oracle.WhereToContinue(this, request);
-            AttachAnswer answer = Core.OnAttach(request, Now);
+            AttachAnswer answer = Core.OnAttach(request with { AcceptsSharedLink = _pairLinks is not null }, Now);
             if (answer == AttachAnswer.Accepted)
                 _oracle.OnAttached(this, request, expected);
             respond(answer);

@@ -47,9 +47,6 @@ internal sealed partial class SimReplica : IReplicaOwner, ICommandReceiver
         return isTaken;
     }
 
-    Task<bool> ICommandReceiver.TakeSnapshotItemAsync(HostedCopy hosted, PooledBuffer buffer, int start) =>
-        ((ICommandReceiver)_host!).TakeSnapshotItemAsync(hosted, buffer, start);
-
     void IReplicaOwner.Acknowledge(in Acknowledgement acknowledgement) => ((IReplicaOutput)this).Acknowledge(acknowledgement);
 
     Task<byte[]> IReplicaOwner.CompareAsync(long attach, byte[] request) => throw new NotSupportedException();
@@ -81,6 +78,14 @@ internal sealed partial class SimReplica : IReplicaOwner, ICommandReceiver
             _host.Follow(epoch: 0, endedAttach: 0);
         hosted.Commands = this;
         return hosted.Replica!;
+    }
+
+    private void OnHostedItem(PooledBuffer item, bool isSnapshot)
+    {
+        if (isSnapshot)
+            _ = _host!.QueueSnapshotItem(item);
+        else
+            Turn(() => Core.OnCommand(item.Span, Now));
     }
 
     private void RunTakeover()

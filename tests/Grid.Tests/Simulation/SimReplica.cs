@@ -96,7 +96,7 @@ internal sealed partial class SimReplica : IReplicaOutput
             return;
         if (_host is not null)
         {
-            _ = _host.QueueSnapshotItem(SimFront.HandOver(item), start: 0);
+            OnHostedItem(SimFront.HandOver(item), isSnapshot);
             return;
         }
 

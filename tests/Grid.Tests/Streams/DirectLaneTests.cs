@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Grid.Tests.Streams;
 
-/// <summary>Tests streams whose items take a direct route instead of a pulling agent.</summary>
+/// <summary>Tests streams whose items take a direct route to the pulling agent on their consumer's silo.</summary>
 public sealed class DirectLaneTests : IDirectRoutes, IDisposable
 {
     private readonly StreamInstruments _instruments = new("test", static () => []);
@@ -84,6 +84,49 @@ public sealed class DirectLaneTests : IDirectRoutes, IDisposable
         _streams.Sweep();
 
         Assert.True(_streams.IsEmpty);
+    }
+
+    [Fact]
+    public async Task An_inbound_item_is_confirmed_only_after_the_agent_has_delivered_it()
+    {
+        Task delivery = _streams.DeliverInboundAsync(QueueBench.Id, QueueBench.Item(1));
+        Lane lane = _streams.GetLane(_streams.GetQueueForStream(QueueBench.Id));
+        using StreamCursor cursor = (StreamCursor)lane.GetCacheCursor(QueueBench.Id, null);
+
+        Assert.True(cursor.MoveNext());
+        Assert.False(delivery.IsCompleted);
+        Assert.False(cursor.MoveNext());
+
+        await delivery;
+        Assert.Empty(_sent);
+        Assert.Empty(_streams.GetStatistics());
+    }
+
+    [Fact]
+    public async Task No_inbound_item_follows_one_that_failed()
+    {
+        Task first = _streams.DeliverInboundAsync(QueueBench.Id, QueueBench.Item(1));
+
+        Stream.Fail(GridStreamFailureReason.DeliveryFailed);
+
+        await Assert.ThrowsAsync<GridStreamException>(() => first);
+        await Assert.ThrowsAsync<GridStreamException>(() => _streams.DeliverInboundAsync(QueueBench.Id, QueueBench.Item(2)));
+    }
+
+    [Fact]
+    public void Many_inbound_streams_share_a_few_agents_and_keep_their_own_items()
+    {
+        StreamId[] ids = [.. Enumerable.Range(0, 200).Select(static number => StreamId.Create("inbound", number))];
+        for (int i = 0; i < ids.Length; i++)
+            _ = _streams.DeliverInboundAsync(ids[i], QueueBench.Item((byte)i));
+
+        Assert.InRange(_streams.GetAllQueues().Count(), 1, 16);
+        Assert.All(ids, (id, i) =>
+        {
+            using StreamCursor cursor = (StreamCursor)_streams.GetLane(_streams.GetQueueForStream(id)).GetCacheCursor(id, null);
+            Assert.True(cursor.MoveNext());
+            Assert.Equal(i, Assert.Single(((PooledBatch)cursor.GetCurrent(out _)!).Items.ToArray()).Span[0]);
+        });
     }
 
     public void Dispose() => _instruments.Dispose();

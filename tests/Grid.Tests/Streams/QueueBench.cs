@@ -30,7 +30,7 @@ internal sealed class QueueBench : IAgentSignal, IDisposable
 
     public int Nudges { get; private set; }
 
-    public void Ring() => Rings++;
+    public void Ring(StreamQueue stream) => Rings++;
 
     public void Nudge() => Nudges++;
 

@@ -85,6 +85,15 @@ public sealed record SyncWindowStatus
 
     /// <summary>The earlier snapshot of the same window that used another codec, or null if the window was not split by codec.</summary>
     [Id(7)] public SyncWindowStatus? SplitFrom { get; init; }
+
+    /// <summary>How long the window was open, in milliseconds, including its wait for one of the silo's sync slots.</summary>
+    [Id(8)] public long OpenMs { get; init; }
+
+    /// <summary>The snapshot's size before compression. 0 until it is complete, for a delta sync, and from version 0.4.0.</summary>
+    [Id(9)] public long RawBytes { get; init; }
+
+    /// <summary>The size that each member received for <see cref="RawBytes"/>.</summary>
+    [Id(10)] public long WireBytes { get; init; }
 }
 
 /// <summary>The status of a primary's link to one replica.</summary>
@@ -121,4 +130,10 @@ public sealed record LinkStatus
 
     /// <summary>The bytes that the replica buffers until it has loaded the snapshot.</summary>
     [Id(9)] public long KeptBytes { get; init; }
+
+    /// <summary>The channel that carries the mutations: command_stream or shared_link. Null if the primary runs version 0.4.0.</summary>
+    [Id(10)] public string? Channel { get; init; }
+
+    /// <summary>The number of mutations that the command stream had carried when the replica caught up after its sync.</summary>
+    [Id(11)] public long StreamedMutations { get; init; }
 }

@@ -48,6 +48,7 @@ internal sealed class StatusView(bool all)
         parts.Add(new Markup(Markup.Escape(Summary(status))));
         if (LastWindows(status, names) is { Length: > 0 } decided)
             parts.Add(new Markup(Markup.Escape($"Last full syncs: {decided}.")));
+        parts.AddRange(FullSyncLines.Of(status).Select(static line => new Text(line)));
         if (status.Rebalance is { } rebalance)
             parts.Add(new Markup(Markup.Escape(Rebalance(rebalance))));
         if (status.Rebalance?.Affinity is { } affinity)

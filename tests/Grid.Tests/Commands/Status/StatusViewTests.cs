@@ -114,6 +114,20 @@ public sealed class StatusViewTests
         Assert.DoesNotContain("Memory", Render(Shard(0, null)), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Status_sums_up_both_streams_and_the_handoffs_of_the_last_syncs()
+    {
+        SyncWindowStatus window = Window("lz4", "every_member_decodes") with { OpenMs = 12, RawBytes = 4 << 20, WireBytes = 1 << 20 };
+        LinkStatus link = new() { Silo = B, Phase = "Online", Codec = "lz4", Channel = "shared_link", StreamedMutations = 5 };
+
+        string text = Render(
+            Shard(0, window) with { Links = [link, link with { Silo = C }] },
+            Shard(1, window with { Members = [B, C] }) with { Links = [link, link with { Silo = C, Channel = "command_stream" }] });
+
+        Assert.Matches(@"at most 12 ms\s+Snapshot stream: 12 MiB sent as 3 MiB, 75% saved", text);
+        Assert.Matches(@"Command stream: +15 mutations.*\s+Handoff: +2 of 3 replicas", text);
+    }
+
     private static RecordKeeper Voter(string address, string state) => new() { Address = address, State = state };
 
     private static SyncWindowStatus Window(string codec, string reason) => new() { Codec = codec, Reason = reason, Members = [B] };

@@ -78,8 +78,8 @@ internal sealed class FrameWorkload : IWorkload
             throw _world.Violation("Invariant 23: a link has ended although only connections and calls have failed.");
     }
 
-    /// <summary>Only snapshots still use the modeled pipes, so those get no faults of their own.</summary>
-    private static SimPlan WithPairs(SimPlan plan) => FaultProfile.Reliable(plan) with
+    /// <summary>Only full syncs still use the modeled pipes, so those get no faults of their own.</summary>
+    public static SimPlan WithPairs(SimPlan plan) => FaultProfile.Reliable(plan) with
     {
         HasPairs = true,
         IsReliable = false,

@@ -1,9 +1,11 @@
 using Grid.Formats.Buffers;
 using Grid.Node.Pairs;
+using Grid.Replication.Records;
+using Grid.Replication.Replica;
 
 namespace Grid.Tests.Simulation.Pairs;
 
-/// <summary>The command streams of a primary on its silo's real lines.</summary>
+/// <summary>A primary's shared links, on its silo's real lines.</summary>
 internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
 {
     private readonly Dictionary<string, (long Attach, CommandLink Link)> _links = [];
@@ -11,15 +13,22 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
 
     public bool IsOpen(string silo, long attach) => _links.GetValueOrDefault(silo).Attach == attach;
 
+    public void Open(string silo, long attach) =>
+        _links.Add(silo, (attach, pairs.Sender.Open(silo, primary.Copy.Shard, reason => OnRefused(silo, attach, reason))));
+
     public void Send(string silo, long attach, PooledBuffer item)
     {
-        if (!IsOpen(silo, attach))
-        {
-            Close(silo);
-            _links[silo] = (attach, pairs.Sender.Open(silo, primary.Copy.Shard, reason => OnRefused(silo, attach, reason)));
-        }
-
+        World world = primary.Silo.World;
+        if (world.Find(silo)?.Slot(primary.Copy.Shard).Replica?.Core is { Phase: ReplicaPhase.Loading } core && core.AttachNumber == attach)
+            world.Fail($"Invariant 25: shard {primary.Copy.Shard} uses the shared link to {silo} while that replica loads.");
         primary.Host.NoteSending(_links[silo].Link.SendAsync(item), silo, attach);
+    }
+
+    /// <summary>Checks that a proposed record adds only replicas that are on the shared link.</summary>
+    public void CheckNewMembers(ShardRecord proposed)
+    {
+        foreach (CopyName member in proposed.Members.Except(primary.Core.Record.Members).Where(member => !_links.ContainsKey(member.Silo)))
+            primary.Silo.World.Fail($"Invariant 25: commits of shard {primary.Copy.Shard} wait for {member} before its handoff.");
     }
 
     public void Close(string silo)

@@ -1,24 +1,21 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
-using Grid.Node.Pairs;
-using Grid.Silo.CommandStream;
-using Grid.Silo.Pairs;
 using Grid.Streams.Queues;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Frames;
 
-namespace Grid.Silo.Shards;
+namespace Grid.Silo.Pairs;
 
 /// <summary>
-/// Delivers the items of snapshot streams on a direct connection, which saves several copies of each byte, and a pulling agent and a
-/// subscription for each shard.
+/// Carries the items of all replication streams to their replicas' silos on direct connections. Orleans messages would copy each byte
+/// several times, and delay the cluster's own messages behind snapshots.
 /// </summary>
 /// <remarks>
-/// Thread-safe. A stream falls back to an agent if the other silo has version 0.2.0, the connection fails, an item exceeds the size of a
-/// frame, or the application requires agents.
+/// Thread-safe. A stream falls back to Orleans messages if the other silo has version 0.4.0, the connection fails, or an item exceeds the
+/// size of a frame.
 /// </remarks>
-internal sealed class SnapshotRoutes(PairConnections connections, CommandSubscribers subscribers) : IDirectRoutes
+internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetails local) : IDirectRoutes
 {
     /// <summary>How long an item waits for a connection that is being opened.</summary>
     private static readonly TimeSpan MaxConnectWait = TimeSpan.FromSeconds(1);
@@ -29,17 +26,19 @@ internal sealed class SnapshotRoutes(PairConnections connections, CommandSubscri
     /// <inheritdoc/>
     public DirectRoute? Find(StreamId stream)
     {
-        if (stream.GetNamespace() != GridConstants.SnapshotStreams)
+        string? name = stream.GetNamespace();
+        if (name is not (GridConstants.SnapshotStreams or GridConstants.CommandStreams))
             return null;
-        string key = stream.GetKeyAsString();
-        string silo = SiloBoundKey.Parse(key).Silo.ToParsableString();
-        return new Route(SiloBoundKey.ShardOf(key), () => subscribers.RequireSnapshotAgents ? null : connections.ForSnapshots(silo)).DeliverAsync;
+        SiloAddress silo = SiloBoundKey.Parse(stream.GetKeyAsString()).Silo;
+        if (silo.Equals(local.SiloAddress))
+            return null;
+        return new Route(stream, () => connections.ForStreams(silo.ToParsableString(), name)).DeliverAsync;
     }
 
     /// <summary>The route of one stream. It uses a single connection, because another one could skip an item that was lost.</summary>
-    private sealed class Route(int shard, Func<ConnectionSlot?> findSlot)
+    private sealed class Route(StreamId stream, Func<ConnectionSlot?> findSlot)
     {
-        private readonly byte[] _prefix = PairFrames.WriteShard(shard);
+        private readonly byte[] _prefix = StreamFrames.WriteId(stream);
         private Task<RequestConnection?>? _sent;
 
         public async Task<bool> DeliverAsync(PooledBuffer item)
@@ -64,14 +63,13 @@ internal sealed class SnapshotRoutes(PairConnections connections, CommandSubscri
             if (findSlot() is not { } slot)
                 return null;
             await slot.Attempt.WaitAsync(MaxConnectWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return slot.Current is { AcceptsSnapshots: true } connection ? connection : null;
+            return slot.Current is { AcceptsStreams: true } connection ? connection : null;
         }
 
         /// <returns>The connection, or null if this item or an earlier one was not sent.</returns>
         private async Task<RequestConnection?> SendAsync(Task<RequestConnection?> previous, PooledBuffer item, ReplyTask reply) =>
             await previous.ConfigureAwait(false) is { } connection
-            && findSlot() is not null
-            && connection.TrySend(FrameKind.SnapshotItem, item, reply, inline: true, _prefix)
+            && connection.TrySend(FrameKind.StreamItem, item, reply, inline: true, _prefix)
                 ? connection
                 : null;
     }

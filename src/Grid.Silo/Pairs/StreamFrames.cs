@@ -1,0 +1,50 @@
+using Grid.Client.Contracts;
+using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
+using Grid.Node.Pairs;
+using Grid.Streams.Queues;
+using Grid.Transport.Frames;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Grid.Silo.Pairs;
+
+/// <summary>
+/// Passes the items that <see cref="StreamRoutes"/> sends to this silo's stream provider. src/docs/reference/formats.md describes the frames.
+/// </summary>
+/// <param name="services">Provides the inbox. The provider sends on this silo's connections, so it is resolved on first use.</param>
+/// <param name="local">This silo.</param>
+internal sealed class StreamFrames(IServiceProvider services, ILocalSiloDetails local) : IStreamReceiver
+{
+    /// <summary>The maximum encoded size of a replication stream's ID, whose key has a shard number and a silo's address.</summary>
+    public const int MaxIdBytes = 128;
+
+    private IStreamInbox Inbox => field ??= services.GetRequiredKeyedService<IStreamInbox>(GridConstants.StreamProvider);
+
+    /// <summary>Encodes the stream ID that precedes an item.</summary>
+    public static byte[] WriteId(StreamId stream)
+    {
+        PooledBuffer buffer = PooledBuffer.Rent(MaxIdBytes);
+        buffer.WriteBytes(stream.Namespace.Span);
+        buffer.WriteBytes(stream.Key.Span);
+        byte[] bytes = buffer.Span.ToArray();
+        buffer.Release();
+        return bytes;
+    }
+
+    /// <inheritdoc/>
+    /// <exception cref="MalformedException">The frame ends within the stream's ID.</exception>
+    public Task ReceiveAsync(in Frame frame)
+    {
+        SpanReader reader = new(frame.Payload);
+        StreamId stream = frame.Kind == FrameKind.StreamItem
+            ? StreamId.Create(reader.ReadBytes(), reader.ReadBytes())
+            : SnapshotStreamOf((int)reader.ReadUInt32());
+        PooledBuffer item = PooledBuffer.Rent(reader.Remaining);
+        item.Write(reader.Read(reader.Remaining));
+        return Inbox.DeliverAsync(stream, item);
+    }
+
+    /// <summary>A silo of version 0.4.0 sends only the shard's number.</summary>
+    private StreamId SnapshotStreamOf(int shard) =>
+        StreamId.Create(GridConstants.SnapshotStreams, SiloBoundKey.ForReplica(shard, local.SiloAddress.ToParsableString()));
+}
