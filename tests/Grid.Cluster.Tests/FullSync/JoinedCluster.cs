@@ -46,7 +46,7 @@ public sealed class JoinedCluster : IAsyncLifetime
         Task joining = JoinAsync();
         IKeyspace counters = Cluster.Admin.Grid.GetKeyspace("counters");
         for (int key = 0; !joining.IsCompleted; key = (key + 1) % 1000)
-            await counters.IncrementAsync($"key-{key}", cancellationToken: Token);
+            await counters.IncrementAsync(BitConverter.GetBytes(key), cancellationToken: Token);
         await joining;
         Digest = await Cluster.RunAsync("digest");
     }

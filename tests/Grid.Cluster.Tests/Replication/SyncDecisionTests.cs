@@ -45,7 +45,7 @@ public sealed class SyncDecisionTests
         Assert.Equal(("diskless", 0), (split.Transport, split.SingleChannel?.Count));
 
         // The previous event lists the member that was deferred.
-        Assert.EndsWith($"; {split.Members[0]} next", (await DecisionsAsync(cluster))[^2].Text, StringComparison.Ordinal);
+        Assert.Contains($"; {split.Members[0]} next; window of ", (await DecisionsAsync(cluster))[^2].Text, StringComparison.Ordinal);
     }
 
     private static async Task<SyncWindowStatus> DropBothAsync(GridCluster cluster, InProcessSiloHandle one, InProcessSiloHandle other, int rounds)
