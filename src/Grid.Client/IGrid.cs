@@ -10,6 +10,9 @@ public interface IGrid
     /// <summary>Gets the application's clock. A library on this grid uses it, so that one fake clock controls both in a test.</summary>
     TimeProvider TimeProvider => TimeProvider.System;
 
+    /// <summary>Gets the durability of writes that do not select one, from <see cref="GridClientOptions.Durability"/>.</summary>
+    Durability DefaultDurability => Durability.Replicated;
+
     /// <summary>
     /// Returns a keyspace with byte keys and values. This method sends no request. A keyspace is created when its first entry is written.
     /// </summary>

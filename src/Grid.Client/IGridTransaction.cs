@@ -109,6 +109,16 @@ public interface IGridTransaction
     /// <param name="collection">The collection.</param>
     TCollection Enlist<TCollection>(TCollection collection)
         where TCollection : GridCollection;
+
+    /// <summary>Makes the commit wait for a task. If the task fails, nothing is written and the transaction throws its exception.</summary>
+    /// <remarks>
+    /// A library calls this method for a step that the transaction must not commit without, even if the application catches its error or
+    /// does not await it. The task cannot use the transaction after the delegate has completed.
+    /// </remarks>
+    /// <param name="task">The step.</param>
+    void DependOn(Task task)
+    {
+    }
 }
 
 /// <summary>Options for <see cref="IGrid.RunTransactionAsync{TResult}"/>.</summary>

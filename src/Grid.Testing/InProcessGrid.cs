@@ -47,6 +47,9 @@ public sealed class InProcessGrid : IGrid, IAsyncDisposable, IDisposable
     public TimeProvider TimeProvider { get; }
 
     /// <inheritdoc/>
+    public Durability DefaultDurability => _client.DefaultDurability;
+
+    /// <inheritdoc/>
     public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) => _client.GetKeyspace(name, options);
 
     /// <inheritdoc/>

@@ -23,6 +23,8 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
 
     public TimeProvider TimeProvider => dispatcher.Clock.Time;
 
+    public Durability DefaultDurability => dispatcher.Options.Durability;
+
     private IKeyspaceSettingsStore Settings => keyspaces ?? throw new NotSupportedException("This client does not support keyspace settings.");
 
     public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) =>

@@ -31,6 +31,7 @@ internal sealed class TransactionAttempt : IGridTransaction
 
     /// <summary>The trial of the latest write. It can drop or pin writes, so later trials wait for it.</summary>
     private Task _lastWrite = Task.CompletedTask;
+    private List<Task>? _dependencies;
     private int _operations;
     private int _pending;
     private bool _hasEnded;
@@ -55,6 +56,9 @@ internal sealed class TransactionAttempt : IGridTransaction
     public IEnumerable<CallKey> Reads => _reads.Keys.Select(entry => new CallKey(entry.Keyspace, entry.Key, _writes.Change(entry)));
 
     public bool HasWrites => Commands.Count > 0;
+
+    /// <summary>Completes with the tasks that the commit depends on. Use this only after <see cref="End"/>.</summary>
+    public Task Dependencies => _dependencies is null ? Task.CompletedTask : Task.WhenAll(_dependencies);
 
     private List<RecordedCommand> Commands => _batch.Recorder.Commands;
 
@@ -118,6 +122,17 @@ internal sealed class TransactionAttempt : IGridTransaction
     {
         ClusterChannel origin = OriginOf(collection);
         return (TCollection)collection.On(new EnlistedChannel(this, origin));
+    }
+
+    public void DependOn(Task task)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        lock (_lock)
+        {
+            ThrowIfOver();
+            if (!task.IsCompletedSuccessfully)
+                (_dependencies ??= []).Add(task);
+        }
     }
 
     /// <summary>Starts the trial of a command. A write takes its position among the others now, and loses it if it fails.</summary>

@@ -86,6 +86,8 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
         }
 
         bool isComplete = attempt.End();
+        if (failure is null && attempt.Conflict is null)
+            await attempt.Dependencies.WaitAsync(token);
         token.ThrowIfCancellationRequested();
         return failure is not null || isComplete
             ? (result, failure)
