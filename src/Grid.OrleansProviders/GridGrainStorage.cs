@@ -53,11 +53,15 @@ internal sealed class GridGrainStorage(
 
     /// <summary>Writes a state in one transaction with the writes of <paramref name="body"/>, which runs on the caller's scheduler.</summary>
     public async Task WriteStateAsync<T>(
-        string stateName, GrainId grainId, IGrainState<T> grainState, Func<IGridTransaction, Task> body, CancellationToken cancellationToken)
+        string stateName,
+        GrainId grainId,
+        IGrainState<T> grainState,
+        byte[] state,
+        Func<IGridTransaction, Task> body,
+        CancellationToken cancellationToken)
     {
         byte[] key = KeyOf(stateName, grainId);
         ulong expected = string.IsNullOrEmpty(grainState.ETag) ? 0 : VersionOf(stateName, grainId, grainState.ETag);
-        byte[] state = serializer.Serialize(grainState.State).ToArray();
 
         // A collection reference reads the version of any type of entry, without its value.
         GridCollection entry = _states.GetList<byte[]>(key);

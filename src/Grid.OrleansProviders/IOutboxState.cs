@@ -9,13 +9,18 @@ namespace Grid.OrleansProviders;
 public interface IOutboxState<TState> : IPersistentState<TState>
 {
     /// <summary>Writes the state together with the writes of a delegate. Either all of them take effect or none.</summary>
-    /// <remarks>As after any failed write, the state in memory keeps its changes. Undo them, or call <c>ReadStateAsync</c>.</remarks>
+    /// <remarks>
+    /// After a failure, the state in memory has changes whose events were not stored. Until you call <c>ReadStateAsync</c>, every write
+    /// except a retry of the same one throws. Unless you call it at once, the grain is also deactivated after its current call.
+    /// </remarks>
     /// <param name="body">
     /// Adds to the transaction, as in <c>tx =&gt; tx.PublishAsync(stream, item)</c>. It can run several times, so it must have no other side
     /// effects. The state is serialized before it runs.
     /// </param>
     /// <param name="cancellationToken">A token to cancel the transaction. It has no effect once the commit has been sent.</param>
-    /// <exception cref="InconsistentStateException">Another activation has written the state. Nothing was written.</exception>
+    /// <exception cref="InconsistentStateException">
+    /// Another activation has written the state, or an earlier write has failed or is still in progress. Nothing was written.
+    /// </exception>
     /// <exception cref="GridIndeterminateException">All of the writes or none of them may have been applied.</exception>
     Task WriteStateAsync(Func<IGridTransaction, Task> body, CancellationToken cancellationToken = default);
 }
