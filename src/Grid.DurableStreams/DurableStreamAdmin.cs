@@ -1,9 +1,10 @@
 using Grid.Client;
 using Grid.DurableStreams.Storage;
+using Orleans.Metadata;
 
 namespace Grid.DurableStreams;
 
-/// <summary>Inspects a durable stream provider and manages its dead letters. It needs neither Orleans nor the types of the events.</summary>
+/// <summary>Manages a durable stream provider's subscriptions and dead letters. It needs neither Orleans nor the events' types.</summary>
 /// <remarks>An instance is a thread-safe reference that holds no data. Its methods throw the exceptions of <see cref="IKeyspace"/>.</remarks>
 public sealed class DurableStreamAdmin
 {
@@ -105,6 +106,97 @@ public sealed class DurableStreamAdmin
     public async Task<bool> DeleteDeadLetterAsync(StreamEntryId id, CancellationToken cancellationToken = default) =>
         await _store.DeadLetters.RemoveManyAsync([id], default, cancellationToken).ConfigureAwait(false) > 0;
 
+    /// <summary>Lists subscriptions, starting with the one whose undelivered event is oldest.</summary>
+    /// <param name="stream">The stream, or null for all subscriptions that are explicit or have undelivered events.</param>
+    /// <param name="count">The maximum number of subscriptions, at least 1.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    public async Task<IReadOnlyList<StreamSubscriptionStatus>> GetSubscriptionsAsync(
+        StreamId? stream = null, int count = 100, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
+        DateTimeOffset now = _grid.TimeProvider.GetUtcNow();
+        return await SubscriptionDirectory.ListAsync(_store, stream, cancellationToken)
+            .Select(listed => listed.ToStatus(now))
+            .OrderByDescending(static status => (status.OldestAge, status.Lag, status.Id))
+            .Take(count)
+            .ToListAsync(cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Has a subscription's first undelivered event made a dead letter, even beyond the limit of dead letters.</summary>
+    /// <remarks>The partition's silo does so shortly after the call, unless the event has been handled by then.</remarks>
+    /// <param name="id">The subscription's ID.</param>
+    /// <param name="stream">Its stream, or null to search all. An implicit subscription without undelivered events needs it.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>False if the subscription does not exist or has no undelivered event.</returns>
+    /// <exception cref="InvalidOperationException">A silo of version 0.4.0 delivers the stream.</exception>
+    public async Task<bool> SkipEventAsync(Guid id, StreamId? stream = null, CancellationToken cancellationToken = default)
+    {
+        if (await FindAsync(id, stream, cancellationToken).ConfigureAwait(false) is not { Cursor: not null } found)
+            return false;
+        RequireCurrentOwner(found);
+        await found.Partition.Subscriptions.SkipAsync(found.Subscription, found.Next, cancellationToken).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Delivers a subscription's retained events again from a time on, with new attempts. It skips no undelivered event.</summary>
+    /// <param name="id">The subscription's ID.</param>
+    /// <param name="time">The time of publishing from which to start.</param>
+    /// <param name="stream">Its stream, or null to search all. An implicit subscription without undelivered events needs it.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>False if the subscription does not exist.</returns>
+    /// <exception cref="InvalidOperationException">A silo of version 0.4.0 delivers the stream.</exception>
+    public async Task<bool> RewindSubscriptionAsync(
+        Guid id, DateTimeOffset time, StreamId? stream = null, CancellationToken cancellationToken = default)
+    {
+        if (await FindAsync(id, stream, cancellationToken).ConfigureAwait(false) is not { } found)
+            return false;
+        RequireCurrentOwner(found);
+        EventPosition requested = new((ulong)Math.Max(0, time.ToUnixTimeMilliseconds()), 0, 0);
+        EventPosition start = requested < found.Next ? requested : found.Next;
+        await found.Partition.Subscriptions.RewindAsync(found.Subscription, start, keepsFailures: false, cancellationToken)
+            .ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Discards a subscription's undelivered events and ends it. An implicit subscription continues with new events.</summary>
+    /// <param name="id">The subscription's ID.</param>
+    /// <param name="stream">Its stream, or null to search all. An implicit subscription without undelivered events needs it.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>False if the subscription does not exist.</returns>
+    public async Task<bool> RemoveSubscriptionAsync(Guid id, StreamId? stream = null, CancellationToken cancellationToken = default)
+    {
+        if (await FindAsync(id, stream, cancellationToken).ConfigureAwait(false) is not { } found)
+            return false;
+        await found.Partition.Subscriptions.RemoveAsync(found.Subscription, cancellationToken).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Ends the implicit subscriptions of a grain class that you have deleted, and discards their undelivered events.</summary>
+    /// <remarks>It has no effect on a grain type that a running silo has.</remarks>
+    /// <param name="type">The grain type, as in <see cref="StreamSubscriptionStatus.Consumer"/>.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>False if the type has no implicit subscriptions.</returns>
+    public async Task<bool> RetireGrainTypeAsync(GrainType type, CancellationToken cancellationToken = default)
+    {
+        ProviderStore store = await OpenForWritingAsync(cancellationToken).ConfigureAwait(false);
+        Dictionary<GrainType, GrainBindings> types = await store.GrainTypes.GetAllAsync(cancellationToken).ConfigureAwait(false);
+        if (types.GetValueOrDefault(type) is not { Bindings.IsEmpty: false })
+            return false;
+        await store.GrainTypes.SetAsync(new GrainBindings(type, []), cancellationToken).ConfigureAwait(false);
+        return true;
+    }
+
+    private static void RequireCurrentOwner(ListedSubscription found)
+    {
+        if (found.Checkpoint.Details is null)
+        {
+            throw new InvalidOperationException(
+                $"The subscription was not changed, because no silo of this version delivers stream {found.Subscription.Stream} yet. " +
+                "Finish the upgrade, and try again.");
+        }
+    }
+
     private static StreamDeadLetter ToDeadLetter(GridStreamEntry<byte[]> entry)
     {
         var letter = StoredDeadLetter.Decode(entry.Value);
@@ -114,10 +206,21 @@ public sealed class DurableStreamAdmin
             StreamId = letter.Subscription.Stream,
             SubscriptionId = letter.Subscription.Id,
             Consumer = letter.Subscription.Consumer,
-            PublishedAt = DateTimeOffset.FromUnixTimeMilliseconds((long)letter.Position.Milliseconds),
+            PublishedAt = letter.Position.Time,
             Attempts = letter.Attempts,
             Error = letter.Error,
             Payload = letter.Payload,
+            ErrorDetails = letter.ErrorDetails.Length == 0 ? null : letter.ErrorDetails,
+            PayloadText = letter.PayloadText.Length == 0 ? null : letter.PayloadText,
         };
     }
+
+    /// <summary>Returns a store with the durability that the provider's silos use.</summary>
+    private async Task<ProviderStore> OpenForWritingAsync(CancellationToken token) =>
+        new(_grid, Name, (await _store.ReadSettingsAsync(token).ConfigureAwait(false)).Durability);
+
+    private async Task<ListedSubscription?> FindAsync(Guid id, StreamId? stream, CancellationToken token) =>
+        await SubscriptionDirectory.ListAsync(await OpenForWritingAsync(token).ConfigureAwait(false), stream, token)
+            .FirstOrDefaultAsync(listed => listed.Subscription.Id == id, token)
+            .ConfigureAwait(false);
 }

@@ -12,9 +12,9 @@ public static class DurableStreamExtensions
     /// <param name="transaction">A transaction of the grid that the stream's provider uses.</param>
     /// <param name="stream">A stream of a provider that was added with <c>AddGridDurableStreams</c>.</param>
     /// <param name="item">The event, which is serialized now.</param>
-    /// <returns>A task that completes when the event is part of the transaction. Await it in the transaction's delegate.</returns>
+    /// <returns>A task that completes when the event is accepted. If it fails, so does the transaction, even if you catch the error.</returns>
     /// <exception cref="ArgumentException">The stream has another kind of provider, or the event exceeds 1 MiB.</exception>
-    /// <exception cref="GridOverloadedException">The stream's partition has reached its backlog limit.</exception>
+    /// <exception cref="GridOverloadedException">The stream has reached its backlog limit.</exception>
     public static Task PublishAsync<T>(this IGridTransaction transaction, IAsyncStream<T> stream, T item) =>
         transaction.PublishBatchAsync(stream, [item]);
 
@@ -23,19 +23,28 @@ public static class DurableStreamExtensions
     /// <param name="transaction">A transaction of the grid that the stream's provider uses.</param>
     /// <param name="stream">A stream of a provider that was added with <c>AddGridDurableStreams</c>.</param>
     /// <param name="items">The events, which are serialized now.</param>
-    /// <returns>A task that completes when the events are part of the transaction. Await it in the transaction's delegate.</returns>
+    /// <returns>A task that completes when the events are accepted. If it fails, so does the transaction, even if you catch the error.</returns>
     /// <exception cref="ArgumentException">The stream has another kind of provider, or the events exceed 1 MiB.</exception>
-    /// <exception cref="GridOverloadedException">The stream's partition has reached its backlog limit.</exception>
+    /// <exception cref="GridOverloadedException">The stream has reached its backlog limit.</exception>
     public static Task PublishBatchAsync<T>(this IGridTransaction transaction, IAsyncStream<T> stream, IEnumerable<T> items)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        ArgumentNullException.ThrowIfNull(stream);
-        ArgumentNullException.ThrowIfNull(items);
-        return stream is DurableStream<T> durable
-            ? durable.Provider.Publisher.PublishAsync(stream.StreamId, items, transaction)
-            : throw new ArgumentException(
+        try
+        {
+            ArgumentNullException.ThrowIfNull(stream);
+            ArgumentNullException.ThrowIfNull(items);
+            DurableStream<T> durable = stream as DurableStream<T> ?? throw new ArgumentException(
                 $"Stream provider '{stream.ProviderName}' cannot join a transaction. Use one that was added with AddGridDurableStreams.",
                 nameof(stream));
+            Task publishing = durable.Provider.Publisher.PublishAsync(stream.StreamId, items, transaction);
+            transaction.DependOn(publishing);
+            return publishing;
+        }
+        catch (Exception error)
+        {
+            transaction.DependOn(Task.FromException(error));
+            throw;
+        }
     }
 
     /// <summary>Returns an object that inspects a durable stream provider. This method sends no request.</summary>

@@ -12,14 +12,14 @@ public sealed class DurableStreamOptions
     public int PartitionCount { get; set; } = 16;
 
     /// <summary>
-    /// Gets or sets the durability of events, subscriptions, checkpoints and dead letters: <see cref="Durability.Replicated"/> (the
-    /// default) or <see cref="Durability.Persisted"/>.
+    /// Gets or sets the durability of events, subscriptions, checkpoints and dead letters: <see cref="Durability.Replicated"/> or
+    /// <see cref="Durability.Persisted"/>. The default is that of <see cref="GridClientOptions"/>, but at least replicated.
     /// </summary>
     public Durability Durability { get; set; } = Durability.Replicated;
 
     /// <summary>
     /// Gets or sets the number of failed attempts after which an event becomes a dead letter, at least 1. The default is 10. A call that
-    /// fails because a silo or a shard is down is not an attempt.
+    /// fails because of an outage, a shutdown or back pressure is not an attempt.
     /// </summary>
     public int MaxAttempts { get; set; } = 10;
 
@@ -42,8 +42,9 @@ public sealed class DurableStreamOptions
     public long RetentionBytes { get; set; } = 16 << 20;
 
     /// <summary>
-    /// Gets or sets the size of a partition from its oldest undelivered event on, in bytes, at which publishing throws
-    /// <see cref="GridOverloadedException"/>. The default is 64 MiB, and the minimum is 1 KiB.
+    /// Gets or sets the size of a stream from its oldest undelivered event on, in bytes, at which publishing throws
+    /// <see cref="GridOverloadedException"/>. The default is 64 MiB, and the minimum is 1 KiB. The same limit applies to the
+    /// events of a partition that no silo has read yet.
     /// </summary>
     public long MaxBacklogBytes { get; set; } = 64 << 20;
 
@@ -52,6 +53,12 @@ public sealed class DurableStreamOptions
     /// With 0, a subscription never skips an event.
     /// </summary>
     public int MaxDeadLetters { get; set; } = 10_000;
+
+    /// <summary>
+    /// Gets or sets the age up to which an event that its consumer cannot deserialize waits for a deployment without using attempts, from
+    /// zero to 100 years. The default is 15 minutes.
+    /// </summary>
+    public TimeSpan UnreadableEventTimeout { get; set; } = TimeSpan.FromMinutes(15);
 
     /// <exception cref="OrleansConfigurationException">An option is invalid.</exception>
     internal void Validate(string provider)
@@ -63,6 +70,7 @@ public sealed class DurableStreamOptions
         Check(RetentionTime, TimeSpan.Zero, GridLimits.TimeToLiveMax, nameof(RetentionTime));
         Check(MaxBacklogBytes, 1024, long.MaxValue, nameof(MaxBacklogBytes));
         Check(RetentionBytes, 0, MaxBacklogBytes / 2, $"{nameof(RetentionBytes)}, which is limited by {nameof(MaxBacklogBytes)},");
+        Check(UnreadableEventTimeout, TimeSpan.Zero, GridLimits.TimeToLiveMax, nameof(UnreadableEventTimeout));
         Check(MaxDeadLetters, 0, int.MaxValue, nameof(MaxDeadLetters));
         if (Durability is not (Durability.Replicated or Durability.Persisted))
             throw Invalid($"{nameof(Durability)} must be Replicated or Persisted, so that a failover loses no event.");

@@ -4,5 +4,7 @@ namespace Grid.DurableStreams;
 /// <param name="Lag">The number of undelivered events. One that waits for several subscriptions can count once for each.</param>
 /// <param name="OldestAge">The time since the oldest undelivered event was published, or zero if there is none.</param>
 /// <param name="DeadLetters">The number of dead letters.</param>
-/// <param name="BacklogBytes">The largest backlog of a partition, which <see cref="DurableStreamOptions.MaxBacklogBytes"/> limits.</param>
+/// <param name="BacklogBytes">
+/// The largest backlog of a stream plus the unread events of its partition. <see cref="DurableStreamOptions.MaxBacklogBytes"/> limits both.
+/// </param>
 public readonly record struct DurableStreamStatus(long Lag, TimeSpan OldestAge, long DeadLetters, long BacklogBytes);

@@ -54,12 +54,21 @@ public static class DurableStreamsHostingExtensions
     {
         ProviderStore.ValidateName(name);
         OptionsBuilder<DurableStreamOptions> options = services.AddOptions<DurableStreamOptions>(name);
+        if (!services.Any(service => service.ServiceType == typeof(DurableStreamProvider) && name.Equals(service.ServiceKey)))
+            AddServices<TLifecycle>(services, name);
         if (configure is not null)
             options.Configure(configure);
-        if (services.Any(service => service.ServiceType == typeof(DurableStreamProvider) && name.Equals(service.ServiceKey)))
-            return;
+    }
 
+    private static void AddServices<TLifecycle>(IServiceCollection services, string name)
+        where TLifecycle : ILifecycleObservable
+    {
         bool isSilo = typeof(TLifecycle) == typeof(ISiloLifecycle);
+        services.AddOptions<DurableStreamOptions>(name).Configure<IServiceProvider>((options, provider) =>
+        {
+            if (DurableStreamProvider.GridOf(provider, name, isSilo).DefaultDurability == Durability.Persisted)
+                options.Durability = Durability.Persisted;
+        });
         services.AddKeyedSingleton(name, (provider, _) => new DurableStreamProvider(provider, name, isSilo));
         services.AddKeyedSingleton<IStreamProvider>(name, (provider, _) => provider.GetRequiredKeyedService<DurableStreamProvider>(name));
         services.AddSingleton<ILifecycleParticipant<TLifecycle>>(provider => new ProviderLifecycle<TLifecycle>(provider, name));

@@ -31,4 +31,10 @@ public sealed record StreamDeadLetter
 
     /// <summary>The event. Read it with <c>Deserialize&lt;object&gt;</c> of Orleans' <c>Serializer</c>.</summary>
     public required ReadOnlyMemory<byte> Payload { get; init; }
+
+    /// <summary>The exception of the last attempt with its stack trace, cut to 8,000 characters, or null if there is none.</summary>
+    public string? ErrorDetails { get; init; }
+
+    /// <summary>The event as JSON, cut to 16,000 characters. It is null if the event could not be converted or has crashed silos.</summary>
+    public string? PayloadText { get; init; }
 }

@@ -17,8 +17,9 @@ internal sealed class ClientConsumers(ProviderContext context, IGrainFactory gra
     public async Task<Subscription> AddAsync(StreamId stream, Func<Subscription, SubscriptionEndpoint, Task> store)
     {
         SubscriptionEndpoint endpoint = new(context, grain: null);
-        IClientConsumer reference = grains.CreateObjectReference<IClientConsumer>(endpoint);
-        Subscription subscription = new(Guid.NewGuid(), stream, reference.GetGrainId());
+        ClientEndpoint observer = new(endpoint);
+        IClientConsumer reference = grains.CreateObjectReference<IClientConsumer>(observer);
+        var subscription = Subscription.OfClient(stream, reference.GetGrainId());
         try
         {
             await store(subscription, endpoint).ConfigureAwait(false);
@@ -29,7 +30,7 @@ internal sealed class ClientConsumers(ProviderContext context, IGrainFactory gra
             throw;
         }
 
-        _entries[subscription.Id] = new Entry(subscription, endpoint, reference);
+        _entries[subscription.Id] = new Entry(subscription, endpoint, observer, reference);
         return subscription;
     }
 
@@ -77,5 +78,6 @@ internal sealed class ClientConsumers(ProviderContext context, IGrainFactory gra
 
     private SubscriptionStore StoreOf(Entry entry) => context.PartitionOf(entry.Subscription.Stream).Subscriptions;
 
-    private sealed record Entry(Subscription Subscription, SubscriptionEndpoint Endpoint, IClientConsumer Reference);
+    /// <summary>Keeps the observer alive, because Orleans holds only a weak reference.</summary>
+    private sealed record Entry(Subscription Subscription, SubscriptionEndpoint Endpoint, ClientEndpoint Observer, IClientConsumer Reference);
 }

@@ -67,8 +67,9 @@ internal readonly record struct DeliveredEvent(
 internal readonly record struct DeliveryResult([property: Id(0)] int Handled)
 {
     private const int MaxFailureLength = 1000;
+    private const int MaxDetailsLength = 8000;
 
-    /// <summary>The consumer is still handling an earlier call, has rewound or unsubscribed, or has met an outage.</summary>
+    /// <summary>The consumer is still handling an earlier call, or has rewound or unsubscribed.</summary>
     public static DeliveryResult Deferred => new(0) { IsDeferred = true };
 
     [Id(1)]
@@ -82,9 +83,21 @@ internal readonly record struct DeliveryResult([property: Id(0)] int Handled)
     [Id(3)]
     public int Failed { get; init; }
 
+    /// <summary>The exception of a failure with its stack trace, the reason for a deferral, or null.</summary>
+    [Id(4)]
+    public string? Details { get; init; }
+
     public static DeliveryResult Fail(string reason, int handled = 0, int failed = 1) =>
-        new(handled) { Failure = reason.Length > MaxFailureLength ? reason[..MaxFailureLength] : reason, Failed = failed };
+        new(handled) { Failure = Cut(reason, MaxFailureLength), Failed = failed };
 
     public static DeliveryResult Fail(Exception error, int handled = 0, int failed = 1) =>
-        Fail($"{error.GetType().FullName}: {error.Message}", handled, failed);
+        Fail(Summarize(error), handled, failed) with { Details = Cut(error.ToString(), MaxDetailsLength) };
+
+    /// <summary>Returns the result of an error that costs no attempt.</summary>
+    public static DeliveryResult Defer(Exception error, int handled = 0) =>
+        new(handled) { IsDeferred = true, Details = Cut(Summarize(error), MaxFailureLength) };
+
+    private static string Summarize(Exception error) => $"{error.GetType().FullName}: {error.Message}";
+
+    private static string Cut(string text, int length) => text.Length > length ? text[..length] : text;
 }

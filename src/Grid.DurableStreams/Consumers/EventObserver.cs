@@ -53,7 +53,7 @@ internal sealed class BatchObserver<T>(ProviderContext context, StreamId stream,
     public override int CountNext(ReadOnlySpan<DeliveredEvent> events)
     {
         int count = 1;
-        while (count < events.Length && RequestContextOf(events[count]).SequenceEqual(RequestContextOf(events[0])))
+        while (count < events.Length && EventContext.HaveSameRequestContext(events[0].Context, events[count].Context))
             count++;
         return count;
     }
@@ -62,6 +62,4 @@ internal sealed class BatchObserver<T>(ProviderContext context, StreamId stream,
 
     protected override Task OnNextAsync(ArraySegment<DeliveredEvent> events) => observer.OnNextAsync(
         [.. events.Select(item => new SequentialItem<T>(Context.Serializer.Deserialize<T>(item.Payload), item.Position.ToToken()))]);
-
-    private static ReadOnlySpan<byte> RequestContextOf(DeliveredEvent item) => item.Context is null ? [] : item.Context.RequestContext.Span;
 }

@@ -1,6 +1,8 @@
 using Grid.DurableStreams.Provider;
 using Grid.DurableStreams.Storage;
+using Grid.DurableStreams.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Storage;
 using Orleans.Streams.Core;
 
 namespace Grid.DurableStreams.Consumers;
@@ -40,8 +42,18 @@ internal sealed class GrainConsumer(IGrainContextAccessor accessor) : IGrainCons
         // The sender learns of a removed subscription only when it reads that far.
         if (!await provider.Context.PartitionOf(delivery.Stream).Subscriptions.ExistsAsync(subscription))
             return DeliveryResult.Deferred;
-        if (_grain.GrainInstance is IStreamSubscriptionObserver observer)
-            await observer.OnSubscribed(new HandleFactory(provider, subscription));
+        try
+        {
+            if (_grain.GrainInstance is IStreamSubscriptionObserver observer)
+                await observer.OnSubscribed(new HandleFactory(provider, subscription));
+        }
+        catch (Exception error) when (error is not InconsistentStateException)
+        {
+            // Orleans must see a stale state, so that it deactivates the grain.
+            provider.Context.Logger.HandlerFailed(error, _grain.GrainId, delivery.Stream);
+            return provider.Context.IsStopping || Outages.FailedHandler(error) ? DeliveryResult.Defer(error) : DeliveryResult.Fail(error);
+        }
+
         return _endpoints.TryGetValue(subscription.Id, out SubscriptionEndpoint? endpoint)
             ? await endpoint.DeliverAsync(delivery)
             : SubscriptionEndpoint.NoObserver;

@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.IO.Hashing;
-using System.Text;
 using Grid.DurableStreams.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
@@ -9,34 +7,88 @@ using Orleans.Streams;
 
 namespace Grid.DurableStreams.Consumers;
 
-/// <summary>Finds the grains that subscribe to a stream through an attribute, from the cluster's manifest. Thread-safe.</summary>
+/// <summary>Finds the grains that subscribe to a stream through an attribute. Thread-safe.</summary>
+/// <remarks>
+/// The cluster's manifest has only the types of running silos, so the stored types complete it. If this silo lacks the mapper or the
+/// predicate of a type, the subscription has no grain key, and its events wait for an owner that has them.
+/// </remarks>
 internal sealed class ImplicitSubscribers(IServiceProvider services, string provider)
 {
     private const int MaxCachedNamespaces = 10_000;
 
     private readonly GrainBindingsResolver _resolver = services.GetRequiredService<GrainBindingsResolver>();
-    private readonly byte[] _provider = Encoding.UTF8.GetBytes(provider);
+    private volatile Dictionary<GrainType, GrainBindings> _stored = [];
     private volatile Table? _table;
+    private (MajorMinorVersion Manifest, ulong Store)? _synchronized;
 
     public Subscription[] Of(StreamId stream)
     {
         Binding[] bindings = BindingsOf(stream.GetNamespace());
         var subscriptions = new Subscription[bindings.Length];
         for (int i = 0; i < bindings.Length; i++)
-        {
-            GrainType type = bindings[i].Grain.GrainType;
-            subscriptions[i] = new Subscription(IdOf(type, stream), stream, GrainId.Create(type, KeyOf(bindings[i], stream)));
-        }
-
+            subscriptions[i] = SubscriptionOf(bindings[i], stream);
         return subscriptions;
     }
+
+    /// <summary>Returns whether a running silo has a grain type.</summary>
+    public bool IsHosted(GrainType type)
+    {
+        ImmutableDictionary<GrainType, GrainBindings> hosted = _resolver.GetAllBindings().Bindings;
+        return hosted.ContainsKey(type)
+            || type.IsSystemTarget()
+            || (GenericGrainType.TryParse(type, out GenericGrainType generic)
+                && hosted.ContainsKey(generic.GetUnconstructedGrainType().GrainType));
+    }
+
+    /// <summary>Returns a subscription with its grain's key, or null if its grain type does not subscribe to the stream.</summary>
+    /// <param name="subscription">A subscription of any kind.</param>
+    /// <param name="obstacle">The reason why this silo cannot call the consumer now, or null.</param>
+    public Subscription? Resolve(Subscription subscription, out string? obstacle)
+    {
+        obstacle = null;
+        GrainType type = subscription.Consumer.Type;
+        if (!subscription.Consumer.IsClient() && !IsHosted(type))
+        {
+            obstacle = $"No running silo has grain type {type}. Start one, or remove the type's subscriptions.";
+            bool isRetired = subscription.IsImplicit && _stored.GetValueOrDefault(type) is { Bindings.IsEmpty: true };
+            return isRetired ? null : subscription;
+        }
+
+        return subscription.Consumer.Key.AsSpan().IsEmpty ? FindKey(subscription.Stream, type, out obstacle) : subscription;
+    }
+
+    /// <summary>Stores the bindings of the running silos, and reads those of the others. One loop calls it, first before any delivery.</summary>
+    public async Task SynchronizeAsync(GrainTypeStore store, CancellationToken token)
+    {
+        ulong version = await store.GetVersionAsync(token).ConfigureAwait(false);
+        (MajorMinorVersion manifest, ImmutableDictionary<GrainType, GrainBindings> hosted) = _resolver.GetAllBindings();
+        if (_synchronized == (manifest, version))
+            return;
+        Dictionary<GrainType, GrainBindings> stored = await store.GetAllAsync(token).ConfigureAwait(false);
+        foreach (GrainBindings grain in hosted.Values.Select(OnlyStreams))
+        {
+            // During a deployment, silos can disagree about a type. Each replaces its bindings only once for a manifest.
+            GrainBindings known = stored.GetValueOrDefault(grain.GrainType) ?? new GrainBindings(grain.GrainType, []);
+            bool mayReplace = known.Bindings.IsEmpty || _synchronized?.Manifest != manifest;
+            if (!mayReplace || GrainTypeStore.Encode(known).AsSpan().SequenceEqual(GrainTypeStore.Encode(grain)))
+                continue;
+            await store.SetAsync(grain, token).ConfigureAwait(false);
+            stored[grain.GrainType] = grain;
+        }
+
+        _stored = stored;
+        _synchronized = (manifest, version);
+    }
+
+    private static GrainBindings OnlyStreams(GrainBindings grain) => new(grain.GrainType, grain.Bindings.RemoveAll(static binding =>
+        binding.GetValueOrDefault(WellKnownGrainTypeProperties.BindingTypeKey) != WellKnownGrainTypeProperties.StreamBindingTypeValue));
 
     /// <summary>Returns no key if the mapper rejects the stream, whose events then become dead letters.</summary>
     private static IdSpan KeyOf(Binding binding, StreamId stream)
     {
         try
         {
-            return binding.Mapper.GetGrainKeyId(binding.Grain, stream);
+            return binding.Obstacle is null ? binding.Mapper!.GetGrainKeyId(binding.Grain, stream) : default;
         }
         catch (Exception error) when (error is not OutOfMemoryException)
         {
@@ -44,47 +96,68 @@ internal sealed class ImplicitSubscribers(IServiceProvider services, string prov
         }
     }
 
-    /// <summary>Returns the ID of an implicit subscription. Checkpoints and dead letters depend on this function.</summary>
-    private Guid IdOf(GrainType type, StreamId stream)
+    /// <summary>Returns the binding unless it is known not to match a namespace.</summary>
+    private static Binding? Match(Binding binding, string streamNamespace)
     {
-        ReadOnlySpan<byte> name = [.. _provider, 0, .. type.AsSpan(), 0, .. stream.Namespace.Span, 0, .. stream.Key.Span];
-        Span<byte> hash = stackalloc byte[16];
-        XxHash128.Hash(name, hash);
-        hash[6] = (byte)((hash[6] & 0x0F) | (Subscription.ImplicitVersion << 4));
-        return new Guid(hash, bigEndian: true);
+        try
+        {
+            return binding.Predicate?.IsMatch(streamNamespace) == false ? null : binding;
+        }
+        catch (Exception error) when (error is not OutOfMemoryException)
+        {
+            return binding with { Obstacle = $"The namespace predicate of grain type {binding.Grain.GrainType} failed: {error.Message}" };
+        }
     }
+
+    private Subscription? FindKey(StreamId stream, GrainType type, out string? obstacle)
+    {
+        Binding? binding = Array.Find(BindingsOf(stream.GetNamespace()), binding => binding.Grain.GrainType == type);
+        obstacle = binding?.Obstacle;
+        return binding is null ? null : SubscriptionOf(binding, stream);
+    }
+
+    private Subscription SubscriptionOf(Binding binding, StreamId stream) =>
+        Subscription.Implicit(provider, stream, GrainId.Create(binding.Grain.GrainType, KeyOf(binding, stream)));
 
     private Binding[] BindingsOf(string? streamNamespace)
     {
         if (string.IsNullOrWhiteSpace(streamNamespace))
             return [];
-        (MajorMinorVersion version, ImmutableDictionary<GrainType, GrainBindings> grains) = _resolver.GetAllBindings();
+        (MajorMinorVersion version, ImmutableDictionary<GrainType, GrainBindings> hosted) = _resolver.GetAllBindings();
         Table? table = _table;
-        if (table is null || table.Version != version)
-            _table = table = new Table(version, [.. grains.Values.SelectMany(Parse)]);
-        if (table.ByNamespace.TryGetValue(streamNamespace, out Binding[]? found))
-            return found;
-        found = [.. table.All.Where(binding => binding.Predicate.IsMatch(streamNamespace)).DistinctBy(static binding => binding.Grain.GrainType)];
-        if (table.ByNamespace.Count < MaxCachedNamespaces)
-            table.ByNamespace[streamNamespace] = found;
-        return found;
+        if (table is null || table.Version != version || table.Stored != _stored)
+            _table = table = CreateTable(version, hosted, _stored);
+        return table.ByNamespace.TryGetValue(streamNamespace, out Binding[]? found) ? found : table.Search(streamNamespace);
     }
 
-    private IEnumerable<Binding> Parse(GrainBindings grain)
+    private Table CreateTable(
+        MajorMinorVersion version, ImmutableDictionary<GrainType, GrainBindings> hosted, Dictionary<GrainType, GrainBindings> stored)
     {
-        foreach (ImmutableDictionary<string, string> binding in grain.Bindings)
+        IEnumerable<GrainBindings> grains = hosted.Values.UnionBy(stored.Values, static grain => grain.GrainType);
+        return new Table(version, stored, [.. grains.SelectMany(static grain => OnlyStreams(grain).Bindings, Parse)]);
+    }
+
+    private Binding Parse(GrainBindings grain, ImmutableDictionary<string, string> properties)
+    {
+        Binding binding = new(grain);
+        try
         {
-            if (binding.GetValueOrDefault(WellKnownGrainTypeProperties.BindingTypeKey) != WellKnownGrainTypeProperties.StreamBindingTypeValue)
-                continue;
-            string? mapper = binding.GetValueOrDefault(WellKnownGrainTypeProperties.StreamIdMapperKey);
-            yield return new Binding(
-                grain,
-                PredicateOf(grain, binding[WellKnownGrainTypeProperties.StreamBindingPatternKey]),
-                services.GetRequiredKeyedService<IStreamIdMapper>(string.IsNullOrWhiteSpace(mapper) ? DefaultStreamIdMapper.Name : mapper));
+            binding = binding with { Predicate = PredicateOf(properties[WellKnownGrainTypeProperties.StreamBindingPatternKey]) };
+            string? name = properties.GetValueOrDefault(WellKnownGrainTypeProperties.StreamIdMapperKey);
+            name = string.IsNullOrWhiteSpace(name) ? DefaultStreamIdMapper.Name : name;
+            return binding with { Mapper = services.GetRequiredKeyedService<IStreamIdMapper>(name) };
+        }
+        catch (Exception error) when (error is not OutOfMemoryException)
+        {
+            return binding with
+            {
+                Obstacle = $"The partition's silo lacks the mapper or predicate of grain type {grain.GrainType}. " +
+                    $"Deploy it to every silo. {error.Message}",
+            };
         }
     }
 
-    private IStreamNamespacePredicate PredicateOf(GrainBindings grain, string pattern)
+    private IStreamNamespacePredicate PredicateOf(string pattern)
     {
         foreach (IStreamNamespacePredicateProvider predicates in services.GetServices<IStreamNamespacePredicateProvider>())
         {
@@ -92,14 +165,25 @@ internal sealed class ImplicitSubscribers(IServiceProvider services, string prov
                 return predicate;
         }
 
-        throw new InvalidOperationException(
-            $"Grain type {grain.GrainType} subscribes to '{pattern}'. Register an {nameof(IStreamNamespacePredicateProvider)} that knows it.");
+        throw new InvalidOperationException($"No {nameof(IStreamNamespacePredicateProvider)} knows '{pattern}'.");
     }
 
-    private sealed record Binding(GrainBindings Grain, IStreamNamespacePredicate Predicate, IStreamIdMapper Mapper);
+    private sealed record Binding(
+        GrainBindings Grain, IStreamNamespacePredicate? Predicate = null, IStreamIdMapper? Mapper = null, string? Obstacle = null);
 
-    private sealed record Table(MajorMinorVersion Version, Binding[] All)
+    private sealed record Table(MajorMinorVersion Version, Dictionary<GrainType, GrainBindings> Stored, Binding[] All)
     {
         public ConcurrentDictionary<string, Binding[]> ByNamespace { get; } = new(StringComparer.Ordinal);
+
+        public Binding[] Search(string streamNamespace)
+        {
+            Binding[] found = [.. All.Select(binding => Match(binding, streamNamespace))
+                .OfType<Binding>()
+                .OrderBy(static binding => binding.Obstacle is not null)
+                .DistinctBy(static binding => binding.Grain.GrainType)];
+            if (ByNamespace.Count < MaxCachedNamespaces)
+                ByNamespace[streamNamespace] = found;
+            return found;
+        }
     }
 }

@@ -64,11 +64,15 @@ internal sealed class Subscriber(
         // As with Orleans' providers, an implicit subscription continues after its token, and an explicit one starts at it.
         var position = EventPosition.Of(token);
         EventPosition start = subscription.IsImplicit && position != default ? position.Next() : position;
+
+        // An activation that failed for a trimmed token would never receive another event, so its observer is notified of the gap instead.
+        bool isActivating = !endpoint.IsAttached;
+        bool keepsFailures = isActivating || endpoint.IsBusy;
         return endpoint.MoveAsync(observer, start, async () =>
         {
-            PartitionStore partition = await OpenAsync(subscription.Stream, position);
+            PartitionStore partition = await OpenAsync(subscription.Stream, position, allowsGap: isActivating);
             return await partition.Subscriptions.ExistsAsync(subscription)
-                ? await partition.Subscriptions.RewindAsync(subscription, start)
+                ? await partition.Subscriptions.RewindAsync(subscription, start, keepsFailures)
                 : throw new InvalidOperationException(
                     $"Subscription {subscription.Id} to stream {subscription.Stream} has ended. Subscribe again.");
         });
@@ -114,15 +118,14 @@ internal sealed class Subscriber(
             ? GrainConsumer.Of(grain).GetOrAdd(context, subscription.Id)
             : clients.Find(subscription.Id);
 
-    /// <summary>Returns the partition of a stream, after checking that it retains a position.</summary>
-    private async Task<PartitionStore> OpenAsync(StreamId stream, EventPosition? start = null)
+    /// <summary>Returns the partition of a stream, after checking that it retains the events after a position.</summary>
+    private async Task<PartitionStore> OpenAsync(StreamId stream, EventPosition? start = null, bool allowsGap = false)
     {
         await context.CheckPartitionsAsync().ConfigureAwait(false);
         PartitionStore partition = context.PartitionOf(stream);
         if (start is not { } position || position == default)
             return partition;
-        StreamEntryId? first = await partition.ReadFirstIdAsync(default).ConfigureAwait(false);
-        if (first is null || position.Entry < first)
+        if (!allowsGap && await partition.TrimMarks.HasGapAsync(stream, position.Next(), default).ConfigureAwait(false))
         {
             throw new DataNotAvailableException(
                 $"Token {position.ToToken().SequenceNumber} of stream {stream} has been trimmed. Pass DurableStreamTokens.Earliest for " +

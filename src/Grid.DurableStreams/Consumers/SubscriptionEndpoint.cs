@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Grid.Client;
+using Grid.DurableStreams.Producers;
 using Grid.DurableStreams.Provider;
 using Grid.DurableStreams.Storage;
 using Grid.DurableStreams.Telemetry;
@@ -14,7 +15,7 @@ namespace Grid.DurableStreams.Consumers;
 /// </remarks>
 /// <param name="context">The provider.</param>
 /// <param name="grain">The activation, or null in a client.</param>
-internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContext? grain) : IClientConsumer
+internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContext? grain)
 {
     /// <summary>After this time, a call starts no further handler, so that it does not time out or hold up the grain's other calls.</summary>
     private static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(100);
@@ -38,6 +39,9 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
                 return _observer is not null || !_moving.IsCompleted;
         }
     }
+
+    /// <summary>Whether a call is being handled.</summary>
+    public bool IsBusy => Volatile.Read(ref _isBusy);
 
     private GrainId ConsumerName => grain?.GrainId ?? GrainId.Create("client", context.Name);
 
@@ -148,7 +152,8 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
             catch (Exception error)
             {
                 OnHandlerFailed(error, delivery.Stream);
-                return IsOutage(error) ? DeliveryResult.Deferred : DeliveryResult.Fail(error, handled, count);
+                bool isFree = context.IsStopping || Outages.FailedHandler(error) || (count == 1 && AwaitsDeployment(error, events[handled]));
+                return isFree ? DeliveryResult.Defer(error, handled) : DeliveryResult.Fail(error, handled, count);
             }
 
             handled += count;
@@ -165,14 +170,9 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
         return new DeliveryResult(handled);
     }
 
-    /// <summary>Returns whether a handler has failed because a shard or a silo is down, which says nothing about its event.</summary>
-    private static bool IsOutage(Exception? error) => error switch
-    {
-        null => false,
-        GridUnavailableException or GridTimeoutException or GridIndeterminateException or GridNotEnoughReplicasException => true,
-        SiloUnavailableException => true,
-        _ => IsOutage(error.InnerException),
-    };
+    /// <summary>Returns whether an event may come from a newer version of the application, which is about to replace this one.</summary>
+    private bool AwaitsDeployment(Exception error, DeliveredEvent item) =>
+        error is UnreadableEventException && context.Time.GetUtcNow() - item.Position.Time < context.Options.UnreadableEventTimeout;
 
     /// <summary>Returns null if a handler has unsubscribed or rewound.</summary>
     private EventObserver? ObserverSince(EventPosition rewoundAt)

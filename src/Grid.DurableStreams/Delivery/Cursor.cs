@@ -3,22 +3,18 @@ using Grid.DurableStreams.Storage;
 
 namespace Grid.DurableStreams.Delivery;
 
-/// <summary>The undelivered events of one subscription. It exists only while there are any. The table's lock guards it.</summary>
-internal sealed class Cursor(Subscription subscription, EventPosition next)
+/// <summary>A subscription's position in its stream's backlog. It exists only while events wait. The table's lock guards it.</summary>
+internal sealed class Cursor(Subscription subscription, StreamBacklog backlog, EventPosition next)
 {
     private TaskCompletionSource? _changed;
+    private TaskCompletionSource? _reset;
 
     public Subscription Subscription => subscription;
 
+    public StreamBacklog Backlog => backlog;
+
     /// <summary>All earlier events are done.</summary>
     public EventPosition Next { get; set; } = next;
-
-    /// <summary>The entries with the subscription's events that follow <see cref="ScanThrough"/>, in order.</summary>
-    public Queue<QueuedEntry> Entries { get; } = new();
-
-    public long QueuedEvents { get; set; }
-
-    public long CachedBytes { get; set; }
 
     /// <summary>If not null, the events from <see cref="Next"/> through this entry have yet to be found in the log.</summary>
     public StreamEntryId? ScanThrough { get; set; }
@@ -28,20 +24,40 @@ internal sealed class Cursor(Subscription subscription, EventPosition next)
 
     public StreamEntryId RewoundAt { get; set; }
 
+    /// <summary>The number of undelivered events. It is an estimate until a scan completes.</summary>
+    public long Lag { get; set; }
+
+    public FailureHistory Failures { get; set; } = FailureHistory.None;
+
+    /// <summary>The call that the consumer may be handling.</summary>
+    public OpenCall? Call { get; set; }
+
+    public bool IsRemoved { get; set; }
+
     /// <summary>Increases when the cursor is rewound or removed, which voids the work that its pump has taken.</summary>
     public int Generation { get; private set; }
 
     public Task Pump { get; set; } = Task.CompletedTask;
 
-    /// <summary>The position from which a new owner must continue.</summary>
-    public EventPosition First =>
-        ScanThrough is null && !HasGap && Entries.TryPeek(out QueuedEntry head) && head.Id > Next.Entry ? EventPosition.At(head.Id) : Next;
+    public bool HasWork => !IsRemoved && (ScanThrough is not null || HasGap || Lag > 0);
 
-    public long PendingEvents => QueuedEvents - (Entries.TryPeek(out QueuedEntry head) && head.Id == Next.Entry ? Next.Index : 0);
+    /// <summary>The position from which a new owner must continue.</summary>
+    public EventPosition First => ScanThrough is null && !HasGap ? backlog.FirstFor(this) : Next;
 
     public Task WhenVoided(int generation) => generation != Generation
         ? Task.CompletedTask
         : (_changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+    public Task WhenReset() => IsRemoved || Failures.Attempts == 0
+        ? Task.CompletedTask
+        : (_reset ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+    public void ResetFailures()
+    {
+        Failures = FailureHistory.None;
+        _reset?.SetResult();
+        _reset = null;
+    }
 
     public void VoidWork()
     {
@@ -51,22 +67,37 @@ internal sealed class Cursor(Subscription subscription, EventPosition next)
     }
 }
 
-/// <summary>An entry that a cursor has to deliver.</summary>
-/// <param name="Id">The entry's ID.</param>
-/// <param name="Events">The number of its events.</param>
-/// <param name="Bytes">Its size.</param>
-/// <param name="Cached">The entry, or null if it must be read from the log again.</param>
-internal readonly record struct QueuedEntry(StreamEntryId Id, int Events, int Bytes, LogEntry? Cached)
-{
-    public EventPosition End => EventPosition.At(Id, Events);
-}
+/// <summary>An unanswered call: the range of its events, and <see cref="SiloWatch.Crashes"/> at its start.</summary>
+internal readonly record struct OpenCall(EventPosition First, EventPosition End, int SiloCrashes);
 
-/// <summary>A pump's next step, as of one moment: a scan if <paramref name="ScanThrough"/> is set, and otherwise a delivery.</summary>
-internal sealed record CursorWork(
-    int Generation,
-    EventPosition Next,
-    StreamEntryId? ScanThrough,
-    QueuedEntry[] Entries,
-    bool HasGap,
-    StreamEntryId ReadThrough,
-    StreamEntryId RewoundAt);
+/// <summary>A pump's next step, as of one moment: a scan if <see cref="ScanThrough"/> is set, and otherwise a delivery.</summary>
+internal sealed class CursorWork(Cursor cursor, StreamEntryId readThrough)
+{
+    public int Generation { get; } = cursor.Generation;
+
+    public EventPosition Next { get; } = cursor.First;
+
+    public StreamEntryId? ScanThrough { get; } = cursor.ScanThrough;
+
+    public bool HasGap { get; } = cursor.HasGap;
+
+    /// <summary>The entries to deliver. The report of a gap has none.</summary>
+    public List<QueuedEntry> Entries { get; } = cursor is { ScanThrough: null, HasGap: false } ? cursor.Backlog.NextFor(cursor) : [];
+
+    public StreamEntryId RewoundAt { get; } = cursor.RewoundAt;
+
+    public FailureHistory Failures { get; } = cursor.Failures;
+
+    /// <summary>An earlier call that is still unanswered.</summary>
+    public OpenCall? Call { get; } = cursor.Call;
+
+    public long StreamBytes { get; } = cursor.Backlog.Bytes;
+
+    public StreamEntryId ReadThrough => readThrough;
+
+    /// <summary>The events to leave out, because they are dead letters.</summary>
+    public EventPosition[] Skipped { get; init; } = [];
+
+    /// <summary>Whether the events may have crashed a silo, so that the call must be stored before it is sent.</summary>
+    public bool IsSuspect { get; init; }
+}

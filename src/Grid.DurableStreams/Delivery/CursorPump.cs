@@ -11,239 +11,288 @@ namespace Grid.DurableStreams.Delivery;
 /// <summary>Delivers the events of one cursor in order, with one call in flight, until the cursor is empty.</summary>
 /// <remarks>Only the consumer's own failures count as attempts, so an outage never turns an event into a dead letter.</remarks>
 internal sealed class CursorPump(
-    ProviderContext context, PartitionStore partition, CursorTable table, LogScanner scanner, ConsumerCalls calls, Cursor cursor)
+    DeliveryServices services, OwnedPartition partition, Cursor cursor, SemaphoreSlim permit, CancellationToken token)
 {
+    private const string CrashReason = "Silos crashed repeatedly while the event was being delivered.";
+
+    private readonly ConsumerLink _link = new(services, partition, cursor);
+    private SemaphoreSlim? _permit = permit;
     private int _generation;
-    private long _deliveryId = Random.Shared.NextInt64();
 
-    /// <summary>The failed attempts of the first undelivered event.</summary>
-    private int _attempts;
-
-    /// <summary>The consecutive calls that were deferred or not answered.</summary>
-    private int _unanswered;
-
-    /// <summary>The time from which a client has been unreachable.</summary>
-    private long? _unreachableSince;
+    /// <summary>The number of entries to read for a call. It follows the progress, so that retries do not read a backlog again.</summary>
+    private int _readAhead = PartitionStore.PageEntries;
 
     /// <summary>The end of a batch that failed. The events before it are sent one at a time, to find the one that fails.</summary>
     private EventPosition _singlyUntil;
 
-    private Subscription Subscription => cursor.Subscription;
+    private ProviderContext Context => services.Context;
 
-    /// <exception cref="InvalidDataException">The log lacks an entry of the cursor, so the owner must start over.</exception>
-    public async Task RunAsync(CancellationToken token)
+    private CursorTable Table => partition.Table;
+
+    private Subscription Subscription => _link.Subscription;
+
+    /// <param name="failure">Receives an error after which the owner must start over, such as a missing entry.</param>
+    public async Task RunAsync(TaskCompletionSource failure)
     {
-        while (!token.IsCancellationRequested && table.TakeWork(cursor) is { } work)
+        try
         {
-            if (work.Generation != _generation)
-                StartGeneration(work.Generation);
-            if (work.ScanThrough is { } last)
-                await ScanAsync(work, last).ConfigureAwait(false);
-            else
-                await DeliverAsync(work, token).ConfigureAwait(false);
+            while (!token.IsCancellationRequested && Table.TakeWork(cursor, services.Silos.Crashes) is { } work)
+            {
+                if (work.Generation != _generation)
+                    _link.StartNewDelivery();
+                _generation = work.Generation;
+                await StepAsync(work).ConfigureAwait(false);
+            }
         }
+        catch (Exception error)
+        {
+            if (!token.IsCancellationRequested)
+                failure.TrySetException(error);
+        }
+
+        ReleasePermit();
     }
 
-    private void StartGeneration(int generation)
+    private Task StepAsync(CursorWork work)
     {
-        _generation = generation;
-        _deliveryId++;
-        _attempts = 0;
-        _unanswered = 0;
-        _singlyUntil = default;
+        if (work.ScanThrough is { } last)
+            return ScanAsync(work, last);
+        if (services.Subscribers.Resolve(Subscription, out string? obstacle) is not { } resolved)
+        {
+            Table.Remove(cursor);
+            return Task.CompletedTask;
+        }
+
+        _link.Subscription = resolved;
+        if (work.Failures.Position == work.Next && IsCondemned(work.Failures))
+            return SkipAsync(work);
+        if (obstacle is null)
+            return DeliverAsync(work);
+        Table.SetCall(cursor, null);
+        return DeferAsync(work, obstacle);
     }
+
+    private bool IsCondemned(FailureHistory failures) => failures.IsSkipRequested || failures.HasCrashedTooOften(Context.Options.MaxAttempts);
 
     private async Task ScanAsync(CursorWork work, StreamEntryId last)
     {
-        ScanResult scan = await scanner.FindAsync(Subscription, work.Next.Entry, last).ConfigureAwait(false);
-        if (scan.HasGap)
-            context.Logger.EventsTrimmed(Subscription.Consumer, Subscription.Stream);
-        table.CompleteScan(cursor, work, scan);
-    }
+        ReleasePermit();
 
-    private async Task DeliverAsync(CursorWork work, CancellationToken token)
-    {
-        await LoadAsync(work.Entries, token).ConfigureAwait(false);
-        (DeliveredEvent[] events, EventPosition end) = SelectEvents(work);
-        if (events.Length == 0 && !work.HasGap)
-        {
-            table.Advance(cursor, work, end);
-            return;
-        }
+        // A trim that was planned before the rewind can remove entries of the range. Later ones respect the cursor.
+        await partition.Checkpoints.Current.WaitAsync(token).ConfigureAwait(false);
+        List<QueuedEntry> found = await partition.Scanner.FindAsync(Subscription.Stream, work.Next.Entry, last).ConfigureAwait(false);
 
-        Exception? gap = !work.HasGap ? null : new DataNotAvailableException(
-            $"Token {work.Next.ToToken().SequenceNumber} of stream {Subscription.Stream} has been trimmed, so events may be missing. " +
-            "The subscription continues with the oldest retained event.");
-        if (await CallAsync(work, events, gap, token).ConfigureAwait(false) is not { IsDeferred: false } result)
-        {
-            await WaitAsync(work, ProviderContext.BackoffAfter(++_unanswered), TimeProvider.System, token).ConfigureAwait(false);
-            return;
-        }
-
-        _unanswered = 0;
-        if (result.Handled > 0 || result.Failure is null)
-        {
-            _attempts = 0;
-            context.Telemetry.OnDelivered(result.Handled);
-            table.Advance(cursor, work, result.Handled < events.Length ? events[result.Handled].Position : end);
-        }
-
-        if (result.Failed > 1)
-            _singlyUntil = events[result.Handled + result.Failed - 1].Position.Next();
-        else if (result.Failure is { } reason)
-            await OnFailedAsync(work, result.Handled < events.Length ? events[result.Handled] : null, end, reason, token)
-                .ConfigureAwait(false);
-    }
-
-    /// <summary>Reads the entries that are not cached.</summary>
-    private async ValueTask LoadAsync(QueuedEntry[] entries, CancellationToken token)
-    {
-        if (Array.TrueForAll(entries, static entry => entry.Cached is not null))
-            return;
-        int[] missing = [.. Enumerable.Range(0, entries.Length).Where(index => entries[index].Cached is null)];
-        StreamEntryId[] ids = Array.ConvertAll(missing, index => entries[index].Id);
-        LogEntry?[] loaded = await context.RetryAsync("read events", () => partition.ReadEntriesAsync(ids, token), token)
+        // An explicit subscription starts at the event of its token, which the consumer has already seen.
+        EventPosition unseen = Subscription.IsImplicit ? work.Next : work.Next.Next();
+        bool hasGap = work.RewoundAt != default && work.Next != default && await Context
+            .RetryAsync("check a token", () => partition.Store.TrimMarks.HasGapAsync(Subscription.Stream, unseen, token), token)
             .ConfigureAwait(false);
-        for (int i = 0; i < missing.Length; i++)
+        if (hasGap)
+            Context.Logger.EventsTrimmed(Subscription.Consumer, Subscription.Stream);
+        Table.CompleteScan(cursor, work, found, hasGap);
+    }
+
+    private async Task DeliverAsync(CursorWork work)
+    {
+        if (await LoadAsync(work).ConfigureAwait(false) is not { } entries)
+            return;
+        bool runsAlone = work.Failures.MustRunAlone && work.Call is null;
+        (DeliveryResult result, DeliveredEvent[] events) =
+            await (runsAlone ? SendAloneAsync(work, entries) : SendAsync(work, entries)).ConfigureAwait(false);
+        _readAhead = events.Length == 0 ? PartitionStore.PageEntries : (2 * result.Handled) + 1;
+        if (result.Handled > 0 || !result.IsDeferred)
+            _link.Deferrals = 0;
+        if (result.IsDeferred)
+            await DeferAsync(work, result.Details).ConfigureAwait(false);
+        else if (result.Failed > 1)
+            _singlyUntil = events[Math.Min(result.Handled + result.Failed, events.Length) - 1].Position.Next();
+        else if (result.Failure is not null && result.Handled < events.Length)
+            await OnFailedAsync(work, events[result.Handled], result).ConfigureAwait(false);
+    }
+
+    private Task<(DeliveryResult, DeliveredEvent[])> SendAloneAsync(CursorWork work, LogEntry[] entries)
+    {
+        ReleasePermit();
+        return services.Quarantine.RunAsync(SendAndFlushAsync, token);
+
+        async Task<(DeliveryResult, DeliveredEvent[])> SendAndFlushAsync()
         {
-            LogEntry entry = loaded[i] ?? throw new InvalidDataException(
-                $"Entry {ids[i]} of stream {Subscription.Stream} is no longer in its log. Delivery restarts from the last checkpoint.");
-            entries[missing[i]] = entries[missing[i]] with { Cached = entry };
+            (DeliveryResult, DeliveredEvent[]) sent = await SendAsync(work, entries).ConfigureAwait(false);
+            await FlushAsync().ConfigureAwait(false);
+            return sent;
         }
     }
 
-    /// <summary>Returns the next events that pass the filter, and the position up to which it has examined the entries.</summary>
-    private (DeliveredEvent[] Events, EventPosition End) SelectEvents(CursorWork work)
+    /// <summary>Makes one call, and moves the cursor past the events that are done.</summary>
+    private async Task<(DeliveryResult, DeliveredEvent[])> SendAsync(CursorWork work, LogEntry[] entries)
     {
-        int limit = work.Next < _singlyUntil ? 1 : CursorTable.MaxDeliveryEvents;
-        List<DeliveredEvent> events = new(Math.Min(limit, work.Entries.Length));
-        EventPosition end = work.Next;
-        foreach (QueuedEntry queued in work.Entries)
+        bool isSingle = work.Next < _singlyUntil || work.Failures.MustRunAlone || work.Failures.IsSkipRequested;
+        if (work.Call is null && !Subscription.Consumer.IsClient())
         {
-            LogEntry entry = queued.Cached!;
-            for (int index = queued.Id == work.Next.Entry ? work.Next.Index : 0; index < queued.Events && events.Count < limit; index++)
-            {
-                var position = EventPosition.At(queued.Id, index);
-                if (calls.ShouldDeliver(Subscription, entry.Events[index]))
-                    events.Add(new DeliveredEvent(position, entry.Events[index], entry.Context));
-                end = position.Next();
-            }
+            EventPosition last = isSingle || work.HasGap ? work.Next.Next() : work.Entries[entries.Length - 1].End;
+            Table.SetCall(cursor, new OpenCall(work.Next, last, services.Silos.Crashes));
+            if (work.IsSuspect)
+                await FlushAsync().ConfigureAwait(false);
         }
 
-        return ([.. events], end);
+        int limit = isSingle ? 1 : CursorTable.MaxDeliveryEvents;
+        (DeliveredEvent[] events, EventPosition end) = services.Calls.Select(Subscription, work, entries, limit);
+        DeliveryResult result = default;
+        if (events.Length > 0 || work.HasGap)
+            result = await _link.CallAsync(work, events, work.HasGap ? GapAt(work.Next) : null, token).ConfigureAwait(false);
+        else
+            Table.SetCall(cursor, null);
+        if (result.Handled > 0)
+            Context.Telemetry.OnDelivered(result.Handled);
+        if (result.Handled > 0 || !result.IsDeferred)
+            Table.Advance(cursor, work, result.Handled < events.Length ? events[result.Handled].Position : end);
+        return (result, events);
     }
 
-    /// <summary>Calls the consumer, and returns null if it could not be reached.</summary>
-    private async Task<DeliveryResult?> CallAsync(CursorWork work, DeliveredEvent[] events, Exception? error, CancellationToken token)
-    {
-        EventDelivery delivery = new()
-        {
-            Id = _deliveryId,
-            Provider = context.Name,
-            Stream = Subscription.Stream,
-            Subscription = Subscription.Id,
-            ReadThrough = EventPosition.At(work.ReadThrough),
-            RewoundAt = EventPosition.At(work.RewoundAt),
-            Events = events,
-            Error = error,
-        };
-        try
-        {
-            DeliveryResult result = await calls.DeliverAsync(Subscription.Consumer, delivery).ConfigureAwait(false);
-            _deliveryId += result.IsDeferred ? 0 : 1;
-            _unreachableSince = null;
-            return result;
-        }
-        catch (Exception failure)
-        {
-            token.ThrowIfCancellationRequested();
-            bool isOutage = calls.IsOutage(Subscription.Consumer, failure);
-            if (!isOutage || ProviderContext.ShouldLog(_unanswered + 1))
-                context.Logger.CallFailed(failure, Subscription.Consumer, Subscription.Stream);
-            if (!Subscription.Consumer.IsClient())
-                return isOutage ? null : DeliveryResult.Fail(failure);
+    private DataNotAvailableException GapAt(EventPosition start) => new(
+        $"Token {start.ToToken().SequenceNumber} of stream {Subscription.Stream} has been trimmed, so events may be missing. " +
+        "The subscription continues with the oldest retained event.");
 
-            // A timeout can mean that the client's handler is slow.
-            if (failure is not TimeoutException)
-                await OnClientUnreachableAsync(token).ConfigureAwait(false);
+    /// <summary>Returns the contents of the leading entries, or null if the cursor has moved and no longer needs them.</summary>
+    private async ValueTask<LogEntry[]?> LoadAsync(CursorWork work)
+    {
+        var cached = new LogEntry[work.Entries.Count];
+        int count = 0;
+        while (count < cached.Length && work.Entries[count].Cached is { } entry)
+            cached[count++] = entry;
+        if (count == cached.Length)
+            return cached;
+        return count > 0 ? cached[..count] : await ReadAsync(work).ConfigureAwait(false);
+    }
+
+    private async Task<LogEntry[]?> ReadAsync(CursorWork work)
+    {
+        StreamEntryId[] ids = [.. work.Entries.Take(_readAhead).Select(static entry => entry.Id)];
+        LogEntry?[] loaded = await Context.RetryAsync("read events", () => partition.Store.ReadEntriesAsync(ids, token), token)
+            .ConfigureAwait(false);
+        if (Table.WhenVoided(cursor, work).IsCompleted)
             return null;
-        }
+        return [.. loaded.Select((entry, index) => entry ?? throw new InvalidDataException(
+            $"Entry {ids[index]} of stream {Subscription.Stream} is no longer in its log. Delivery restarts from the last checkpoint."))];
     }
 
-    private async Task OnClientUnreachableAsync(CancellationToken token)
+    /// <summary>Waits for the next attempt of an event, or makes it a dead letter after the last one.</summary>
+    private async Task OnFailedAsync(CursorWork work, DeliveredEvent item, DeliveryResult result)
     {
-        _unreachableSince ??= context.Time.GetTimestamp();
-        if (context.Time.GetElapsedTime(_unreachableSince.Value) < ClientConsumers.Timeout)
-            return;
-        await context.RetryAsync("remove a subscription", () => partition.Subscriptions.RemoveAsync(Subscription, token), token)
-            .ConfigureAwait(false);
-        _unreachableSince = null;
-        context.Logger.ClientRemoved(Subscription.Consumer, Subscription.Stream);
-    }
-
-    /// <summary>Waits for the next attempt of an event or of the report of a gap, or moves past it after the last one.</summary>
-    private async Task OnFailedAsync(CursorWork work, DeliveredEvent? failed, EventPosition end, string reason, CancellationToken token)
-    {
-        DurableStreamOptions options = context.Options;
-        if (++_attempts >= options.MaxAttempts && !table.WhenVoided(cursor, work).IsCompleted)
+        DurableStreamOptions options = Context.Options;
+        int attempts = Table.RecordFailure(cursor, item.Position, result.Failure!);
+        Task stored = partition.Checkpoints.Next;
+        if (attempts >= options.MaxAttempts && !cursor.IsRemoved)
         {
-            if (failed is not { } item)
+            StoredDeadLetter letter = new(Subscription, item.Position, attempts, result.Failure!, item.Context, item.Payload)
             {
-                _attempts = 0;
-                table.Advance(cursor, work, end);
-                return;
-            }
-
-            if (await context.RetryAsync("store a dead letter", () => TryStoreDeadLetterAsync(item, reason, token), token)
-                .ConfigureAwait(false))
+                ErrorDetails = result.Details ?? "",
+                PayloadText = Context.Serializer.Describe(item.Payload),
+            };
+            int refusals = attempts - options.MaxAttempts + 1;
+            if (await TryDeadLetterAsync(work, letter, options.MaxDeadLetters, refusals).ConfigureAwait(false))
             {
-                await OnDeadLetteredAsync(work, item, reason, token).ConfigureAwait(false);
+                await NotifyAsync(work, letter).ConfigureAwait(false);
                 return;
             }
 
             // The retry delay can be zero, and this state can last.
-            TimeSpan pause = ProviderContext.BackoffAfter(_attempts - options.MaxAttempts + 1);
-            await WaitAsync(work, pause, TimeProvider.System, token).ConfigureAwait(false);
+            await WaitAsync(work, ProviderContext.BackoffAfter(refusals)).ConfigureAwait(false);
         }
 
-        context.Telemetry.OnRetried();
-        TimeSpan delay = new Backoff(options.RetryDelay, options.MaxRetryDelay).GetDelay(_attempts, Random.Shared.NextDouble());
-        await WaitAsync(work, delay, context.Time, token).ConfigureAwait(false);
+        Context.Telemetry.OnRetried();
+        TimeSpan delay = new Backoff(options.RetryDelay, options.MaxRetryDelay).GetDelay(attempts, Random.Shared.NextDouble());
+        await WaitForRetryAsync(delay).ConfigureAwait(false);
+        await partition.Checkpoints.FlushAsync(stored, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Makes the first event a dead letter without calling its consumer, which may hang or crash.</summary>
+    private async Task SkipAsync(CursorWork work)
+    {
+        if (await LoadAsync(work).ConfigureAwait(false) is not [var entry, ..])
+        {
+            Table.Advance(cursor, work, work.Next);
+            return;
+        }
+
+        FailureHistory failures = work.Failures;
+        ReadOnlyMemory<byte> payload = entry.Events[work.Next.Index];
+        string reason = failures.IsSkipRequested ? $"An operator skipped the event. {failures.Error}".TrimEnd() : CrashReason;
+        StoredDeadLetter letter = new(Subscription, work.Next, failures.Attempts + failures.Crashes, reason, entry.Context, payload)
+        {
+            // Describing the event runs the code of its type, which can be the cause of the crashes.
+            PayloadText = failures.MustRunAlone ? "" : Context.Serializer.Describe(payload),
+        };
+        long limit = failures.IsSkipRequested ? long.MaxValue : Context.Options.MaxDeadLetters;
+        if (!await TryDeadLetterAsync(work, letter, limit, _link.Deferrals + 1).ConfigureAwait(false))
+            await DeferAsync(work, $"{CrashReason} Skip it, or rewind the subscription to retry it.").ConfigureAwait(false);
     }
 
     /// <summary>Returns false if there are too many dead letters, or if the subscription has ended and its cursor is about to.</summary>
-    private async Task<bool> TryStoreDeadLetterAsync(DeliveredEvent item, string reason, CancellationToken token)
+    private async Task<bool> TryDeadLetterAsync(CursorWork work, StoredDeadLetter letter, long limit, int tries)
     {
-        if (!await partition.Subscriptions.ExistsAsync(Subscription, token).ConfigureAwait(false))
+        if (!await Context.RetryAsync("store a dead letter", TryStoreAsync, token).ConfigureAwait(false))
             return false;
-        if (await context.Store.DeadLetters.CountAsync(default, token).ConfigureAwait(false) >= context.Options.MaxDeadLetters)
-        {
-            if (ProviderContext.ShouldLog(_attempts - context.Options.MaxAttempts + 1))
-                context.Logger.DeadLettersFull(Subscription.Consumer, Subscription.Stream, context.Name, reason);
-            return false;
-        }
-
-        StoredDeadLetter letter = new(Subscription, item.Position, _attempts, reason, item.Context, item.Payload);
-        await context.Store.AddDeadLetterAsync(letter, token).ConfigureAwait(false);
+        Context.Logger.DeadLettered(Subscription.Stream, Subscription.Consumer, letter.Error);
+        Context.Telemetry.OnDeadLettered();
+        Table.Skip(cursor, work, letter.Position);
+        _link.StartNewDelivery();
+        await FlushAsync().ConfigureAwait(false);
         return true;
+
+        async Task<bool> TryStoreAsync()
+        {
+            if (!await partition.Store.Subscriptions.ExistsAsync(Subscription, token).ConfigureAwait(false))
+                return false;
+            if (await Context.Store.DeadLetters.CountAsync(default, token).ConfigureAwait(false) >= limit)
+            {
+                if (ProviderContext.ShouldLog(tries))
+                    Context.Logger.DeadLettersFull(Subscription.Consumer, Subscription.Stream, Context.Name, letter.Error);
+                return false;
+            }
+
+            await Context.Store.AddDeadLetterAsync(letter, token).ConfigureAwait(false);
+            return true;
+        }
     }
 
-    private async Task OnDeadLetteredAsync(CursorWork work, DeliveredEvent item, string reason, CancellationToken token)
+    /// <summary>Reports a dead letter to the consumer. The dead letter is the record, so this call is not repeated.</summary>
+    private async Task NotifyAsync(CursorWork work, StoredDeadLetter letter)
     {
-        context.Logger.DeadLettered(Subscription.Stream, Subscription.Consumer, reason);
-        context.Telemetry.OnDeadLettered();
-        table.Advance(cursor, work, item.Position.Next());
         StreamEventDeliveryFailureException notice = new(
-            $"Event {item.Position.ToToken()} of stream {Subscription.Stream} became a dead letter after {_attempts} attempts: {reason}");
-        _attempts = 0;
-        _deliveryId++;
-
-        // The dead letter is the record, so this call is not repeated.
-        await CallAsync(work, [], notice, token).ConfigureAwait(false);
-        _deliveryId++;
+            $"Event {letter.Position.ToToken()} of stream {Subscription.Stream} became a dead letter after {letter.Attempts} attempts: " +
+            letter.Error);
+        await _link.CallAsync(work, [], notice, token).ConfigureAwait(false);
+        Table.SetCall(cursor, null);
+        _link.StartNewDelivery();
     }
+
+    private Task DeferAsync(CursorWork work, string? reason)
+    {
+        if (reason is not null)
+            Table.RecordDelay(cursor, reason);
+        return WaitAsync(work, ProviderContext.BackoffAfter(++_link.Deferrals));
+    }
+
+    private Task FlushAsync() => partition.Checkpoints.FlushAsync(partition.Checkpoints.Next, token);
 
     /// <summary>Waits for a time, or until the cursor is rewound or removed.</summary>
-    private async Task WaitAsync(CursorWork work, TimeSpan delay, TimeProvider time, CancellationToken token) =>
-        await table.WhenVoided(cursor, work).WaitAsync(delay, time, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task WaitAsync(CursorWork work, TimeSpan delay)
+    {
+        ReleasePermit();
+        await Table.WhenVoided(cursor, work).WaitAsync(delay, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>A grain that resumes from a token in each activation must not shorten its delays, so only a reset ends the wait.</summary>
+    private async Task WaitForRetryAsync(TimeSpan delay)
+    {
+        ReleasePermit();
+        await Table.WhenReset(cursor).WaitAsync(delay, Context.Time, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void ReleasePermit()
+    {
+        _permit?.Release();
+        _permit = null;
+    }
 }

@@ -6,50 +6,50 @@ namespace Grid.DurableStreams.Delivery;
 
 /// <summary>Tracks which subscriptions of a partition have undelivered events. It does no I/O. Thread-safe.</summary>
 /// <remarks>
-/// A cursor that falls behind keeps only the IDs of its entries, so a slow consumer neither stops the reader nor fills the cache. An idle
+/// A stream that falls behind keeps only the IDs of its entries, once for all its subscriptions, so no consumer stops the reader. An idle
 /// stream takes no memory, apart from its explicit subscriptions.
 /// </remarks>
 internal sealed class CursorTable
 {
-    /// <summary>A checkpoint lists about this many cursors. If there are more, it lowers its watermark instead.</summary>
-    public const int MaxStoredCursors = 256;
-
     public const int MaxDeliveryEvents = 500;
-
-    private const int MaxQueuedEntries = 1_000_000;
-    private const long MaxCachedBytes = 8 << 20;
-    private const long MaxCachedBytesPerCursor = 1 << 20;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<Guid, Cursor> _cursors = [];
+    private readonly Dictionary<StreamId, StreamBacklog> _backlogs = [];
     private readonly Dictionary<StreamId, Dictionary<Guid, Subscription>> _explicit = [];
     private readonly Queue<Cursor> _new = new();
-    private readonly LogSegments _segments;
+    private readonly EntryCache _cache = new();
+    private readonly SkippedEvents _skipped;
+    private readonly StreamEntryId _suspectThrough;
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private StreamEntryId _watermark;
-    private long _queuedEntries;
-    private long _cachedBytes;
 
     /// <param name="options">The options.</param>
     /// <param name="checkpoint">The last checkpoint.</param>
     /// <param name="subscriptions">The explicit subscriptions, which were read after the checkpoint.</param>
     public CursorTable(DurableStreamOptions options, Checkpoint checkpoint, IEnumerable<Subscription> subscriptions)
     {
-        _segments = new LogSegments(options, checkpoint);
-        _watermark = checkpoint.Watermark;
+        Segments = new LogSegments(options, checkpoint);
         ReadThrough = checkpoint.Watermark;
+        _skipped = new SkippedEvents(checkpoint.Details?.Skipped ?? []);
+        _suspectThrough = checkpoint.Details?.SuspectThrough ?? default;
         foreach (Subscription subscription in subscriptions)
             Subscribe(subscription);
-        foreach ((Subscription subscription, EventPosition next, StreamEntryId rewoundAt) in checkpoint.Cursors)
-            Rewind(subscription, next, rewoundAt);
+        foreach ((StoredCursor stored, CursorDetails details) in checkpoint.DetailedCursors)
+        {
+            if (Rewind(stored.Subscription, stored.Next, stored.RewoundAt) is not { } cursor)
+                continue;
+            cursor.Lag = details.Lag;
+            cursor.Failures = details.Failures;
+            cursor.Backlog.RecoveredBytes = details.StreamBytes;
+        }
+
         _changed.SetResult();
     }
 
     /// <summary>The last entry that has been applied. Only the reader changes it.</summary>
     public StreamEntryId ReadThrough { get; private set; }
 
-    /// <summary>Whether the reader must wait. The backlog limit normally comes first, unless many subscriptions of a stream are stuck.</summary>
-    public bool IsFull => Volatile.Read(ref _queuedEntries) >= MaxQueuedEntries;
+    public LogSegments Segments { get; }
 
     /// <summary>Applies the next entry of the log.</summary>
     /// <param name="id">The entry's ID.</param>
@@ -58,31 +58,26 @@ internal sealed class CursorTable
     /// <param name="implicitSubscribers">The implicit subscriptions of its stream, if it has events.</param>
     public void Apply(StreamEntryId id, LogEntry entry, int bytes, Subscription[] implicitSubscribers)
     {
-        QueuedEntry queued = new(id, entry.Events.Length, bytes, entry);
         lock (_lock)
         {
             ReadThrough = id;
-            _segments.Add(id, bytes, queued.Events);
+            Segments.Add(id, bytes, entry.Events.Length);
             _changed.TrySetResult();
-            switch (entry)
+            if (entry.Events.Length == 0)
             {
-                case { Kind: LogEntryKind.Events, Events.Length: > 0 }:
-                    Broadcast(entry.Stream, queued, implicitSubscribers);
-                    break;
-                case { Kind: LogEntryKind.Replay, Subscription: { } target }:
-                    if ((Array.Find(implicitSubscribers, current => current.Id == target.Id) ?? Resolve(target)) is { } subscription)
-                        Enqueue(CursorOf(subscription, EventPosition.At(id)), queued);
-                    break;
-                case { Kind: LogEntryKind.Subscribe, Subscription: { } added }:
-                    Subscribe(added);
-                    break;
-                case { Kind: LogEntryKind.Unsubscribe, Subscription: { } removed }:
-                    Unsubscribe(removed);
-                    break;
-                case { Kind: LogEntryKind.Rewind, Subscription: { } rewound }:
-                    Rewind(rewound, entry.Start, id);
-                    break;
+                ApplyChange(id, entry);
+                return;
             }
+
+            if (entry.Subscription is not { } target)
+                OpenCursors(entry.Stream, id, implicitSubscribers);
+            else if (Resolve(target) is { } subscription)
+                CursorOf(subscription, EventPosition.At(id));
+            if (!_backlogs.TryGetValue(entry.Stream, out StreamBacklog? backlog))
+                return;
+            QueuedEntry queued = new(id, entry, bytes);
+            _cache.Add(queued, entry);
+            backlog.Add(queued);
         }
     }
 
@@ -94,35 +89,43 @@ internal sealed class CursorTable
     }
 
     /// <summary>Returns the next step of a cursor. If there is none, it removes the cursor, and the pump must end.</summary>
-    public CursorWork? TakeWork(Cursor cursor)
+    /// <param name="cursor">The cursor.</param>
+    /// <param name="siloCrashes">The current <see cref="SiloWatch.Crashes"/>.</param>
+    public CursorWork? TakeWork(Cursor cursor, int siloCrashes)
     {
         lock (_lock)
         {
-            if (cursor is { ScanThrough: null, HasGap: false, Entries.Count: 0 })
+            if (!cursor.HasWork)
             {
-                if (_cursors.GetValueOrDefault(cursor.Subscription.Id) == cursor)
-                    _cursors.Remove(cursor.Subscription.Id);
+                Remove(cursor);
                 return null;
             }
 
-            QueuedEntry[] entries = cursor.ScanThrough is null ? NextEntries(cursor) : [];
-            return new CursorWork(cursor.Generation, cursor.Next, cursor.ScanThrough, entries, cursor.HasGap, ReadThrough, cursor.RewoundAt);
+            if (cursor.Call is { } call && call.SiloCrashes != siloCrashes)
+            {
+                cursor.Failures = cursor.Failures.AfterCrash(call.First, call.End);
+                cursor.Call = null;
+            }
+
+            return new CursorWork(cursor, ReadThrough)
+            {
+                Skipped = cursor.RewoundAt == default ? [] : _skipped.Of(cursor.Subscription.Id),
+                IsSuspect = cursor.Failures.Crashes > 0 || cursor.Next.Entry <= _suspectThrough,
+            };
         }
     }
 
     /// <summary>Puts the entries that a scan has found before those that were queued meanwhile.</summary>
-    public void CompleteScan(Cursor cursor, CursorWork work, ScanResult scan)
+    public void CompleteScan(Cursor cursor, CursorWork work, List<QueuedEntry> found, bool hasGap)
     {
         lock (_lock)
         {
             if (cursor.Generation != work.Generation)
                 return;
-            QueuedEntry[] entries = [.. scan.Entries, .. cursor.Entries];
-            Clear(cursor);
-            foreach (QueuedEntry entry in entries)
-                Enqueue(cursor, entry);
-            cursor.HasGap = scan.HasGap;
-            DropDelivered(cursor);
+            cursor.Backlog.Prepend(found, cursor);
+            cursor.ScanThrough = null;
+            cursor.HasGap = hasGap;
+            _changed.TrySetResult();
         }
     }
 
@@ -133,9 +136,75 @@ internal sealed class CursorTable
         {
             if (cursor.Generation != work.Generation)
                 return;
-            cursor.Next = next;
+            cursor.Backlog.Advance(cursor, next);
             cursor.HasGap = false;
-            DropDelivered(cursor);
+            cursor.Failures = cursor.Failures.AfterProgress(next);
+            _changed.TrySetResult();
+        }
+    }
+
+    /// <summary>Moves past an event that has been stored as a dead letter.</summary>
+    public void Skip(Cursor cursor, CursorWork work, EventPosition position)
+    {
+        lock (_lock)
+        {
+            _skipped.Add(new SkippedEvent(cursor.Subscription.Id, position));
+            cursor.Call = null;
+            cursor.Failures = cursor.Failures.AfterProgress(position.Next());
+            Advance(cursor, work, position.Next());
+        }
+    }
+
+    public void SetCall(Cursor cursor, OpenCall? call)
+    {
+        lock (_lock)
+        {
+            if (cursor.Call != call)
+                _changed.TrySetResult();
+            cursor.Call = call;
+        }
+    }
+
+    /// <summary>Counts a failed attempt, and returns the event's number of them.</summary>
+    public int RecordFailure(Cursor cursor, EventPosition position, string error)
+    {
+        lock (_lock)
+        {
+            cursor.Failures = cursor.Failures.AfterFailure(position, error);
+            _changed.TrySetResult();
+            return cursor.Failures.Attempts;
+        }
+    }
+
+    /// <summary>Records why a cursor waits, which costs no attempt.</summary>
+    public void RecordDelay(Cursor cursor, string reason)
+    {
+        lock (_lock)
+        {
+            FailureHistory failures = cursor.Failures.WithError(reason);
+            if (failures != cursor.Failures)
+                _changed.TrySetResult();
+            cursor.Failures = failures;
+        }
+    }
+
+    /// <summary>Removes a cursor with its undelivered events.</summary>
+    public void Remove(Cursor cursor)
+    {
+        lock (_lock)
+        {
+            if (cursor.IsRemoved)
+                return;
+            cursor.IsRemoved = true;
+            cursor.ResetFailures();
+            cursor.VoidWork();
+            _cursors.Remove(cursor.Subscription.Id);
+            cursor.Backlog.Cursors.Remove(cursor);
+            _changed.TrySetResult();
+            if (cursor.Backlog.Cursors.Count > 0)
+                return;
+            cursor.Backlog.DropDelivered();
+            _backlogs.Remove(cursor.Subscription.Stream);
         }
     }
 
@@ -146,7 +215,14 @@ internal sealed class CursorTable
             return cursor.WhenVoided(work.Generation);
     }
 
-    /// <summary>Returns a task that completes when the last checkpoint is out of date.</summary>
+    /// <summary>Returns a task that completes when the cursor's failures no longer count.</summary>
+    public Task WhenReset(Cursor cursor)
+    {
+        lock (_lock)
+            return cursor.WhenReset();
+    }
+
+    /// <summary>Returns a task that completes when the last snapshot is out of date.</summary>
     public Task WhenChanged()
     {
         lock (_lock)
@@ -159,94 +235,92 @@ internal sealed class CursorTable
             return Task.WhenAll(_cursors.Values.Select(static cursor => cursor.Pump));
     }
 
-    public void CheckRetention(DateTimeOffset now)
-    {
-        lock (_lock)
-        {
-            if (_segments.HasExpired(now))
-                _changed.TrySetResult();
-        }
-    }
-
-    /// <summary>Applies the retention, and describes the progress.</summary>
-    /// <returns>The checkpoint, and the bytes that were appended before the backlog.</returns>
-    public (Checkpoint Checkpoint, long DeliveredBytes) CreateCheckpoint(DateTimeOffset now)
+    /// <summary>Describes the progress. An unanswered call appears as crashed, because only a crash makes it the last record.</summary>
+    /// <param name="handoverCrashes">
+    /// For the last snapshot before a handover, the current <see cref="SiloWatch.Crashes"/>. Calls since the latest crash then cost nothing.
+    /// </param>
+    public TableSnapshot TakeSnapshot(int? handoverCrashes = null)
     {
         lock (_lock)
         {
             if (_changed.Task.IsCompleted)
                 _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Cursor[] cursors = [.. _cursors.Values.Where(HasWork).OrderBy(static cursor => cursor.First)];
-            _watermark = ChooseWatermark(cursors);
-            StreamEntryId firstNeeded = EventPosition.After(_watermark);
-            if (cursors is [var slowest, ..] && slowest.First.Entry < firstNeeded)
-                firstNeeded = slowest.First.Entry;
-            long deliveredBytes = _segments.Trim(firstNeeded, now);
-            Checkpoint checkpoint = new()
-            {
-                Watermark = _watermark,
-                Cursors = [.. cursors.TakeWhile(cursor => cursor.First.Entry <= _watermark).Select(ToStored)],
-                Trimmed = _segments.Trimmed,
-                Segments = [.. _segments.Retained],
-                PendingEvents = cursors.Sum(static cursor => cursor.PendingEvents),
-                OldestPendingMs = cursors is [var oldest, ..] ? OldestMsOf(oldest) : 0,
-            };
+            foreach (StreamBacklog backlog in _backlogs.Values)
+                backlog.DropDelivered();
             if (_cursors.Count == 0)
+            {
                 _cursors.TrimExcess();
-            return (checkpoint, deliveredBytes);
+                _backlogs.TrimExcess();
+            }
+
+            DetailedCursor[] cursors = [.. _cursors.Values.Where(static cursor => cursor.HasWork).Select(Describe)];
+            (LogMark trimmed, LogSegment[] segments) = Segments.ToStored();
+            return new TableSnapshot(ReadThrough, cursors, _skipped.RetainAfter(trimmed), trimmed, segments);
         }
 
-        static bool HasWork(Cursor cursor) => cursor is not { ScanThrough: null, HasGap: false, Entries.Count: 0 };
-
-        static StoredCursor ToStored(Cursor cursor) => new(cursor.Subscription, cursor.First, cursor.RewoundAt);
+        DetailedCursor Describe(Cursor cursor)
+        {
+            FailureHistory failures = cursor.Call is { } call && call.SiloCrashes != handoverCrashes
+                ? cursor.Failures.AfterCrash(call.First, call.End)
+                : cursor.Failures;
+            return new(new(cursor.Subscription, cursor.First, cursor.RewoundAt), new(cursor.Lag, cursor.Backlog.Bytes, failures));
+        }
     }
 
-    private static QueuedEntry[] NextEntries(Cursor cursor)
+    private void ApplyChange(StreamEntryId id, LogEntry entry)
     {
-        List<QueuedEntry> entries = new(Math.Min(cursor.Entries.Count, MaxDeliveryEvents));
-        int events = 0;
-        int bytes = 0;
-        int uncached = 0;
-        foreach (QueuedEntry entry in cursor.Entries)
+        switch (entry)
         {
-            entries.Add(entry);
-            events += entry.Events;
-            bytes += entry.Bytes;
-            uncached += entry.Cached is null ? 1 : 0;
-            if (events >= MaxDeliveryEvents || bytes >= LogEntry.MaxBytes || uncached == PartitionStore.PageEntries)
+            case { Skip: { } skip }:
+                RequestSkip(skip);
+                break;
+            case { Kind: LogEntryKind.Subscribe, Subscription: { } added }:
+                Subscribe(added);
+                break;
+            case { Kind: LogEntryKind.Unsubscribe, Subscription: { } removed }:
+                Unsubscribe(removed);
+                break;
+            case { Kind: LogEntryKind.Rewind, Subscription: { } rewound }:
+                if (Rewind(rewound, entry.Start, id) is { } cursor && !entry.KeepsFailures)
+                {
+                    cursor.ResetFailures();
+                    _skipped.Forget(rewound.Id);
+                }
+
                 break;
         }
-
-        return [.. entries];
     }
 
-    /// <summary>A cursor that starts at the oldest retained event has no time of its own.</summary>
-    private long OldestMsOf(Cursor cursor) =>
-        Math.Max((long)cursor.First.Milliseconds, _segments.Retained is [var first, ..] ? first.FirstMs : 0);
-
-    /// <summary>Returns the highest entry with few enough cursors behind it. It never decreases, because trimming follows it.</summary>
-    private StreamEntryId ChooseWatermark(Cursor[] sorted)
+    /// <summary>Replaces the cursor, because its pump may be waiting for a handler that never returns.</summary>
+    private void RequestSkip(SkippedEvent skip)
     {
-        if (sorted.Length <= MaxStoredCursors)
-            return ReadThrough;
-        StreamEntryId excluded = sorted[MaxStoredCursors].First.Entry;
-        StreamEntryId before = excluded.Sequence > 0 || excluded.Milliseconds == 0
-            ? excluded with { Sequence = Math.Max(excluded.Sequence, 1) - 1 }
-            : new StreamEntryId(excluded.Milliseconds - 1, long.MaxValue);
-        return before < _watermark ? _watermark : before > ReadThrough ? ReadThrough : before;
+        if (!_cursors.TryGetValue(skip.Subscription, out Cursor? old) || old.First > skip.Position)
+            return;
+        Cursor cursor = new(old.Subscription, old.Backlog, old.Next)
+        {
+            ScanThrough = old.ScanThrough,
+            HasGap = old.HasGap,
+            RewoundAt = old.RewoundAt,
+            Lag = old.Lag,
+            Failures = old.Failures.AfterSkipRequest(skip.Position),
+        };
+        old.Backlog.Cursors.Add(cursor);
+        Remove(old);
+        _cursors.Add(skip.Subscription, cursor);
+        _new.Enqueue(cursor);
     }
 
-    private void Broadcast(StreamId stream, QueuedEntry entry, Subscription[] implicitSubscribers)
+    private void OpenCursors(StreamId stream, StreamEntryId id, Subscription[] implicitSubscribers)
     {
-        var position = EventPosition.At(entry.Id);
+        var position = EventPosition.At(id);
         foreach (Subscription subscription in implicitSubscribers)
-            Enqueue(CursorOf(subscription, position), entry);
+            CursorOf(subscription, position);
         if (!_explicit.TryGetValue(stream, out Dictionary<Guid, Subscription>? subscriptions))
             return;
         foreach (Subscription subscription in subscriptions.Values)
         {
-            if (entry.Id > subscription.Since)
-                Enqueue(CursorOf(subscription, position), entry);
+            if (id > subscription.Since)
+                CursorOf(subscription, position);
         }
     }
 
@@ -262,23 +336,21 @@ internal sealed class CursorTable
                 _explicit.Remove(subscription.Stream);
         }
 
-        if (_cursors.Remove(subscription.Id, out Cursor? cursor))
-        {
-            Clear(cursor);
-            cursor.VoidWork();
-        }
+        if (_cursors.TryGetValue(subscription.Id, out Cursor? cursor))
+            Remove(cursor);
     }
 
-    private void Rewind(Subscription target, EventPosition start, StreamEntryId rewoundAt)
+    private Cursor? Rewind(Subscription target, EventPosition start, StreamEntryId rewoundAt)
     {
         if (Resolve(target) is not { } subscription)
-            return;
+            return null;
         Cursor cursor = CursorOf(subscription, start);
-        Clear(cursor);
         cursor.VoidWork();
         cursor.Next = start;
-        cursor.ScanThrough = ReadThrough;
+        cursor.HasGap = false;
+        cursor.ScanThrough = cursor.Backlog.FirstId ?? ReadThrough;
         cursor.RewoundAt = rewoundAt;
+        return cursor;
     }
 
     /// <summary>Returns the current form of a subscription, or null if it has ended.</summary>
@@ -288,40 +360,16 @@ internal sealed class CursorTable
     private Cursor CursorOf(Subscription subscription, EventPosition start)
     {
         ref Cursor? cursor = ref CollectionsMarshal.GetValueRefOrAddDefault(_cursors, subscription.Id, out _);
-        if (cursor is null)
-            _new.Enqueue(cursor = new Cursor(subscription, start));
+        if (cursor is not null)
+            return cursor;
+        StreamBacklog backlog = CollectionsMarshal.GetValueRefOrAddDefault(_backlogs, subscription.Stream, out _) ??= new StreamBacklog();
+        cursor = new Cursor(subscription, backlog, start);
+        backlog.Cursors.Add(cursor);
+        _new.Enqueue(cursor);
         return cursor;
     }
-
-    private void Enqueue(Cursor cursor, QueuedEntry entry)
-    {
-        if (_cachedBytes >= MaxCachedBytes || cursor.CachedBytes >= MaxCachedBytesPerCursor)
-            entry = entry with { Cached = null };
-        cursor.Entries.Enqueue(entry);
-        Account(cursor, entry, 1);
-    }
-
-    private void DropDelivered(Cursor cursor)
-    {
-        while (cursor.Entries.TryPeek(out QueuedEntry head) && head.End <= cursor.Next)
-            Account(cursor, cursor.Entries.Dequeue(), -1);
-        _changed.TrySetResult();
-    }
-
-    private void Clear(Cursor cursor)
-    {
-        while (cursor.Entries.TryDequeue(out QueuedEntry entry))
-            Account(cursor, entry, -1);
-        cursor.ScanThrough = null;
-        cursor.HasGap = false;
-    }
-
-    private void Account(Cursor cursor, QueuedEntry entry, int sign)
-    {
-        long cached = entry.Cached is null ? 0 : sign * entry.Bytes;
-        cursor.QueuedEvents += sign * entry.Events;
-        cursor.CachedBytes += cached;
-        _cachedBytes += cached;
-        _queuedEntries += sign;
-    }
 }
+
+/// <summary>The state of a <see cref="CursorTable"/> at one moment.</summary>
+internal sealed record TableSnapshot(
+    StreamEntryId ReadThrough, DetailedCursor[] Cursors, SkippedEvent[] Skipped, LogMark Trimmed, LogSegment[] Segments);

@@ -4,9 +4,6 @@ using Grid.DurableStreams.Storage;
 
 namespace Grid.DurableStreams.Delivery;
 
-/// <summary>The entries of a subscription in a range of the log, and whether the start of the range had been trimmed.</summary>
-internal sealed record ScanResult(List<QueuedEntry> Entries, bool HasGap);
-
 /// <summary>Finds earlier events for rewound and recovered cursors. One pass over the log serves all that wait. Thread-safe.</summary>
 internal sealed class LogScanner(ProviderContext context, PartitionStore partition, CancellationToken token)
 {
@@ -14,9 +11,10 @@ internal sealed class LogScanner(ProviderContext context, PartitionStore partiti
     private List<Request> _waiting = [];
     private bool _isRunning;
 
-    public Task<ScanResult> FindAsync(Subscription subscription, StreamEntryId first, StreamEntryId last)
+    /// <summary>Returns the entries of a stream in a range that includes the given one. Other callers share the list.</summary>
+    public Task<List<QueuedEntry>> FindAsync(StreamId stream, StreamEntryId first, StreamEntryId last)
     {
-        Request request = new(subscription, first, last);
+        Request request = new(stream, first, last);
         lock (_lock)
         {
             _waiting.Add(request);
@@ -47,42 +45,40 @@ internal sealed class LogScanner(ProviderContext context, PartitionStore partiti
 
     private async Task ScanAsync(List<Request> requests)
     {
-        requests.ForEach(static request => request.Found.Clear());
-        ILookup<StreamId, Request> byStream = requests.ToLookup(static request => request.Subscription.Stream);
+        var streams = requests.GroupBy(static request => request.Stream).ToDictionary(
+            static group => group.Key,
+            static group => new Search(group.Min(static request => request.First), group.Max(static request => request.Last)));
         StreamEntryId next = requests.Min(static request => request.First);
         StreamEntryId last = requests.Max(static request => request.Last);
-        while (next <= last && await partition.ReadPageAsync(next, last, token).ConfigureAwait(false) is [.., var end] page)
+        while (next <= last
+            && await partition.ReadPageAsync(next, last, PartitionStore.PageEntries, token).ConfigureAwait(false) is [.., var end] page)
         {
             foreach (GridStreamEntry<byte[]> stored in page)
             {
                 LogEntry entry = partition.Decode(stored);
-                foreach (Request request in byStream[entry.Stream])
-                    request.Offer(new QueuedEntry(stored.Id, entry.Events.Length, stored.Value.Length, Cached: null), entry.Subscription);
+                if (entry.Events.Length > 0 && streams.TryGetValue(entry.Stream, out Search? search))
+                    search.Offer(new QueuedEntry(stored.Id, entry, stored.Value.Length));
             }
 
             next = EventPosition.After(end.Id);
         }
 
-        // A trim that was decided before a rewind can run during the scan, so this check must come last.
-        StreamEntryId oldest = await partition.ReadFirstIdAsync(token).ConfigureAwait(false) ?? EventPosition.After(last);
         foreach (Request request in requests)
-        {
-            request.Found.RemoveAll(entry => entry.Id < oldest);
-            request.Done.SetResult(new ScanResult(request.Found, HasGap: request.First != default && request.First < oldest));
-        }
+            request.Done.SetResult(streams[request.Stream].Found);
     }
 
-    private sealed record Request(Subscription Subscription, StreamEntryId First, StreamEntryId Last)
+    private sealed record Request(StreamId Stream, StreamEntryId First, StreamEntryId Last)
+    {
+        public TaskCompletionSource<List<QueuedEntry>> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+
+    private sealed record Search(StreamEntryId First, StreamEntryId Last)
     {
         public List<QueuedEntry> Found { get; } = [];
 
-        public TaskCompletionSource<ScanResult> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        /// <param name="entry">An entry of the stream.</param>
-        /// <param name="target">The only subscription that it concerns, or null.</param>
-        public void Offer(QueuedEntry entry, Subscription? target)
+        public void Offer(QueuedEntry entry)
         {
-            if (entry.Events > 0 && entry.Id >= First && entry.Id <= Last && (target is null || target.Id == Subscription.Id))
+            if (entry.Id >= First && entry.Id <= Last)
                 Found.Add(entry);
         }
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Grid.DurableStreams.Provider;
 using Grid.DurableStreams.Storage;
 using Grid.DurableStreams.Telemetry;
@@ -10,17 +9,15 @@ namespace Grid.DurableStreams.Delivery;
 /// Silos can disagree about the assignment for a moment. That is safe: a claim fences the checkpoints of the previous owner, and consumers
 /// skip the events that they have handled.
 /// </remarks>
-internal sealed class PartitionBalancer(
-    ProviderContext context, SiloAddress self, IClusterMembershipService membership, Func<PartitionStore, ulong, PartitionOwner> createOwner)
+internal sealed class PartitionBalancer(ProviderContext context, SiloWatch silos, DeliveryServices services)
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The time that a living owner has to release a partition.</summary>
     private static readonly TimeSpan HandoverTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan HandoverPollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
-    private readonly string _self = self.ToParsableString();
+    private readonly string _self = silos.Self;
     private readonly CancellationTokenSource?[] _assigned = new CancellationTokenSource?[context.Partitions.Length];
     private readonly Task[] _runs = [.. context.Partitions.Select(static _ => Task.CompletedTask)];
 
@@ -32,7 +29,8 @@ internal sealed class PartitionBalancer(
     /// <summary>Runs until the token is canceled, and then hands over the partitions.</summary>
     public async Task RunAsync(CancellationToken token)
     {
-        await Task.WhenAll(RefreshAsync(token), FollowMembershipAsync(token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(RefreshAsync(token), silos.FollowAsync(OnMembershipChanged, token))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
             Assign([]);
         await Task.WhenAll(_runs).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -60,13 +58,10 @@ internal sealed class PartitionBalancer(
         }
     }
 
-    private async Task FollowMembershipAsync(CancellationToken token)
+    private void OnMembershipChanged()
     {
-        await foreach (ClusterMembershipSnapshot _ in membership.MembershipUpdates.WithCancellation(token).ConfigureAwait(false))
-        {
-            lock (_lock)
-                Rebalance();
-        }
+        lock (_lock)
+            Rebalance();
     }
 
     /// <summary>Adds this silo if it is missing, and removes dead ones. A silo that is removed by mistake adds itself again.</summary>
@@ -80,7 +75,8 @@ internal sealed class PartitionBalancer(
             await store.RegisterAsync(_self, context.Options.Durability, token).ConfigureAwait(false);
         }
 
-        string[] gone = Array.FindAll(registered, silo => silo != _self && !IsAlive(silo));
+        await services.Subscribers.SynchronizeAsync(store.GrainTypes, token).ConfigureAwait(false);
+        string[] gone = Array.FindAll(registered, silo => silo != _self && !silos.IsAlive(silo));
         await store.Silos.RemoveManyAsync(gone, default, token).ConfigureAwait(false);
         return registered;
     }
@@ -89,7 +85,7 @@ internal sealed class PartitionBalancer(
     {
         if (_registered is null)
             return;
-        HashSet<string> candidates = [.. _registered.Append(_self).Where(silo => StatusOf(silo) == SiloStatus.Active)];
+        HashSet<string> candidates = [.. _registered.Append(_self).Where(silo => silos.StatusOf(silo) == SiloStatus.Active)];
         if (!candidates.SetEquals(_candidates))
             Assign(candidates);
     }
@@ -123,27 +119,10 @@ internal sealed class PartitionBalancer(
 
         async Task OwnAsync()
         {
-            ulong claim = await ClaimAsync(partition, token).ConfigureAwait(false);
+            // Waiting for a living owner's last checkpoint avoids duplicates.
+            (ulong claim, bool wasReleased) = await silos.ClaimAsync(partition.Owner, HandoverTimeout, token).ConfigureAwait(false);
             context.Logger.PartitionClaimed(partition.Index, context.Name);
-            await createOwner(partition, claim).RunAsync(() => !_isAborted, token).ConfigureAwait(false);
+            await new PartitionOwner(services, partition, claim, wasReleased).RunAsync(() => !_isAborted, token).ConfigureAwait(false);
         }
     }
-
-    /// <summary>Claims a partition. Waiting for a living owner's last checkpoint avoids duplicates.</summary>
-    private async Task<ulong> ClaimAsync(PartitionStore partition, CancellationToken token)
-    {
-        long start = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            (string? owner, ulong previous) = await partition.ReadOwnerAsync(token).ConfigureAwait(false);
-            bool isFree = owner is null || owner == _self || !IsAlive(owner) || Stopwatch.GetElapsedTime(start) > HandoverTimeout;
-            if (isFree && await partition.TryClaimAsync(_self, previous, token).ConfigureAwait(false) is { } claim)
-                return claim;
-            await Task.Delay(HandoverPollInterval, token).ConfigureAwait(false);
-        }
-    }
-
-    private bool IsAlive(string silo) => StatusOf(silo) is not (SiloStatus.None or SiloStatus.Dead);
-
-    private SiloStatus StatusOf(string silo) => membership.CurrentSnapshot.GetSiloStatus(SiloAddress.FromParsableString(silo));
 }

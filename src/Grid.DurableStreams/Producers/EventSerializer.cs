@@ -1,4 +1,7 @@
 using System.Diagnostics;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Grid.DurableStreams.Storage;
 using Orleans.Serialization;
 
@@ -8,18 +11,43 @@ namespace Grid.DurableStreams.Producers;
 internal sealed class EventSerializer(Serializer serializer)
 {
     private const int MaxTraceStateLength = 512;
+    private const int MaxDescriptionLength = 16_000;
+
+    /// <summary>The tools that show a description escape it for their own output.</summary>
+    private static readonly JsonSerializerOptions Readable = new()
+    {
+        IncludeFields = true,
+        ReferenceHandler = ReferenceHandler.IgnoreCycles,
+        NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
 
     private readonly Serializer<object?> _events = serializer.GetSerializer<object?>();
+    private readonly Serializer<Dictionary<string, object>> _contexts = serializer.GetSerializer<Dictionary<string, object>>();
 
     /// <summary>Includes the event's type, so that a filter or a consumer of a base type can read it.</summary>
     public ReadOnlyMemory<byte> Serialize<T>(T item) => _events.SerializeToArray(item);
 
-    public T Deserialize<T>(ReadOnlyMemory<byte> payload) => _events.Deserialize(payload.Span) switch
+    public T Deserialize<T>(ReadOnlyMemory<byte> payload) => Read(_events, payload) switch
     {
         T item => item,
         null when default(T) is null => default!,
         var other => throw new InvalidCastException($"The event is {other?.GetType().FullName ?? "null"}, but the observer expects {typeof(T)}."),
     };
+
+    /// <summary>Returns an event as JSON for operators, whose tools lack its type, or an empty string if that fails.</summary>
+    public string Describe(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            string json = JsonSerializer.Serialize(Read(_events, payload), Readable);
+            return json.Length > MaxDescriptionLength ? $"{json[..MaxDescriptionLength]}…" : json;
+        }
+        catch (Exception error) when (error is not OutOfMemoryException)
+        {
+            return "";
+        }
+    }
 
     public EventContext? CaptureContext()
     {
@@ -43,7 +71,26 @@ internal sealed class EventSerializer(Serializer serializer)
     {
         if (context is not { RequestContext.IsEmpty: false })
             return;
-        foreach ((string key, object value) in serializer.Deserialize<Dictionary<string, object>>(context.RequestContext.Span)!)
-            RequestContext.Set(key, value);
+        foreach ((string key, object value) in Read(_contexts, context.RequestContext))
+        {
+            // An entry that is present has come with the call, and a call filter may have changed it.
+            if (RequestContext.Get(key) is null)
+                RequestContext.Set(key, value);
+        }
+    }
+
+    private static T Read<T>(Serializer<T> reader, ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            return reader.Deserialize(bytes.Span)!;
+        }
+        catch (Exception error)
+        {
+            throw new UnreadableEventException(error);
+        }
     }
 }
+
+/// <summary>This process cannot deserialize an event or its request context.</summary>
+internal sealed class UnreadableEventException(Exception cause) : Exception($"The event cannot be deserialized: {cause.Message}", cause);

@@ -1,14 +1,13 @@
-using System.Diagnostics;
 using Grid.Client;
 using Grid.DurableStreams.Provider;
 using Grid.DurableStreams.Storage;
 
 namespace Grid.DurableStreams.Producers;
 
-/// <summary>Appends to one partition in the order of the calls, and refuses events while its backlog is at the limit. Thread-safe.</summary>
+/// <summary>Appends to one partition in the order of the calls, and leaves out the events that it refuses. Thread-safe.</summary>
 /// <remarks>
-/// One batch is in flight, and later entries are coalesced into the next. Each reply has the backlog, so a process exceeds the limit by at
-/// most one batch.
+/// One batch is in flight, and later entries are coalesced into the next. Each reply shows whether the limits have changed, so an
+/// accepted batch needs no other request.
 /// </remarks>
 internal sealed class PartitionAppender(ProviderContext context, PartitionStore partition) : IThreadPoolWorkItem
 {
@@ -20,14 +19,15 @@ internal sealed class PartitionAppender(ProviderContext context, PartitionStore 
 
     private readonly Lock _lock = new();
     private readonly Queue<Batch> _queued = new();
+    private readonly BackPressure _pressure = new(context, partition);
     private Batch? _open;
     private long _queuedBytes;
     private bool _isSending;
-    private long _backlogBytes = long.MaxValue;
-    private long _backlogReadAt;
 
-    public Task AppendAsync(EncodedEntry entry)
+    /// <returns>A task that completes when the entry has been appended, or has its <see cref="PendingAppend.Refusal"/>.</returns>
+    public Task AppendAsync(PendingAppend append)
     {
+        EncodedEntry entry = append.Entry;
         lock (_lock)
         {
             if (_queuedBytes >= MaxQueuedBytes)
@@ -39,9 +39,8 @@ internal sealed class PartitionAppender(ProviderContext context, PartitionStore 
 
             if (_open is null || _open.Entries.Count == MaxBatchEntries || _open.Bytes >= LogEntry.MaxBytes)
                 _queued.Enqueue(_open = new Batch());
-            _open.Entries.Add(entry);
+            _open.Entries.Add(append);
             _open.Bytes += entry.Bytes.Length;
-            _open.Events += entry.Events;
             _queuedBytes += entry.Bytes.Length;
             if (!_isSending)
             {
@@ -53,12 +52,13 @@ internal sealed class PartitionAppender(ProviderContext context, PartitionStore 
         }
     }
 
-    public async Task AppendAsync(IGridTransaction transaction, EncodedEntry entry)
+    /// <summary>Adds an entry to a transaction at once, which keeps the order of calls. A refusal must fail the transaction.</summary>
+    public async Task AppendAsync(IGridTransaction transaction, PendingAppend append)
     {
-        await CheckBacklogAsync(BacklogMaxAge).ConfigureAwait(false);
-        partition.Append(transaction, entry);
-        lock (_lock)
-            _backlogBytes += entry.Bytes.Length;
+        partition.Append(transaction, append.Entry);
+        if (!_pressure.IsKnownToAccept(append.Stream, BacklogMaxAge))
+            await RefuseAsync([append]).ConfigureAwait(false);
+        _pressure.OnEnlisted(append.Entry.Bytes.Length);
     }
 
     void IThreadPoolWorkItem.Execute() => _ = SendAsync();
@@ -69,9 +69,16 @@ internal sealed class PartitionAppender(ProviderContext context, PartitionStore 
         {
             try
             {
-                await CheckBacklogAsync(TimeSpan.MaxValue).ConfigureAwait(false);
-                SetBacklog(await partition.AppendAsync([.. batch.Entries]).ConfigureAwait(false));
-                context.Telemetry.OnPublished(batch.Events);
+                if (!batch.Entries.TrueForAll(append => _pressure.IsKnownToAccept(append.Stream)))
+                    await RefuseAsync(batch.Entries).ConfigureAwait(false);
+                EncodedEntry[] entries = [.. batch.Entries.Where(static one => one.Refusal is null).Select(static one => one.Entry)];
+                if (entries.Length > 0)
+                {
+                    (long unreadBytes, long fullDigest) = await partition.AppendAsync(entries).ConfigureAwait(false);
+                    _pressure.OnAppended(unreadBytes, fullDigest);
+                    context.Telemetry.OnPublished(entries.Sum(static entry => entry.Events));
+                }
+
                 batch.Done.SetResult();
             }
             catch (Exception error)
@@ -93,45 +100,28 @@ internal sealed class PartitionAppender(ProviderContext context, PartitionStore 
         }
     }
 
-    /// <summary>Reads the backlog if it is unknown, too old or at the limit.</summary>
-    private async ValueTask CheckBacklogAsync(TimeSpan maxAge)
+    /// <summary>Reads the partition's load, and marks the entries that it has no capacity for.</summary>
+    private async Task RefuseAsync(List<PendingAppend> appends)
     {
-        long limit = context.Options.MaxBacklogBytes;
-        lock (_lock)
-        {
-            if (_backlogBytes < limit && Stopwatch.GetElapsedTime(_backlogReadAt) < maxAge)
-                return;
-        }
+        PartitionLoad load = await _pressure.ReadAsync().ConfigureAwait(false);
+        await Task.WhenAll(appends.Select(CheckAsync)).ConfigureAwait(false);
 
-        await context.CheckPartitionsAsync().ConfigureAwait(false);
-        long backlog = await partition.ReadBacklogBytesAsync().ConfigureAwait(false);
-        SetBacklog(backlog);
-        if (backlog >= limit)
-        {
-            throw new GridOverloadedException(
-                $"The event was not published, because partition {partition.Index} of durable streams '{context.Name}' has a backlog of " +
-                $"{backlog} bytes, and {nameof(DurableStreamOptions.MaxBacklogBytes)} is {limit}. Retry when its slowest subscriber " +
-                "has caught up, or raise the limit.");
-        }
-    }
-
-    private void SetBacklog(long bytes)
-    {
-        lock (_lock)
-        {
-            _backlogBytes = bytes;
-            _backlogReadAt = Stopwatch.GetTimestamp();
-        }
+        async Task CheckAsync(PendingAppend append) =>
+            append.Refusal = await _pressure.FindRefusalAsync(load, append.Stream, append.Source).ConfigureAwait(false);
     }
 
     private sealed class Batch
     {
-        public List<EncodedEntry> Entries { get; } = [];
+        public List<PendingAppend> Entries { get; } = [];
 
         public TaskCompletionSource Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public int Bytes { get; set; }
-
-        public int Events { get; set; }
     }
+}
+
+/// <summary>An entry to append, its stream, and the <see cref="CycleDetector.Source"/> of its producer.</summary>
+internal sealed record PendingAppend(EncodedEntry Entry, StreamId Stream, long? Source)
+{
+    public GridOverloadedException? Refusal { get; set; }
 }

@@ -22,8 +22,10 @@ internal sealed class Publisher(ProviderContext context)
         {
             LogEntry entry = new(LogEntryKind.Events, stream) { Context = context.Serializer.CaptureContext(), Events = events };
             PartitionAppender appender = _appenders[context.PartitionOf(stream).Index];
-            Task append = transaction is null ? appender.AppendAsync(entry.Encode()) : appender.AppendAsync(transaction, entry.Encode());
-            await append.ConfigureAwait(false);
+            PendingAppend append = new(entry.Encode(), stream, CycleDetector.Source);
+            await (transaction is null ? appender.AppendAsync(append) : appender.AppendAsync(transaction, append)).ConfigureAwait(false);
+            if (append.Refusal is not null)
+                throw append.Refusal;
         }
         catch (Exception error)
         {

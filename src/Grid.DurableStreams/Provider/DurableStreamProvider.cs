@@ -4,7 +4,6 @@ using Grid.DurableStreams.Delivery;
 using Grid.DurableStreams.Producers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
-using Orleans.Metadata;
 using Orleans.Streams;
 using Orleans.Streams.Core;
 using Orleans.Streams.Filtering;
@@ -33,13 +32,10 @@ internal sealed class DurableStreamProvider : IStreamProvider, IStreamSubscripti
         Subscriber = new Subscriber(Context, isSilo ? services.GetRequiredService<IGrainContextAccessor>() : null, implicitSubscribers, _clients);
         if (!isSilo)
             return;
-        GrainBindingsResolver grainTypes = services.GetRequiredService<GrainBindingsResolver>();
-        ConsumerCalls calls = new(Context, grains, grainTypes, services.GetKeyedService<IStreamFilter>(name));
-        _balancer = new PartitionBalancer(
-            Context,
-            services.GetRequiredService<ILocalSiloDetails>().SiloAddress,
-            services.GetRequiredService<IClusterMembershipService>(),
-            (partition, claim) => new PartitionOwner(Context, partition, claim, implicitSubscribers, calls));
+        ConsumerCalls calls = new(Context, grains, services.GetKeyedService<IStreamFilter>(name));
+        SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        SiloWatch silos = new(self, services.GetRequiredService<IClusterMembershipService>());
+        _balancer = new PartitionBalancer(Context, silos, new DeliveryServices(Context, implicitSubscribers, calls, silos));
     }
 
     public string Name => Context.Name;
@@ -85,7 +81,7 @@ internal sealed class DurableStreamProvider : IStreamProvider, IStreamSubscripti
         _stopping.Cancel();
     }
 
-    private static IGrid GridOf(IServiceProvider services, string name, bool isSilo) => isSilo
+    public static IGrid GridOf(IServiceProvider services, string name, bool isSilo) => isSilo
         ? services.GetService<IGrid>()
             ?? throw new OrleansConfigurationException($"Durable streams '{name}' need a grid. Call AddGrid() or AddSeparateGridClient().")
         : services.GetRequiredService<IClusterClient>().GetGrid();

@@ -5,6 +5,7 @@ using Grid.DurableStreams.Storage;
 using Grid.DurableStreams.Telemetry;
 using Grid.Formats;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
 
@@ -24,10 +25,12 @@ internal sealed class ProviderContext
 
     private static readonly Backoff Backoff = Backoff.FromMilliseconds(20, 2000);
 
+    private readonly CancellationToken _hostStopping;
     private volatile bool _arePartitionsChecked;
 
     public ProviderContext(IServiceProvider services, IGrid grid, string name, DurableStreamOptions options)
     {
+        _hostStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
         Name = name;
         Options = options;
         Time = grid.TimeProvider;
@@ -53,6 +56,9 @@ internal sealed class ProviderContext
     public StreamTelemetry Telemetry { get; }
 
     public ILogger Logger { get; }
+
+    /// <summary>Whether the host is shutting down, which can make any handler fail.</summary>
+    public bool IsStopping => _hostStopping.IsCancellationRequested;
 
     /// <summary>Returns the delay after consecutive failures of I/O.</summary>
     public static TimeSpan BackoffAfter(int failures) => Backoff.GetDelay(failures, Random.Shared.NextDouble());

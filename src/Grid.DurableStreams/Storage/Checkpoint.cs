@@ -11,7 +11,7 @@ internal sealed record Checkpoint
     /// <summary>The subscriptions that are behind the watermark.</summary>
     public StoredCursor[] Cursors { get; init; } = [];
 
-    /// <summary>The last entry that has been removed from the log, and the totals up to it.</summary>
+    /// <summary>An entry up to which the log is empty, and the totals up to it.</summary>
     public LogMark Trimmed { get; init; }
 
     /// <summary>The retained entries that an owner has read.</summary>
@@ -26,6 +26,18 @@ internal sealed record Checkpoint
     /// <summary>The last entry that an owner has read, and the totals up to it.</summary>
     public LogMark Read => Segments is [.., var last] ? last.End : Trimmed;
 
+    /// <summary>The details, or null if version 0.4.0 has stored the checkpoint.</summary>
+    public CheckpointDetails? Details { get; init; }
+
+    /// <inheritdoc cref="CheckpointDetails.UnmarkedThrough"/>
+    public StreamEntryId UnmarkedThrough => Details?.UnmarkedThrough ?? Trimmed.Entry;
+
+    public IEnumerable<DetailedCursor> DetailedCursors => Cursors.Select((cursor, index) => new DetailedCursor(
+        cursor, index < Details?.Cursors.Length ? Details.Cursors[index] : new CursorDetails(Lag: 1, StreamBytes: 0, FailureHistory.None)));
+
+    /// <summary>The bytes that were appended up to the last segment that the watermark covers.</summary>
+    public long CoveredBytes => Segments.Select(static segment => segment.End).LastOrDefault(end => end.Entry <= Watermark, Trimmed).Bytes;
+
     public static Checkpoint Decode(GridValue<byte[]> stored) =>
         stored.TryGet(out byte[]? bytes) ? RecordFormat.Decode(bytes, ReadFrom) : new Checkpoint();
 
@@ -39,6 +51,7 @@ internal sealed record Checkpoint
         Segments = reader.ReadList(static reader => new LogSegment(reader.Read7BitEncodedInt64(), ReadMark(reader))),
         PendingEvents = reader.Read7BitEncodedInt64(),
         OldestPendingMs = reader.Read7BitEncodedInt64(),
+        Details = reader.HasMore() ? CheckpointDetails.Read(reader) : null,
     };
 
     private static LogMark ReadMark(BinaryReader reader) =>
@@ -61,6 +74,7 @@ internal sealed record Checkpoint
         });
         writer.Write7BitEncodedInt64(checkpoint.PendingEvents);
         writer.Write7BitEncodedInt64(checkpoint.OldestPendingMs);
+        checkpoint.Details?.Write(writer);
     }
 
     private static void WriteMark(BinaryWriter writer, LogMark mark)
@@ -73,6 +87,14 @@ internal sealed record Checkpoint
 
 /// <summary>A subscription, its first undelivered position, and the entry that last rewound it.</summary>
 internal readonly record struct StoredCursor(Subscription Subscription, EventPosition Next, StreamEntryId RewoundAt);
+
+internal readonly record struct DetailedCursor(StoredCursor Stored, CursorDetails Details);
+
+/// <summary>A checkpoint, and the changes that are stored in the same step.</summary>
+internal sealed record CheckpointWrite(Checkpoint Checkpoint, FullStreams Full, TrimPlan? Trim)
+{
+    public byte[] Encoded { get; } = Checkpoint.Encode();
+}
 
 /// <summary>An entry, and the bytes and events that were ever appended to the log up to and including it.</summary>
 internal readonly record struct LogMark(StreamEntryId Entry, long Bytes, long Events);

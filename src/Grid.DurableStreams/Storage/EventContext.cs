@@ -10,6 +10,9 @@ namespace Grid.DurableStreams.Storage;
 internal sealed record EventContext(
     [property: Id(0)] string TraceParent, [property: Id(1)] string TraceState, [property: Id(2)] ReadOnlyMemory<byte> RequestContext)
 {
+    public static bool HaveSameRequestContext(EventContext? left, EventContext? right) =>
+        (left?.RequestContext ?? default).Span.SequenceEqual((right?.RequestContext ?? default).Span);
+
     public static EventContext? Read(BinaryReader reader) =>
         reader.ReadBoolean() ? new EventContext(reader.ReadString(), reader.ReadString(), reader.ReadSlice()) : null;
 

@@ -20,6 +20,8 @@ internal readonly record struct EventPosition(
 
     public StreamEntryId Entry => new(Milliseconds, Sequence);
 
+    public DateTimeOffset Time => DateTimeOffset.FromUnixTimeMilliseconds((long)Milliseconds);
+
     public static bool operator <(EventPosition left, EventPosition right) => left.CompareTo(right) < 0;
 
     public static bool operator >(EventPosition left, EventPosition right) => left.CompareTo(right) > 0;

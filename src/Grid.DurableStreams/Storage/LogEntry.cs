@@ -28,6 +28,12 @@ internal sealed record LogEntry(LogEntryKind Kind, StreamId Stream)
 
     public EventPosition Start { get; init; }
 
+    /// <summary>Whether a rewind keeps the attempts and leaves out dead letters, because a delivery or an activation has made it.</summary>
+    public bool KeepsFailures { get; init; }
+
+    /// <summary>An operator's request to make an event a dead letter. Its entry has no events, so version 0.4.0 ignores it.</summary>
+    public SkippedEvent? Skip { get; init; }
+
     public EventContext? Context { get; init; }
 
     /// <summary>The serialized events.</summary>
@@ -65,6 +71,10 @@ internal sealed record LogEntry(LogEntryKind Kind, StreamId Stream)
             Start = kind == LogEntryKind.Rewind ? reader.ReadPosition() : default,
             Context = EventContext.Read(reader),
             Events = reader.ReadList(RecordFormat.ReadSlice),
+            KeepsFailures = kind == LogEntryKind.Rewind && reader.HasMore() && reader.ReadBoolean(),
+            Skip = kind == LogEntryKind.Events && reader.HasMore() && reader.ReadBoolean()
+                ? new SkippedEvent(reader.ReadGuid(), reader.ReadPosition())
+                : null,
         };
     }
 
@@ -79,6 +89,12 @@ internal sealed record LogEntry(LogEntryKind Kind, StreamId Stream)
             writer.WritePosition(entry.Start);
         EventContext.Write(writer, entry.Context);
         writer.WriteList(entry.Events, static (writer, payload) => writer.WriteBytes(payload.Span));
+        if (entry.KeepsFailures || entry.Skip is not null)
+            writer.Write(true);
+        if (entry.Skip is not { } skip)
+            return;
+        writer.WriteGuid(skip.Subscription);
+        writer.WritePosition(skip.Position);
     }
 }
 

@@ -1,4 +1,3 @@
-using System.Text;
 using Grid.Client;
 
 namespace Grid.DurableStreams.Storage;
@@ -14,11 +13,13 @@ internal sealed class PartitionStore
     private const string EventsField = "events";
     private const string DeliveredField = "delivered";
     private const string ReadsField = "reads";
+    private const string FullField = "full";
+    private const string ClaimField = "claim";
 
     private readonly IKeyspace<string, byte[]> _values;
     private readonly GridStream<byte[]> _log;
     private readonly GridHash<string, long> _counters;
-    private readonly string _ownerKey;
+    private readonly string _fullKey;
     private readonly string _checkpointKey;
 
     public PartitionStore(IKeyspace keyspace, IKeyspace<string, byte[]> values, string provider, int index)
@@ -28,14 +29,22 @@ internal sealed class PartitionStore
         _values = values;
         _log = keyspace.GetStream<byte[]>($"{tag}:log");
         _counters = keyspace.GetHash<string, long>($"{tag}:counters");
-        _ownerKey = $"{tag}:owner";
+        _fullKey = $"{tag}:full";
         _checkpointKey = $"{tag}:checkpoint";
         Subscriptions = new SubscriptionStore(keyspace, tag, this);
+        TrimMarks = new TrimMarks(keyspace, tag, this);
+        Owner = new ClaimKey(values, $"{tag}:owner", _log);
     }
 
     public int Index { get; }
 
     public SubscriptionStore Subscriptions { get; }
+
+    public TrimMarks TrimMarks { get; }
+
+    public ClaimKey Owner { get; }
+
+    public GridBatch StartDrainingBatch() => DrainingBatch.Start(_log);
 
     /// <summary>Adds appends to a batch.</summary>
     /// <returns>The ID of the last entry.</returns>
@@ -63,14 +72,15 @@ internal sealed class PartitionStore
     }
 
     /// <summary>Appends entries.</summary>
-    /// <returns>The backlog in bytes, including the entries.</returns>
-    public async Task<long> AppendAsync(EncodedEntry[] entries)
+    /// <returns>The unread bytes, including the entries, and the digest of the full streams.</returns>
+    public async Task<(long UnreadBytes, long FullDigest)> AppendAsync(EncodedEntry[] entries)
     {
         GridBatch batch = new();
         Append(batch, entries);
         GridBatchValue<GridValue<long>[]> counters = batch.Add(_counters, ReadCounters);
         await batch.ExecuteAsync().ConfigureAwait(false);
-        return new Counters(counters.Value).BacklogBytes;
+        Counters after = new(counters.Value);
+        return (after.UnreadBytes, after.FullDigest);
     }
 
     /// <summary>Makes the IDs of later entries start in the next millisecond, unless they already do.</summary>
@@ -90,7 +100,23 @@ internal sealed class PartitionStore
         }
     }
 
-    public async Task<long> ReadBacklogBytesAsync() => new Counters(await ReadCounters(_counters).ConfigureAwait(false)).BacklogBytes;
+    /// <param name="known">The full streams of an earlier reading, which are reused if they are current.</param>
+    public async Task<PartitionLoad> ReadLoadAsync(FullStreams known)
+    {
+        Task<(string? Silo, ulong Claim)> reading = Owner.ReadAsync(default);
+        Task<GridValue<long>[]> counting = ReadCounters(_counters).AsTask();
+        await Task.WhenAll(reading, counting).ConfigureAwait(false);
+        Counters counters = new(await counting.ConfigureAwait(false));
+        (string? owner, ulong claim) = await reading.ConfigureAwait(false);
+
+        // An owner of version 0.4.0 never updates the set. It counts the whole backlog as unread instead.
+        if (counters.FullDigest == 0 || (owner is not null && claim != counters.Claim))
+            return new PartitionLoad(counters.UnreadBytes, FullStreams.None);
+        if (counters.FullDigest == known.Digest)
+            return new PartitionLoad(counters.UnreadBytes, known);
+        GridValue<byte[]> stored = await _values.GetAsync(_fullKey).ConfigureAwait(false);
+        return new PartitionLoad(counters.UnreadBytes, stored.TryGet(out byte[]? bytes) ? FullStreams.Decode(bytes) : FullStreams.None);
+    }
 
     /// <summary>Waits for entries, and returns a page of them that has the given durability.</summary>
     /// <remarks>
@@ -109,10 +135,10 @@ internal sealed class PartitionStore
         return page.Value;
     }
 
-    public ValueTask<GridStreamEntry<byte[]>[]> ReadPageAsync(StreamEntryId first, StreamEntryId last, CancellationToken token) =>
-        _log.RangeAsync(first, last, PageEntries, descending: false, default, token);
+    public ValueTask<GridStreamEntry<byte[]>[]> ReadPageAsync(StreamEntryId first, StreamEntryId last, int count, CancellationToken token) =>
+        _log.RangeAsync(first, last, count, descending: false, default, token);
 
-    /// <summary>Reads at most a page of entries by their IDs. An entry that has been removed is null.</summary>
+    /// <summary>Reads the entries of one call by their IDs. An entry that has been removed is null.</summary>
     public async Task<LogEntry?[]> ReadEntriesAsync(StreamEntryId[] ids, CancellationToken token)
     {
         GridBatch batch = new();
@@ -125,7 +151,8 @@ internal sealed class PartitionStore
     public async Task<StreamEntryId?> ReadFirstIdAsync(CancellationToken token) =>
         await _log.RangeAsync(count: 1, cancellationToken: token).ConfigureAwait(false) is [var first] ? first.Id : null;
 
-    public async Task<StreamEntryId> ReadLastIdAsync() => (await _log.GetInfoAsync().ConfigureAwait(false)).LastId;
+    public async Task<StreamEntryId> ReadLastIdAsync(CancellationToken token = default) =>
+        (await _log.GetInfoAsync(default, token).ConfigureAwait(false)).LastId;
 
     /// <exception cref="InvalidDataException">The entry is corrupt, or has a newer format.</exception>
     public LogEntry Decode(GridStreamEntry<byte[]> entry)
@@ -143,44 +170,31 @@ internal sealed class PartitionStore
         }
     }
 
-    /// <summary>Returns the silo that last claimed the partition and has not released it, and the version of its claim.</summary>
-    public async Task<(string? Silo, ulong Claim)> ReadOwnerAsync(CancellationToken token)
-    {
-        GridEntry<byte[]> owner = await _values.GetEntryAsync(_ownerKey, default, token).ConfigureAwait(false);
-        return owner.Found ? (Encoding.UTF8.GetString(owner.Value!), owner.Version) : (null, 0);
-    }
-
-    /// <summary>Replaces a claim, which rejects all later writes of its owner.</summary>
-    /// <returns>The new claim, or null if another silo was first.</returns>
-    public async Task<ulong?> TryClaimAsync(string silo, ulong previous, CancellationToken token)
-    {
-        GridBatch batch = DrainingBatch.Start(_log);
-        batch.RequireVersion(_values, _ownerKey, previous);
-        batch.Set(_values, _ownerKey, Encoding.UTF8.GetBytes(silo));
-        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
-        (string? owner, ulong claim) = await ReadOwnerAsync(token).ConfigureAwait(false);
-        return owner == silo ? claim : null;
-    }
-
     public async Task<Checkpoint> ReadCheckpointAsync(CancellationToken token) =>
         Checkpoint.Decode(await _values.GetAsync(_checkpointKey, default, token).ConfigureAwait(false));
 
     /// <summary>Stores a checkpoint and trims the log.</summary>
     /// <param name="claim">The owner's claim.</param>
-    /// <param name="checkpoint">The checkpoint.</param>
-    /// <param name="deliveredBytes">The bytes that were appended before the oldest entry that is still needed.</param>
+    /// <param name="write">The checkpoint and the entries to remove.</param>
     /// <param name="release">Whether to give up the claim.</param>
     /// <param name="token">Cancels the call.</param>
     /// <returns>False if the claim has been replaced.</returns>
-    public async Task<bool> TrySaveAsync(ulong claim, Checkpoint checkpoint, long deliveredBytes, bool release, CancellationToken token)
+    public async Task<bool> TrySaveAsync(ulong claim, CheckpointWrite write, bool release, CancellationToken token)
     {
-        GridBatch batch = DrainingBatch.Start(_log);
-        batch.RequireVersion(_values, _ownerKey, claim);
-        batch.Add(_log, log => log.TrimBeforeAsync(EventPosition.After(checkpoint.Trimmed.Entry)));
-        batch.Set(_values, _checkpointKey, checkpoint.Encode());
-        batch.Add(_counters, counters => counters.SetAsync(DeliveredField, deliveredBytes));
+        GridBatch batch = Owner.StartBatch(claim);
+        if (write.Trim is { } trim)
+        {
+            batch.Add(_log, log => log.TrimBeforeAsync(trim.Before));
+            batch.Add(_log, log => log.RemoveManyAsync(trim.Entries));
+            await TrimMarks.RaiseAsync(batch, trim.Ends, token).ConfigureAwait(false);
+        }
+
+        batch.Set(_values, _checkpointKey, write.Encoded);
+        batch.Set(_values, _fullKey, write.Full.Encode());
+        batch.Add(_counters, counters => counters.SetManyAsync(
+            [new(DeliveredField, write.Checkpoint.CoveredBytes), new(FullField, write.Full.Digest), new(ClaimField, (long)claim)]));
         if (release)
-            batch.Delete(_values, _ownerKey);
+            Owner.Release(batch);
         return (await batch.ExecuteAsync(default, token).ConfigureAwait(false)).Applied;
     }
 
@@ -197,8 +211,7 @@ internal sealed class PartitionStore
         Counters counters = new(values.Value);
         if (unread.Value.Length > 0 || (counters.Bytes == read.Bytes && counters.Events == read.Events))
             return;
-        GridBatch repair = new();
-        repair.RequireVersion(_values, _ownerKey, claim);
+        GridBatch repair = Owner.StartBatch(claim);
         Count(repair, read.Bytes - counters.Bytes, read.Events - counters.Events);
         await repair.ExecuteAsync(default, token).ConfigureAwait(false);
     }
@@ -220,11 +233,12 @@ internal sealed class PartitionStore
         else if (unread > 0 && await _log.ReadAsync(checkpoint.Read.Entry, 1, default, token).ConfigureAwait(false) is [var first])
             oldestMs = (long)first.Id.Milliseconds;
         TimeSpan age = TimeSpan.FromMilliseconds(Math.Max(0, nowMs - oldestMs));
-        return new DurableStreamStatus(unread + checkpoint.PendingEvents, age, DeadLetters: 0, counters.BacklogBytes);
+        long largest = checkpoint.DetailedCursors.Select(static cursor => cursor.Details.StreamBytes).DefaultIfEmpty().Max();
+        return new DurableStreamStatus(unread + checkpoint.PendingEvents, age, DeadLetters: 0, counters.UnreadBytes + largest);
     }
 
     private static ValueTask<GridValue<long>[]> ReadCounters(GridHash<string, long> counters) =>
-        counters.GetManyAsync([BytesField, EventsField, DeliveredField]);
+        counters.GetManyAsync([BytesField, EventsField, DeliveredField, FullField, ClaimField]);
 
     private void Count(GridBatch batch, long bytes, long events)
     {
@@ -238,6 +252,10 @@ internal sealed class PartitionStore
 
         public long Events => values[1].OrElse(0);
 
-        public long BacklogBytes => Math.Max(0, Bytes - values[2].OrElse(0));
+        public long FullDigest => values[3].OrElse(0);
+
+        public ulong Claim => (ulong)values[4].OrElse(0);
+
+        public long UnreadBytes => Math.Max(0, Bytes - values[2].OrElse(0));
     }
 }

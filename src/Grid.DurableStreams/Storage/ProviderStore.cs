@@ -9,6 +9,9 @@ internal sealed class ProviderStore
     private const int MaxNameLength = 100;
     private const string PartitionsField = "partitions";
     private const string DurabilityField = "durability";
+    private const string AwaitedField = "for";
+
+    private static readonly TimeSpan WaitLifetime = TimeSpan.FromMinutes(1);
 
     private readonly IKeyspace _keyspace;
     private readonly IKeyspace<string, byte[]> _values;
@@ -23,6 +26,8 @@ internal sealed class ProviderStore
         _settings = _keyspace.GetHash<string, int>($"{{{name}}}:settings");
         Silos = _keyspace.GetSet<string>($"{{{name}}}:silos");
         DeadLetters = _keyspace.GetStream<byte[]>($"{{{name}}}:dead");
+        GrainTypes = new GrainTypeStore(_keyspace.GetHash<string, byte[]>($"{{{name}}}:types"), DeadLetters);
+        Quarantine = new ClaimKey(_values, $"{{{name}}}:quarantine", DeadLetters);
     }
 
     public string Name { get; }
@@ -31,6 +36,11 @@ internal sealed class ProviderStore
     public GridSet<string> Silos { get; }
 
     public GridStream<byte[]> DeadLetters { get; }
+
+    public GrainTypeStore GrainTypes { get; }
+
+    /// <summary>The silo that is sending a call which may crash its consumer.</summary>
+    public ClaimKey Quarantine { get; }
 
     public static void ValidateName(string name)
     {
@@ -44,6 +54,9 @@ internal sealed class ProviderStore
 
     /// <summary>Returns the partition of a stream. Stored data depends on this function.</summary>
     public static int PartitionOf(StreamId stream, int partitions) => (int)(XxHash3.HashToUInt64(stream.FullKey.Span) % (ulong)partitions);
+
+    /// <summary>Returns the number that stands for a stream in quotas and trim marks. Stored data depends on this function.</summary>
+    public static long HashOf(StreamId stream) => (long)XxHash3.HashToUInt64(stream.FullKey.Span, seed: stream.Namespace.Length + 1);
 
     public PartitionStore GetPartition(int index) => new(_keyspace, _values, Name, index);
 
@@ -85,4 +98,18 @@ internal sealed class ProviderStore
         GridValue<int>[] values = await _settings.GetManyAsync([PartitionsField, DurabilityField], default, token).ConfigureAwait(false);
         return (values[0].OrElse(0), (Durability)values[1].OrElse((int)Durability.Replicated));
     }
+
+    /// <summary>Records for a short time that a handler of one stream needs to publish to another, which is full.</summary>
+    public async Task SetAwaitedAsync(long stream, long awaited)
+    {
+        GridBatch batch = DrainingBatch.Start(DeadLetters);
+        batch.Add(WaitOf(stream), wait => wait.SetAsync(AwaitedField, awaited));
+        batch.Add(WaitOf(stream), static wait => wait.ExpireAsync(WaitLifetime));
+        await batch.ExecuteAsync().ConfigureAwait(false);
+    }
+
+    public async Task<long?> GetAwaitedAsync(long stream) =>
+        (await WaitOf(stream).GetAsync(AwaitedField).ConfigureAwait(false)).TryGet(out long awaited) ? awaited : null;
+
+    private GridHash<string, long> WaitOf(long stream) => _keyspace.GetHash<string, long>($"{{{Name}}}:wait:{stream:x16}");
 }

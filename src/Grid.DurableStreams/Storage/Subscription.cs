@@ -1,14 +1,17 @@
+using System.IO.Hashing;
+using System.Text;
 using Grid.Client;
 
 namespace Grid.DurableStreams.Storage;
 
 /// <summary>A consumer's subscription to a stream. Only explicit subscriptions are kept in the subscription store.</summary>
-/// <param name="Id">A random UUID (version 4), or for an implicit subscription a hash (version 8).</param>
+/// <param name="Id">A random UUID (version 4 or 7), or for an implicit subscription a hash (version 8).</param>
 /// <param name="Stream">The stream.</param>
 /// <param name="Consumer">A grain or a client's observer. It has no key if the stream does not map to a grain of its type.</param>
 internal sealed record Subscription(Guid Id, StreamId Stream, GrainId Consumer)
 {
-    public const int ImplicitVersion = 8;
+    private const int ImplicitVersion = 8;
+    private const int ClientVersion = 7;
 
     public string? FilterData { get; init; }
 
@@ -16,6 +19,23 @@ internal sealed record Subscription(Guid Id, StreamId Stream, GrainId Consumer)
     public StreamEntryId Since { get; init; }
 
     public bool IsImplicit => Id.Version == ImplicitVersion;
+
+    /// <summary>Whether the consumer is a client that replies while its handler runs. A client of version 0.4.0 does not.</summary>
+    public bool AnswersWhileBusy => Id.Version == ClientVersion;
+
+    public static Subscription OfClient(StreamId stream, GrainId observer) => new(Guid.CreateVersion7(), stream, observer);
+
+    /// <summary>Returns an implicit subscription. Checkpoints and dead letters depend on how its ID is computed.</summary>
+    public static Subscription Implicit(string provider, StreamId stream, GrainId grain)
+    {
+        Span<byte> prefix = stackalloc byte[provider.Length];
+        Encoding.ASCII.GetBytes(provider, prefix);
+        ReadOnlySpan<byte> name = [.. prefix, 0, .. grain.Type.AsSpan(), 0, .. stream.Namespace.Span, 0, .. stream.Key.Span];
+        Span<byte> hash = stackalloc byte[16];
+        XxHash128.Hash(name, hash);
+        hash[6] = (byte)((hash[6] & 0x0F) | (ImplicitVersion << 4));
+        return new Subscription(new Guid(hash, bigEndian: true), stream, grain);
+    }
 
     public static Subscription Decode(byte[] bytes) => RecordFormat.Decode(bytes, Read);
 

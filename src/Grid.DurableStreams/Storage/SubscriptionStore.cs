@@ -21,20 +21,20 @@ internal sealed class SubscriptionStore(IKeyspace keyspace, string tag, Partitio
         batch.Add(IdsOf(subscription.Stream), ids => ids.AddAsync(subscription.Id));
         GridBatchValue<StreamEntryId> last = partition.Append(batch, LogEntry.For(LogEntryKind.Subscribe, subscription).Encode());
         if (start is { } position)
-            last = AppendRewind(batch, subscription, position);
+            last = partition.Append(batch, RewindOf(subscription, position, keepsFailures: false));
         await batch.ExecuteAsync().ConfigureAwait(false);
         return last.Value;
     }
 
     /// <summary>Moves an explicit or implicit subscription to a position.</summary>
     /// <returns>The ID of the log entry that does so.</returns>
-    public async Task<StreamEntryId> RewindAsync(Subscription subscription, EventPosition start)
-    {
-        GridBatch batch = new();
-        GridBatchValue<StreamEntryId> entry = AppendRewind(batch, subscription, start);
-        await batch.ExecuteAsync().ConfigureAwait(false);
-        return entry.Value;
-    }
+    public Task<StreamEntryId> RewindAsync(
+        Subscription subscription, EventPosition start, bool keepsFailures, CancellationToken token = default) =>
+        AppendAsync(RewindOf(subscription, start, keepsFailures), token);
+
+    /// <summary>Asks the owner to make an event a dead letter, unless the subscription has passed it.</summary>
+    public Task SkipAsync(Subscription subscription, EventPosition position, CancellationToken token) =>
+        AppendAsync(new LogEntry(LogEntryKind.Events, subscription.Stream) { Skip = new(subscription.Id, position) }.Encode(), token);
 
     /// <summary>Removes a subscription if it exists.</summary>
     public async Task RemoveAsync(Subscription subscription, CancellationToken token = default)
@@ -66,8 +66,17 @@ internal sealed class SubscriptionStore(IKeyspace keyspace, string tag, Partitio
         return all;
     }
 
-    private GridBatchValue<StreamEntryId> AppendRewind(GridBatch batch, Subscription subscription, EventPosition start) =>
-        partition.Append(batch, (LogEntry.For(LogEntryKind.Rewind, subscription) with { Start = start }).Encode());
+    private static EncodedEntry RewindOf(Subscription subscription, EventPosition start, bool keepsFailures) =>
+        (LogEntry.For(LogEntryKind.Rewind, subscription) with { Start = start, KeepsFailures = keepsFailures }).Encode();
+
+    /// <summary>Appends even to a full keyspace, whose backlog may drain only after the change.</summary>
+    private async Task<StreamEntryId> AppendAsync(EncodedEntry change, CancellationToken token)
+    {
+        GridBatch batch = partition.StartDrainingBatch();
+        GridBatchValue<StreamEntryId> entry = partition.Append(batch, change);
+        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+        return entry.Value;
+    }
 
     /// <summary>The key ends with the length of the namespace, which would otherwise be ambiguous.</summary>
     private GridSet<Guid> IdsOf(StreamId stream)

@@ -36,13 +36,14 @@ internal static class StreamCost
     /// <summary>The JIT compiles in the background for about this long after the load changes.</summary>
     private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(20);
 
-    /// <param name="arguments"><c>speed</c> and the providers to compare, or <c>many</c> and one provider.</param>
+    /// <param name="arguments"><c>speed</c> and the providers to compare, <c>stuck</c>, or <c>many</c> and one provider.</param>
     public static Task RunAsync(string[] arguments) => arguments switch
     {
         [] => MeasureSpeedAsync([Durable, Memory]),
         ["speed", .. [_, ..] providers] => MeasureSpeedAsync(providers),
+        ["stuck"] => MeasureStuckAsync(),
         ["many", string provider] => MeasureManyStreamsAsync(provider),
-        _ => Console.Error.WriteLineAsync($"Use 'speed PROVIDER...' or 'many PROVIDER', with {Durable}, {Memory} or {TunedMemory}."),
+        _ => Console.Error.WriteLineAsync($"Use 'speed PROVIDER...', 'stuck' or 'many PROVIDER', with {Durable}, {Memory} or {TunedMemory}."),
     };
 
     /// <summary>The rounds of the providers are interleaved. Run the tuned one alone, because its polling slows down the others.</summary>
@@ -69,6 +70,32 @@ internal static class StreamCost
 
         foreach (string provider in providers)
             await MeasureLatencyAsync(silos, provider);
+    }
+
+    /// <summary>Measures the healthy streams beside one more, whose subscriber is stuck in every other round.</summary>
+    private static async Task MeasureStuckAsync()
+    {
+        IHost[] silos = await StartAsync([Durable]);
+        await MeasureThroughputAsync(silos, Durable, batch: 1, WarmUpTime);
+        List<double> ratios = [];
+        for (int round = 0; round < Rounds; round++)
+            ratios.Add(await MeasureAsync(isStuck: true) / await MeasureAsync(isStuck: false));
+        double median = ratios.Order().ElementAt(Rounds / 2);
+        CacheHosts.Print($"With 1 of {Streams + 1} subscriptions stuck, the others keep {median:F2} of their rate.");
+
+        async Task<double> MeasureAsync(bool isStuck)
+        {
+            TaskCompletionSource release = new();
+            StreamSinkGrain.Stuck = isStuck ? release.Task : Task.CompletedTask;
+            Task<Round> round = MeasureThroughputAsync(silos, Durable, batch: 1, RoundTime);
+            await Task.WhenAll(Enumerable.Range(0, Producers / Streams).Select(async producer =>
+            {
+                while (!round.IsCompleted)
+                    await StreamOf(silos, Durable, key: -1, producer).OnNextAsync(new byte[PayloadBytes]);
+            }));
+            release.SetResult();
+            return (await round).PerSecond;
+        }
     }
 
     /// <summary>Measures from the first call until the last delivery.</summary>

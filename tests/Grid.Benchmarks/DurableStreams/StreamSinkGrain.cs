@@ -19,6 +19,9 @@ public sealed class StreamSinkGrain : Grain, IStreamSinkGrain, IStreamSubscripti
 
     internal static long Delivered => Volatile.Read(ref _delivered);
 
+    /// <summary>The grains with a negative key wait for this task, and count nothing.</summary>
+    internal static Task Stuck { get; set; } = Task.CompletedTask;
+
     /// <summary>The latencies in milliseconds.</summary>
     internal static ConcurrentQueue<double> Latencies { get; } = new();
 
@@ -26,7 +29,8 @@ public sealed class StreamSinkGrain : Grain, IStreamSinkGrain, IStreamSubscripti
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory)
     {
         Activations.Enqueue(GrainContext);
-        return handleFactory.Create<byte[]>().ResumeAsync(this);
+        StreamSubscriptionHandle<byte[]> handle = handleFactory.Create<byte[]>();
+        return this.GetPrimaryKeyLong() < 0 ? handle.ResumeAsync(static (_, _) => Stuck) : handle.ResumeAsync(this);
     }
 
     /// <inheritdoc/>

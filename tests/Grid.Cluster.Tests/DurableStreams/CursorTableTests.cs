@@ -9,9 +9,12 @@ namespace Grid.Cluster.Tests.DurableStreams;
 /// <summary>Runs the table against a model of the log, with random deliveries, checkpoints, trimming and crashes.</summary>
 public sealed class CursorTableTests
 {
+    /// <summary>Enough for about 240 cursors.</summary>
+    private const int MaxCursorBytes = 20_000;
+
     [Theory]
     [InlineData(5)]
-    [InlineData(4 * CursorTable.MaxStoredCursors)]
+    [InlineData(1000)]
     public void Every_event_is_delivered_in_order_and_none_is_trimmed_before(int streams)
     {
         for (int seed = 0; seed < 4; seed++)
@@ -27,6 +30,18 @@ public sealed class CursorTableTests
         Assert.All(silos, silo => Assert.InRange(owners.Count(owner => owner == silo), 4, 6));
     }
 
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(20, true)]
+    public void Many_backlogs_share_the_budget_of_their_partition(int streams, bool areFull)
+    {
+        DetailedCursor[] cursors = [.. Enumerable.Range(0, streams).Select(static key => new DetailedCursor(
+            new StoredCursor(new Subscription(Guid.NewGuid(), StreamId.Create("n", key), default), default, default),
+            new CursorDetails(Lag: 1, StreamBytes: key == 0 ? 1 << 20 : 10 << 20, FailureHistory.None)))];
+        FullStreams full = new CheckpointPlanner(new(), new()).FindFullStreams(new TableSnapshot(default, cursors, [], default, []));
+        Assert.Equal((false, areFull), (full.Contains(StreamId.Create("n", 0)), full.Contains(StreamId.Create("n", 1))));
+    }
+
     private sealed class Simulation(int streams, Random random)
     {
         private static readonly DurableStreamOptions Options = new() { RetentionBytes = 0, MaxBacklogBytes = 1024 };
@@ -38,6 +53,8 @@ public sealed class CursorTableTests
             .Select(static key => new Subscription(Guid.NewGuid(), StreamId.Create("n", key), GrainId.Create("t", "k")))];
 
         private CursorTable _table = null!;
+        private CheckpointPlanner _planner = null!;
+        private LogTrimmer _trimmer = null!;
         private byte[] _stored = new Checkpoint().Encode();
         private ulong _appended;
 
@@ -89,7 +106,7 @@ public sealed class CursorTableTests
             for (int i = 0; i < 20 && _running.Count > 0; i++)
             {
                 Cursor cursor = _running[random.Next(_running.Count)];
-                CursorWork? work = _table.TakeWork(cursor);
+                CursorWork? work = _table.TakeWork(cursor, siloCrashes: 0);
                 if (work is null)
                     _running.Remove(cursor);
                 else if (work.ScanThrough is { } last)
@@ -101,17 +118,16 @@ public sealed class CursorTableTests
 
         private void Scan(Cursor cursor, CursorWork work, StreamEntryId last)
         {
-            Assert.True(_log[0].Id <= work.Next.Entry, "A needed entry has been trimmed.");
             List<QueuedEntry> found = [.. _log
                 .Where(stored => stored.Entry.Stream == cursor.Subscription.Stream && stored.Id >= work.Next.Entry && stored.Id <= last)
-                .Select(static stored => new QueuedEntry(stored.Id, stored.Entry.Events.Length, 100, null))];
-            _table.CompleteScan(cursor, work, new ScanResult(found, HasGap: false));
+                .Select(static stored => new QueuedEntry(stored.Id, stored.Entry, 100))];
+            _table.CompleteScan(cursor, work, found, hasGap: false);
         }
 
         private void DeliverOne(Cursor cursor, CursorWork work)
         {
             StreamEntryId head = work.Entries[0].Id;
-            Assert.True(_log[0].Id <= head, "An undelivered entry has been trimmed.");
+            Assert.True(_log.Exists(stored => stored.Id == head), "An undelivered entry has been trimmed.");
             EventPosition position = head == work.Next.Entry ? work.Next : EventPosition.At(head);
             Queue<EventPosition> undelivered = _undelivered[cursor.Subscription.Stream];
             if (undelivered.TryPeek(out EventPosition due) && position >= due)
@@ -121,16 +137,27 @@ public sealed class CursorTableTests
 
         private void Save()
         {
-            (Checkpoint checkpoint, _) = _table.CreateCheckpoint(DateTimeOffset.UnixEpoch);
-            Assert.InRange(checkpoint.Cursors.Length, 0, CursorTable.MaxStoredCursors);
-            _stored = checkpoint.Encode();
-            _log.RemoveAll(stored => stored.Id <= checkpoint.Trimmed.Entry);
+            StreamEntryId expired = _table.Segments.GetExpired(DateTimeOffset.UnixEpoch).LastOrDefault().Last;
+            foreach ((StreamEntryId id, LogEntry entry) in _log.Where(stored => stored.Id > _trimmer.SweptThrough && stored.Id <= expired))
+                _trimmer.Add(id, entry);
+            Checkpoint checkpoint = _planner.CreateCheckpoint(_table.TakeSnapshot());
+            Assert.InRange(checkpoint.Cursors.Length, 0, 256);
+            TrimPlan plan = _trimmer.Plan(checkpoint);
+            _log.RemoveAll(stored => stored.Id < plan.Before || plan.Entries.Contains(stored.Id));
+            _table.Segments.OnTrimmed(_trimmer.SweptThrough, checkpoint.Watermark, plan.Before);
+
+            // An owner of version 0.4.0 trims up to this mark, and drops the details.
+            Assert.DoesNotContain(_log, stored => stored.Id <= checkpoint.Trimmed.Entry);
+            _stored = (random.Next(4) == 0 ? checkpoint with { Details = null } : checkpoint).Encode();
         }
 
         private void Recover()
         {
             _running.Clear();
-            _table = new CursorTable(Options, Checkpoint.Decode(new(true, _stored)), _subscriptions);
+            var checkpoint = Checkpoint.Decode(new(true, _stored));
+            _planner = new CheckpointPlanner(Options, checkpoint, MaxCursorBytes);
+            _trimmer = new LogTrimmer(checkpoint.Trimmed.Entry);
+            _table = new CursorTable(Options, checkpoint, _subscriptions);
             while (_table.TakeNewCursor() is { } cursor)
                 _running.Add(cursor);
         }

@@ -31,6 +31,7 @@ public sealed class FailingConsumerTests(StreamApp app)
         Assert.IsType<StreamEventDeliveryFailureException>(Assert.Single(probe.Errors));
         StreamDeadLetter letter = await DeadLetterOfAsync(stream);
         Assert.Equal((StreamApp.MaxAttempts, "System.FormatException: Cannot handle 2."), (letter.Attempts, letter.Error));
+        Assert.Contains("Probe.OnNextAsync", letter.ErrorDetails, StringComparison.Ordinal);
         Assert.Equal(published, letter.PublishedAt);
         Assert.Equal(2, app.Cluster.Client.ServiceProvider.GetRequiredService<Serializer>().Deserialize<object>(letter.Payload.Span));
 
@@ -96,6 +97,18 @@ public sealed class FailingConsumerTests(StreamApp app)
         Assert.Contains("is not a key of that type", (await DeadLetterOfAsync(wrongKey)).Error, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(typeof(TimeoutException))]
+    [InlineData(typeof(OrleansException))]
+    [InlineData(typeof(TaskCanceledException))]
+    public async Task An_error_of_an_activation_is_not_mistaken_for_an_outage(Type error)
+    {
+        (IAsyncStream<int> stream, Probe probe) = app.NewListener();
+        probe.Activating = () => throw (Exception)Activator.CreateInstance(error)!;
+        await stream.OnNextAsync(1);
+        Assert.Equal(StreamApp.MaxAttempts, (await DeadLetterOfAsync(stream)).Attempts);
+    }
+
     [Fact]
     public async Task A_stale_state_reactivates_the_grain_before_the_next_attempt()
     {
@@ -141,7 +154,7 @@ public sealed class FailingConsumerTests(StreamApp app)
         TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
         probe.Handler = _ => release.Task;
         int[] numbers = [.. Enumerable.Range(0, 200)];
-        RequestContext.Set("padding", new byte[20_000]);
+        RequestContext.Set("padding", new byte[50_000]);
         await Task.WhenAll(numbers.Select(number => stream.OnNextAsync(number)));
         await witnessed.ExpectAsync(numbers);
         release.SetResult();
@@ -154,10 +167,12 @@ public sealed class FailingConsumerTests(StreamApp app)
         (IAsyncStream<int> stream, Probe probe) = app.NewListener(StreamApp.Small);
         probe.FailOn(0);
         int count = 0;
-        await Assert.ThrowsAsync<GridOverloadedException>(async () =>
+        await Until.AnswersAsync("the stream has reached its quota", async () =>
         {
-            for (; count < 1000; count++)
-                await stream.OnNextAsync(count);
+            Exception? refusal;
+            while ((refusal = await Record.ExceptionAsync(() => stream.OnNextAsync(count))) is null)
+                Assert.InRange(++count, 1, 1000);
+            return Assert.IsType<GridOverloadedException>(refusal).Message.Contains("quota", StringComparison.Ordinal);
         });
         await Assert.ThrowsAsync<GridOverloadedException>(
             () => app.Grid.RunTransactionAsync(tx => tx.PublishAsync(stream, -1), null, Token).AsTask());
@@ -194,6 +209,25 @@ public sealed class FailingConsumerTests(StreamApp app)
         await Until.TrueAsync("the new event has arrived", () => late.Numbers.Contains(numbers.Length));
         Assert.InRange(late.Events.Count, isByAge ? 1 : 5, isByAge ? 1 : 24);
         Assert.Equal(Enumerable.Range(0, numbers.Length + 1).TakeLast(late.Events.Count), late.Numbers);
+    }
+
+    [Theory]
+    [InlineData(2, 0)]
+    [InlineData(1, 1)]
+    public async Task A_grain_resumes_from_a_trimmed_token_and_learns_only_of_a_real_gap(int last, int errors)
+    {
+        (IAsyncStream<int> stream, Probe probe) = app.NewListener(StreamApp.Small);
+        await stream.OnNextBatchAsync([1, 2]);
+        await probe.ExpectAsync(1, 2);
+        app.Time.Advance(TimeSpan.FromHours(1));
+        GridStream<byte[]> log = app.Grid.GetKeyspace("orleans:streams:small").GetStream<byte[]>("{small/0}:log");
+        await Until.AnswersAsync("the log is trimmed", async () => await log.CountAsync(default, Token) == 0);
+
+        probe.Start = probe.TokenOf(last);
+        await app.Cluster.Client.GetGrain<IListenerGrain>(stream.StreamId.GetKeyAsString()).DeactivateAsync();
+        await stream.OnNextAsync(3);
+        await probe.ExpectAsync(1, 2, 3);
+        Assert.Equal(errors, probe.Errors.Count(static error => error is DataNotAvailableException));
     }
 
     private async Task<StreamDeadLetter> DeadLetterOfAsync(IAsyncStream stream)

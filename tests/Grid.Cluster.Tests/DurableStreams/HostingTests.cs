@@ -8,6 +8,7 @@ using Grid.Streams;
 using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Streams;
 using Xunit;
@@ -92,5 +93,18 @@ public sealed class HostingTests
         Assert.All(invalid, static options => Assert.Throws<OrleansConfigurationException>(() => options.Validate("events")));
         using InProcessGrid grid = new();
         Assert.Throws<ArgumentException>(() => grid.GetDurableStreamAdmin("a{b}"));
+    }
+
+    [Theory]
+    [InlineData(Durability.Persisted, null, Durability.Persisted)]
+    [InlineData(Durability.Primary, null, Durability.Replicated)]
+    [InlineData(Durability.Persisted, Durability.Replicated, Durability.Replicated)]
+    public async Task The_default_durability_is_that_of_the_client(Durability client, Durability? chosen, Durability expected)
+    {
+        await using InProcessGrid grid = new(configureClient: options => options.Durability = client);
+        using IHost host = EmbeddedHost.Build(builder => builder.UseOrleans(silo => silo
+            .AddGridDurableStreams("events", options => options.Durability = chosen ?? options.Durability)
+            .Services.AddSingleton<IGrid>(grid)));
+        Assert.Equal(expected, host.Services.GetRequiredService<IOptionsMonitor<DurableStreamOptions>>().Get("events").Durability);
     }
 }

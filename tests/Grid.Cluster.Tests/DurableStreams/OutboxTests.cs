@@ -58,4 +58,19 @@ public sealed class OutboxTests(StreamApp app)
             await stream.OnNextAsync(1);
         }
     }
+
+    [Fact]
+    public async Task A_grain_stays_active_after_a_failed_write_only_if_it_reads_or_retries()
+    {
+        (IAsyncStream<int> stream, Probe probe) = app.NewListener();
+        ITallyGrain grain = app.Cluster.Client.GetGrain<ITallyGrain>(StreamApp.NewKey());
+        string activation = await grain.GetActivationAsync();
+        await grain.CountAsync(stream, fails: true);
+        await grain.CountWithRetryAsync(stream);
+        Assert.Equal(activation, await grain.GetActivationAsync());
+
+        await Assert.ThrowsAnyAsync<Exception>(grain.CountWithOverlapAsync);
+        Assert.Equal(2, await grain.CountAsync(stream));
+        await probe.ExpectAsync(1, 2);
+    }
 }

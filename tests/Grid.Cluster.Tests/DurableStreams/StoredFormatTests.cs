@@ -11,7 +11,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.DurableStreams;
 
-/// <summary>Each line of the golden file has the name of a record, and its bytes as version 0.4.0 stores or sends them.</summary>
+/// <summary>Each line of the golden files has the name of a record, and its bytes as a release stores or sends them.</summary>
 [Collection(SharedStreamApp.Name)]
 public sealed class StoredFormatTests(StreamApp app)
 {
@@ -62,11 +62,11 @@ public sealed class StoredFormatTests(StreamApp app)
             ["checkpoint"] = checkpoint.Encode(),
             ["dead-letter"] = new StoredDeadLetter(Subscription, Position, 3, "error", Context, payload).Encode(),
             ["delivery"] = serializer.SerializeToArray(delivery),
-            ["result"] = serializer.SerializeToArray(DeliveryResult.Fail("error", 1, 2)),
             ["implicit-id"] = new ImplicitSubscribers(Services, "events").Of(Stream)[0].Id.ToByteArray(bigEndian: true),
             ["partition"] = BitConverter.GetBytes(ProviderStore.PartitionOf(Stream, 1000)),
             ["token"] = BitConverter.GetBytes(Position.ToToken().SequenceNumber),
         };
+        Assert.Equal(DeliveryResult.Fail("error", 1, 2), serializer.Deserialize<DeliveryResult>(Golden["result"]));
         Assert.Equal(written.Select(LineOf), written.Keys.Select(static name => LineOf(new(name, Golden[name]))));
 
         static string LineOf(KeyValuePair<string, byte[]> record) => $"{record.Key} {Convert.ToHexString(record.Value)}";
@@ -88,6 +88,39 @@ public sealed class StoredFormatTests(StreamApp app)
             Assert.Throws<InvalidDataException>(() => copy([2, .. golden[1..]]));
             Assert.All(Enumerable.Range(0, golden.Length), length => Assert.Throws<InvalidDataException>(() => copy(golden[..length])));
         }
+    }
+
+    /// <summary>Version 0.4.0 ignores the bytes after a record, so each extended record must start with its earlier form.</summary>
+    [Fact]
+    public void Extended_records_start_with_their_earlier_form()
+    {
+        FailureHistory failures = FailureHistory.None.AfterFailure(Position, "error").AfterCrash(Position, Position.Next());
+        SkippedEvent skipped = new(Subscription.Id, Position);
+        CheckpointDetails details =
+            new() { UnmarkedThrough = new(1, 2), SuspectThrough = new(3, 4), Cursors = [new(5, 6, failures)], Skipped = [skipped] };
+        Checkpoint checkpoint = Checkpoint.Decode(new(true, Golden["checkpoint"])) with { Details = details };
+        StoredDeadLetter letter = StoredDeadLetter.Decode(Golden["dead-letter"]) with { ErrorDetails = "trace", PayloadText = "42" };
+        Check("checkpoint", checkpoint.Encode(), static bytes => Checkpoint.Decode(new(true, bytes)).Encode());
+        Check("dead-letter", letter.Encode(), static bytes => StoredDeadLetter.Decode(bytes).Encode());
+        Check("rewind", (LogEntry.Decode(Golden["rewind"]) with { KeepsFailures = true }).Encode().Bytes, CopyEntry);
+        Check("events", (LogEntry.Decode(Golden["events"]) with { Skip = skipped }).Encode().Bytes, CopyEntry);
+
+        static byte[] CopyEntry(byte[] bytes) => LogEntry.Decode(bytes).Encode().Bytes;
+
+        static void Check(string name, byte[] written, Func<byte[], byte[]> copy)
+        {
+            Assert.Equal([.. Golden[name], .. Golden[$"{name}-end"]], written);
+            Assert.Equal(written, copy(written));
+        }
+    }
+
+    [Fact]
+    public void Grain_types_and_full_streams_keep_their_form()
+    {
+        Assert.Equal("stream", GrainTypeStore.Decode("type", Golden["grain-type"]).Bindings.Single()["type"]);
+        Assert.Equal(Golden["grain-type"], GrainTypeStore.Encode(GrainTypeStore.Decode("type", Golden["grain-type"])));
+        Assert.Equal(Convert.ToHexString(Golden["full"]), Convert.ToHexString(new FullStreams([ProviderStore.HashOf(Stream)]).Encode()));
+        Assert.True(FullStreams.Decode(Golden["full"]).Contains(Stream));
     }
 
     [Fact]
@@ -131,7 +164,8 @@ public sealed class StoredFormatTests(StreamApp app)
     }
 
     private static Dictionary<string, byte[]> ReadGolden([CallerFilePath] string path = "") =>
-        File.ReadLines(Path.Combine(Path.GetDirectoryName(path)!, "golden-streams-1.txt"))
+        Directory.GetFiles(Path.GetDirectoryName(path)!, "golden-streams-*.txt")
+            .SelectMany(File.ReadLines)
             .Select(static line => line.Split(' '))
             .ToDictionary(static line => line[0], static line => Convert.FromHexString(line[1]));
 }

@@ -20,6 +20,9 @@ public sealed class StreamApp : IAsyncLifetime
     /// <summary>A provider with small limits and no dead letters.</summary>
     public const string Small = "small";
 
+    /// <summary>Orleans' own provider, for comparison.</summary>
+    public const string Memory = "memory";
+
     public const int MaxAttempts = 3;
 
     public StreamApp() => Grid = new InProcessGrid(Time, configureClient: static client => client.Timeout = Until.Limit);
@@ -34,6 +37,9 @@ public sealed class StreamApp : IAsyncLifetime
 
     public DurableStreamAdmin Admin => Grid.GetDurableStreamAdmin(Events);
 
+    /// <summary>A consumer whose calls time out.</summary>
+    public GrainId Frozen { get; set; }
+
     public static string NewKey() => Guid.NewGuid().ToString("N");
 
     public async ValueTask InitializeAsync() => await StartAsync(partitions: 1);
@@ -46,11 +52,15 @@ public sealed class StreamApp : IAsyncLifetime
         builder.ConfigureSilo((_, silo) => silo
             .Configure<SiloMessagingOptions>(static messaging => messaging.ResponseTimeout = Until.Limit)
             .AddGridGrainStorageAsDefault()
+            .AddOutgoingGrainCallFilter(call => call.TargetId == Frozen ? throw new TimeoutException() : call.Invoke())
+            .AddGridGrainStorage("PubSubStore")
+            .AddMemoryStreams(Memory, static memory => memory.ConfigurePartitioning(1))
             .AddGridDurableStreams(Events, ConfigureEvents)
             .AddStreamFilter<MultipleFilter>(Events)
             .AddGridDurableStreams(Small, ConfigureSmall));
         builder.ConfigureClient(client => client
             .Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = Until.Limit)
+            .AddMemoryStreams(Memory, static memory => memory.ConfigurePartitioning(1))
             .AddGridDurableStreams(Events, ConfigureEvents)
             .AddGridDurableStreams(Small, ConfigureSmall));
         Cluster = builder.Build();

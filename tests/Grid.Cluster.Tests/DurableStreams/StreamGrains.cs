@@ -11,13 +11,20 @@ public interface IListenerGrain : IGrainWithStringKey
 }
 
 [ImplicitStreamSubscription(Namespace)]
-public sealed class ListenerGrain(Probes probes) : Grain, IListenerGrain, IStreamSubscriptionObserver
+public sealed class ListenerGrain(Probes probes) : Grain, IListenerGrain, IStreamSubscriptionObserver, IIncomingGrainCallFilter
 {
     public const string Namespace = "durable-implicit";
 
     private Probe Probe => probes[this.GetPrimaryKeyString()];
 
-    public override Task OnActivateAsync(CancellationToken cancellationToken) => Probe.Activating();
+    public override async Task OnActivateAsync(CancellationToken cancellationToken) => await Probe.Activating();
+
+    public Task Invoke(IIncomingGrainCallContext context)
+    {
+        if (RequestContext.Get("tenant") is string tenant && tenant.StartsWith("filtered", StringComparison.Ordinal))
+            RequestContext.Set("tenant", tenant.ToUpperInvariant());
+        return context.Invoke();
+    }
 
     public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
         handleFactory.Create<int>().ResumeAsync((IAsyncObserver<int>)Probe, Probe.Start);
@@ -40,6 +47,16 @@ public sealed class NumberedListenerGrain(Probes probes) : Grain, INumberedListe
     public override Task OnActivateAsync(CancellationToken cancellationToken) => this.GetStreamProvider(StreamApp.Events)
         .GetStream<int>(StreamId.Create(Namespace, this.GetPrimaryKeyLong()))
         .SubscribeAsync((IAsyncObserver<int>)probes[$"{this.GetPrimaryKeyLong()}"]);
+}
+
+public interface IGenericListenerGrain<T> : IGrainWithStringKey
+{
+    Task SubscribeAsync(IAsyncStream<T> stream);
+}
+
+public sealed class GenericListenerGrain<T>(Probes probes) : Grain, IGenericListenerGrain<T>
+{
+    public Task SubscribeAsync(IAsyncStream<T> stream) => stream.SubscribeAsync((IAsyncObserver<T>)(object)probes[this.GetPrimaryKeyString()]);
 }
 
 public interface ISubscriberGrain : IGrainWithStringKey
@@ -104,6 +121,14 @@ public interface ITallyGrain : IGrainWithStringKey
     Task<int> CountAsync(IAsyncStream<int> stream, bool fails = false);
 
     Task<int> CountQuietlyAsync();
+
+    /// <summary>Counts with a write that fails once and is retried.</summary>
+    Task CountWithRetryAsync(IAsyncStream<int> stream);
+
+    /// <summary>Counts with a write that fails, and stores the state while that write is in flight.</summary>
+    Task CountWithOverlapAsync();
+
+    Task<string> GetActivationAsync();
 }
 
 [GenerateSerializer]
@@ -141,4 +166,28 @@ public sealed class TallyGrain([OutboxState("tally")] IOutboxState<Tally> tally)
         await tally.WriteStateAsync();
         return tally.State.Count;
     }
+
+    public async Task CountWithRetryAsync(IAsyncStream<int> stream)
+    {
+        tally.State.Count++;
+        try
+        {
+            await WriteAsync(fails: true);
+        }
+        catch (FormatException)
+        {
+            await WriteAsync(fails: false);
+        }
+
+        Task WriteAsync(bool fails) =>
+            tally.WriteStateAsync(tx => fails ? throw new FormatException() : tx.PublishAsync(stream, tally.State.Count));
+    }
+
+    public Task CountWithOverlapAsync()
+    {
+        tally.State.Count++;
+        return Task.WhenAll(tally.WriteStateAsync(static _ => throw new FormatException()), tally.WriteStateAsync());
+    }
+
+    public Task<string> GetActivationAsync() => Task.FromResult($"{GrainContext.ActivationId}");
 }

@@ -57,6 +57,15 @@ public sealed class SubscriptionTests(StreamApp app)
     }
 
     [Fact]
+    public async Task A_generic_grain_can_subscribe()
+    {
+        IAsyncStream<int> stream = app.NewStream();
+        await app.Cluster.Client.GetGrain<IGenericListenerGrain<int>>("generic").SubscribeAsync(stream);
+        await stream.OnNextAsync(1);
+        await app.Probes["generic"].ExpectAsync(1);
+    }
+
+    [Fact]
     public async Task A_filter_applies_to_each_event_of_a_batch()
     {
         IAsyncStream<int> stream = app.NewStream();

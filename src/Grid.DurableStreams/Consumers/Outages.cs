@@ -1,0 +1,38 @@
+using Grid.Client;
+using Orleans.Runtime.Messaging;
+using Orleans.Storage;
+using Orleans.Streams;
+
+namespace Grid.DurableStreams.Consumers;
+
+/// <summary>Recognizes the errors that come from the cluster or from back pressure, which cost an event no attempt.</summary>
+internal static class Outages
+{
+    /// <summary>Orleans has no type for its response timeout, and an activation can fail with a timeout of its own.</summary>
+    private const string ResponseTimeoutText = "Response did not arrive on time";
+
+    /// <summary>Returns whether an outage is the cause of a handler's exception.</summary>
+    public static bool FailedHandler(Exception? error) => error switch
+    {
+        null => false,
+        GridUnavailableException or GridTimeoutException or GridIndeterminateException or GridNotEnoughReplicasException => true,
+        GridOverloadedException or SiloUnavailableException or ConnectionFailedException or GatewayTooBusyException => true,
+        OrleansMessageRejectionException { InnerException: null } => true,
+        AggregateException all => all.InnerExceptions.Count > 0 && all.InnerExceptions.All(FailedHandler),
+        _ => FailedHandler(error.InnerException),
+    };
+
+    /// <summary>Returns whether an outage has failed a call. Orleans wraps the errors of activations, so the root cause decides.</summary>
+    public static bool FailedCall(Exception error) => FailedHandler(error) || error.GetBaseException() switch
+    {
+        DataNotAvailableException or InconsistentStateException or BadProviderConfigException => false,
+        { StackTrace: { } trace } when trace.Contains(nameof(IGrainBase.OnActivateAsync), StringComparison.Ordinal) => false,
+        OrleansException or OperationCanceledException => true,
+        var cause => LeftCallUnanswered(cause),
+    };
+
+    /// <summary>Returns whether the consumer may have started to handle a failed call.</summary>
+    public static bool LeftCallUnanswered(Exception error) =>
+        error is SiloUnavailableException
+        || (error is TimeoutException && error.Message.Contains(ResponseTimeoutText, StringComparison.Ordinal));
+}
