@@ -25,4 +25,7 @@ public sealed record DeadLetter
 
     /// <summary>The serialized value.</summary>
     public required ReadOnlyMemory<byte> Payload { get; init; }
+
+    /// <summary>The exception of the last attempt with its stack trace, cut to 8,000 characters, or null if there is none.</summary>
+    public string? ErrorDetails { get; init; }
 }

@@ -4,7 +4,7 @@ namespace Grid.WorkQueues;
 /// <param name="Id">The ID that the producer received. It is the same in every attempt, so use it to detect a repeated job.</param>
 /// <param name="Value">The value that was enqueued.</param>
 /// <param name="Attempt">The number of this attempt, starting at 1.</param>
-/// <param name="EnqueuedAt">The time at which the job was first enqueued, on the producer's clock.</param>
+/// <param name="EnqueuedAt">The time at which the job was first enqueued, on the producer's clock, or its scheduled time.</param>
 /// <typeparam name="T">The type of the value.</typeparam>
 public sealed record Job<T>(Guid Id, T Value, int Attempt, DateTimeOffset EnqueuedAt);
 

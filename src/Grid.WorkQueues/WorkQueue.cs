@@ -3,7 +3,7 @@ using Grid.WorkQueues.Storage;
 
 namespace Grid.WorkQueues;
 
-/// <summary>Inspects a work queue and manages its dead letters, without knowing the type of its jobs.</summary>
+/// <summary>Inspects and manages a work queue, without knowing the type of its jobs.</summary>
 /// <remarks>
 /// An instance is a thread-safe reference that holds no data. Its methods throw the exceptions of <see cref="IKeyspace"/>.
 /// </remarks>
@@ -16,6 +16,9 @@ public class WorkQueue
     public const int MaxPayloadBytes = 256 * 1024;
 
     private const int MaxNameLength = 100;
+    private const int MaxKeyLength = 1000;
+
+    private readonly JobSearch _search;
 
     internal WorkQueue(IGrid grid, string name, WorkQueueOptions options)
     {
@@ -25,7 +28,8 @@ public class WorkQueue
 
         // The client's default read mode could return a stale lease or guard.
         KeyspaceOptions calls = new() { Durability = options.Durability, ReadMode = ReadMode.Linearizable };
-        Store = new QueueStore(grid.GetKeyspace(KeyspaceName, calls), name, grid.TimeProvider);
+        Store = new QueueStore(grid.GetKeyspace(KeyspaceName, calls), name, grid.TimeProvider, options.DeduplicationPeriod);
+        _search = new JobSearch(grid, Store);
     }
 
     /// <summary>Gets the queue's name.</summary>
@@ -68,10 +72,74 @@ public class WorkQueue
     public Task<bool> DeleteDeadLetterAsync(StreamEntryId id, CancellationToken cancellationToken = default) =>
         Store.RemoveDeadLetterAsync(id, replay: false, cancellationToken);
 
+    /// <summary>Returns the ID that a job with a key has in this queue. This method sends no request.</summary>
+    /// <param name="key">The key that is passed to <c>TryEnqueueAsync</c>.</param>
+    /// <exception cref="ArgumentException">The key is invalid.</exception>
+    public Guid GetJobId(string key)
+    {
+        ValidateKey(key, nameof(key));
+        return JobKeys.IdOf(Name, key);
+    }
+
+    /// <summary>Finds an unfinished job or a dead letter.</summary>
+    /// <remarks>It searches the queue, so its time grows with the queue's length, except for a delayed job that has a key.</remarks>
+    /// <param name="id">The job's ID.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>Null if the job has completed, was canceled or never existed.</returns>
+    public Task<JobInfo?> GetJobAsync(Guid id, CancellationToken cancellationToken = default) => _search.GetAsync(id, cancellationToken);
+
+    /// <summary>Deletes a ready or delayed job, and frees its key. It finds the job as <see cref="GetJobAsync"/> does.</summary>
+    /// <param name="id">The job's ID.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>True if no worker will receive the job. False if it is running, is a dead letter or does not exist.</returns>
+    public Task<bool> CancelJobAsync(Guid id, CancellationToken cancellationToken = default) => _search.CancelAsync(id, cancellationToken);
+
+    /// <summary>Lists the ready jobs and then the delayed ones, in order. A job that moves during the call can be missing.</summary>
+    /// <param name="count">The maximum number of jobs, at least 1.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    public Task<IReadOnlyList<JobInfo>> GetWaitingJobsAsync(int count = 100, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
+        return _search.GetWaitingAsync(count, cancellationToken);
+    }
+
+    /// <summary>Stops workers from receiving jobs, and schedules from adding them. Running jobs and producers continue.</summary>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    public Task PauseAsync(CancellationToken cancellationToken = default) => Store.PauseAsync(cancellationToken);
+
+    /// <summary>Ends a pause. Workers continue within about a second.</summary>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    public Task ResumeAsync(CancellationToken cancellationToken = default) => Store.Paused.DeleteAsync(default, cancellationToken).AsTask();
+
+    /// <summary>Lists the recurring jobs by their next occurrence.</summary>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    public Task<IReadOnlyList<RecurringJob>> GetRecurringJobsAsync(CancellationToken cancellationToken = default) =>
+        Store.Schedules.GetAllAsync(cancellationToken);
+
+    /// <summary>Deletes a recurring job. The jobs that it has already added stay.</summary>
+    /// <param name="name">The recurring job's name.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>False if it does not exist.</returns>
+    public Task<bool> RemoveRecurringJobAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ValidateKey(name, nameof(name));
+        return Store.Schedules.RemoveAsync(name, cancellationToken);
+    }
+
+    internal static void ValidateKey(string key, string parameter)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(key, parameter);
+        if (key.Length > MaxKeyLength || key.Any(char.IsControl))
+            throw new ArgumentException($"Use at most {MaxKeyLength} characters, and no control characters.", parameter);
+    }
+
     internal static void Validate(string name, WorkQueueOptions options)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(options.Serializer);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.DeduplicationPeriod, TimeSpan.FromDays(365));
+        if (options.DeduplicationPeriod != TimeSpan.Zero)
+            ArgumentOutOfRangeException.ThrowIfLessThan(options.DeduplicationPeriod, TimeSpan.FromMilliseconds(1));
         if (name.Length > MaxNameLength || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or ':'))
         {
             throw new ArgumentException(
@@ -89,6 +157,7 @@ public class WorkQueue
             EnqueuedAt = job.EnqueuedAt,
             Attempts = job.Attempts,
             Error = job.Error,
+            ErrorDetails = job.ErrorDetails.Length == 0 ? null : job.ErrorDetails,
             Payload = job.Payload,
         };
     }

@@ -60,7 +60,7 @@ public sealed class WorkQueue<T> : WorkQueue
         }
     }
 
-    /// <summary>Adds a job if and when a transaction commits. This never causes a conflict.</summary>
+    /// <summary>Adds a job if and when a transaction commits. This never causes a conflict, and an error fails the transaction.</summary>
     /// <param name="transaction">A transaction of the queue's grid.</param>
     /// <param name="value">The value, which is serialized now.</param>
     /// <param name="delay">The time from now before which no worker receives the job, from zero to 100 years.</param>
@@ -71,12 +71,87 @@ public sealed class WorkQueue<T> : WorkQueue
     {
         ArgumentNullException.ThrowIfNull(transaction);
         using Activity? span = _telemetry.StartSend();
-        StoredJob job = CreateJob(value, delay, span);
+        try
+        {
+            StoredJob job = CreateJob(value, delay, span);
+            Add(transaction, job, delay);
+            return job.Id;
+        }
+        catch (Exception error)
+        {
+            transaction.DependOn(Task.FromException(error));
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Adds a job, unless one with its key is unfinished, is a dead letter, or has completed within
+    /// <see cref="WorkQueueOptions.DeduplicationPeriod"/>. You can therefore repeat the call after any error.
+    /// </summary>
+    /// <param name="key">Identifies the job in this queue: 1 to 1,000 characters. <see cref="WorkQueue.GetJobId"/> returns its ID.</param>
+    /// <param name="value">The value, of at most <see cref="WorkQueue.MaxPayloadBytes"/> when serialized.</param>
+    /// <param name="delay">The time before which no worker receives the job, from zero to 100 years.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>False if the job is a duplicate and was not added.</returns>
+    /// <exception cref="ArgumentException">The key, the value or the delay is invalid.</exception>
+    public async ValueTask<bool> TryEnqueueAsync(string key, T value, TimeSpan delay = default, CancellationToken cancellationToken = default)
+    {
+        using Activity? span = _telemetry.StartSend();
+        StoredJob job = CreateJob(value, delay, span, GetJobId(key));
+        GridHash<string, long> marker = Store.Keys.MarkerOf(job.Id);
+        double due = QueueStore.ScoreOf(job.EnqueuedAt + delay);
+        GridBatch batch = new();
+        batch.RequireAbsent(marker);
         if (delay == TimeSpan.Zero)
-            transaction.Add(Store.Jobs, jobs => jobs.AppendAsync(job.Encode()));
+            batch.Add(Store.Jobs, jobs => jobs.AppendAsync(job.Encode()));
         else
-            transaction.Add(Store.Delayed, delayed => delayed.AddAsync(job.Encode(), QueueStore.ScoreOf(job.EnqueuedAt + delay)));
-        return job.Id;
+            batch.Add(Store.Delayed, delayed => delayed.AddAsync(job.Encode(), due));
+        batch.Add(marker, fields => fields.SetAsync(JobKeys.DueField, (long)due));
+        batch.Add(marker, fields => fields.ExpireAsync(JobKeys.LifetimeOf(delay)));
+        return (await batch.ExecuteAsync(default, cancellationToken).ConfigureAwait(false)).Applied;
+    }
+
+    /// <summary>Adds a job if and when a transaction commits, unless it is a duplicate. An error fails the transaction.</summary>
+    /// <param name="transaction">A transaction of the queue's grid.</param>
+    /// <param name="key">Identifies the job in this queue: 1 to 1,000 characters. <see cref="WorkQueue.GetJobId"/> returns its ID.</param>
+    /// <param name="value">The value, of at most <see cref="WorkQueue.MaxPayloadBytes"/> when serialized.</param>
+    /// <param name="delay">The time before which no worker receives the job, from zero to 100 years.</param>
+    /// <returns>False if the job is a duplicate and was not added.</returns>
+    /// <exception cref="ArgumentException">The key, the value or the delay is invalid.</exception>
+    public Task<bool> TryEnqueueAsync(IGridTransaction transaction, string key, T value, TimeSpan delay = default)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        Task<bool> adding = AddAsync();
+        transaction.DependOn(adding);
+        return adding;
+
+        async Task<bool> AddAsync()
+        {
+            using Activity? span = _telemetry.StartSend();
+            StoredJob job = CreateJob(value, delay, span, GetJobId(key));
+            GridHash<string, long> marker = transaction.Enlist(Store.Keys.MarkerOf(job.Id));
+            if (!await marker.TryAddAsync(JobKeys.DueField, (long)QueueStore.ScoreOf(job.EnqueuedAt + delay)).ConfigureAwait(false))
+                return false;
+            transaction.Add(marker, fields => fields.ExpireAsync(JobKeys.LifetimeOf(delay)));
+            Add(transaction, job, delay);
+            return true;
+        }
+    }
+
+    /// <summary>Creates or replaces a recurring job. The queue's workers add one job for each occurrence.</summary>
+    /// <remarks>Every process can call this method when it starts. An unchanged schedule keeps its next occurrence.</remarks>
+    /// <param name="name">Identifies the recurring job in this queue: 1 to 1,000 characters.</param>
+    /// <param name="value">The value of each job.</param>
+    /// <param name="schedule">The schedule.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <exception cref="ArgumentException">The name, the value, the cron expression or the time zone is invalid.</exception>
+    public Task SetRecurringJobAsync(string name, T value, JobSchedule schedule, CancellationToken cancellationToken = default)
+    {
+        ValidateKey(name, nameof(name));
+        ArgumentException.ThrowIfNullOrWhiteSpace(schedule?.Cron, nameof(schedule));
+        return Enum.IsDefined(schedule.Missed)
+            ? Store.Schedules.SetAsync(name, new StoredSchedule(schedule, Serialize(value)), cancellationToken)
+            : throw new ArgumentOutOfRangeException(nameof(schedule), schedule.Missed, "Missed must be RunOnce, RunAll or Skip.");
     }
 
     /// <summary>Processes jobs until it is stopped. In a host, use <c>AddGridWorker</c> instead.</summary>
@@ -104,11 +179,17 @@ public sealed class WorkQueue<T> : WorkQueue
             handler(new Job<T>(job.Id, Deserialize(job), job.Attempts + 1, job.EnqueuedAt), token);
     }
 
-    private StoredJob CreateJob(T value, TimeSpan delay, Activity? span)
+    private void Add(IGridTransaction transaction, StoredJob job, TimeSpan delay)
+    {
+        if (delay == TimeSpan.Zero)
+            transaction.Add(Store.Jobs, jobs => jobs.AppendAsync(job.Encode()));
+        else
+            transaction.Add(Store.Delayed, delayed => delayed.AddAsync(job.Encode(), QueueStore.ScoreOf(job.EnqueuedAt + delay)));
+    }
+
+    private ReadOnlyMemory<byte> Serialize(T value)
     {
         ArgumentNullException.ThrowIfNull(value);
-        ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, MaxDelay);
         ArrayBufferWriter<byte> payload = new();
         try
         {
@@ -127,11 +208,18 @@ public sealed class WorkQueue<T> : WorkQueue
                 nameof(value));
         }
 
+        return payload.WrittenMemory;
+    }
+
+    private StoredJob CreateJob(T value, TimeSpan delay, Activity? span, Guid? keyedId = null)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, MaxDelay);
         DateTimeOffset now = Store.Time.GetUtcNow();
-        Guid id = Guid.CreateVersion7(now);
+        Guid id = keyedId ?? Guid.CreateVersion7(now);
         span?.SetTag(QueueTelemetry.MessageId, id.ToString());
         Activity? parent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } current ? current : null;
-        return new StoredJob(id, now, payload.WrittenMemory)
+        return new StoredJob(id, now, Serialize(value))
         {
             TraceParent = parent?.Id ?? "",
             TraceState = parent?.TraceStateString is { Length: <= StoredJob.MaxTraceStateLength } state ? state : "",
@@ -146,7 +234,7 @@ public sealed class WorkQueue<T> : WorkQueue
         }
         catch (Exception error)
         {
-            throw new JobRejectedException($"The payload could not be read as {typeof(T).Name}: {error.Message}", error);
+            throw new UnreadableJobException($"The payload could not be read as {typeof(T).Name}: {error.Message}", error);
         }
     }
 }

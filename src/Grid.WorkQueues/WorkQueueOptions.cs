@@ -16,4 +16,9 @@ public sealed record WorkQueueOptions
     /// The factory of the queue's meter, or null for that of the service provider or else a meter that the process shares.
     /// </summary>
     public IMeterFactory? MeterFactory { get; init; }
+
+    /// <summary>
+    /// The time after a job's completion for which its key still prevents duplicates: zero, or from 1 ms to 365 days. The default is 1 day.
+    /// </summary>
+    public TimeSpan DeduplicationPeriod { get; init; } = TimeSpan.FromDays(1);
 }

@@ -6,4 +6,8 @@ namespace Grid.WorkQueues;
 /// <param name="Delayed">The number of delayed jobs and retries that are not due yet.</param>
 /// <param name="DeadLetters">The number of dead letters.</param>
 /// <param name="OldestAge">The time since the oldest ready or running job became ready, or zero if there is none.</param>
-public readonly record struct WorkQueueStatus(long Ready, long Running, long Delayed, long DeadLetters, TimeSpan OldestAge);
+public readonly record struct WorkQueueStatus(long Ready, long Running, long Delayed, long DeadLetters, TimeSpan OldestAge)
+{
+    /// <summary>Whether the queue is paused.</summary>
+    public bool IsPaused { get; init; }
+}

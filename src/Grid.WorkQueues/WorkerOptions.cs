@@ -35,6 +35,12 @@ public sealed record WorkerOptions
     /// </summary>
     public TimeSpan ShutdownTimeout { get; init; } = TimeSpan.FromSeconds(20);
 
+    /// <summary>
+    /// The age up to which a job that this worker cannot deserialize waits for a newer worker without using attempts, from zero to 30 days.
+    /// The default is 15 minutes. An older one becomes a dead letter.
+    /// </summary>
+    public TimeSpan UnreadableJobTimeout { get; init; } = TimeSpan.FromMinutes(15);
+
     internal void Validate()
     {
         CheckRange(MaxConcurrency, 1, 10_000, nameof(MaxConcurrency));
@@ -43,6 +49,7 @@ public sealed record WorkerOptions
         CheckRange(RetryDelay, TimeSpan.Zero, MaxRetryDelay, nameof(RetryDelay));
         CheckRange(VisibilityTimeout, TimeSpan.FromSeconds(1), Day, nameof(VisibilityTimeout));
         CheckRange(JobTimeout ?? Day, TimeSpan.FromMilliseconds(1), Day, nameof(JobTimeout));
+        CheckRange(UnreadableJobTimeout, TimeSpan.Zero, 30 * Day, nameof(UnreadableJobTimeout));
         CheckRange(ShutdownTimeout, TimeSpan.Zero, Day, nameof(ShutdownTimeout));
     }
 

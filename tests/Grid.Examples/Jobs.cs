@@ -47,6 +47,19 @@ public sealed class Jobs : IReceiptSender
         Assert.Equal(["ada@example.com", "eve@example.com"], sent.Order());
         Assert.Equal(new WorkQueueStatus(0, 0, 1, 0, TimeSpan.Zero), await receipts.GetStatusAsync());
 
+        #region jobs-key
+        await receipts.TryEnqueueAsync("order-17", new Receipt("ada@example.com", 5m), delay: TimeSpan.FromDays(1));
+        JobInfo? job = await receipts.GetJobAsync(receipts.GetJobId("order-17"));     // Null once it has completed.
+        bool canceled = await receipts.CancelJobAsync(receipts.GetJobId("order-17")); // False once it has started.
+        #endregion
+        Assert.Equal((JobState.Delayed, true), (job?.State, canceled));
+
+        #region jobs-recurring
+        JobSchedule monthly = new("0 9 1 * *") { TimeZone = "Europe/Paris" };
+        await receipts.SetRecurringJobAsync("rent", new Receipt("bob@example.com", 900m), monthly);
+        #endregion
+        Assert.Single(await receipts.GetRecurringJobsAsync());
+
         #region jobs-replay
         foreach (DeadLetter letter in await receipts.GetDeadLettersAsync(count: 100))
             await receipts.ReplayDeadLetterAsync(letter.Id);

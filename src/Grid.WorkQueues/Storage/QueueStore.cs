@@ -3,14 +3,14 @@ using Grid.Client;
 namespace Grid.WorkQueues.Storage;
 
 /// <summary>The keys of one queue, which share a hash tag, and the atomic steps that need no worker. Thread-safe.</summary>
-internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider time)
+internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider time, TimeSpan deduplicationPeriod)
 {
     /// <summary>This many jobs of the maximum size fit in one request or reply.</summary>
     public const int MaxBatchJobs = 200;
 
     public const string GroupName = "workers";
 
-    private const int MaxGuardAttempts = 100;
+    public const int MaxGuardAttempts = 100;
 
     public string Name => name;
 
@@ -26,6 +26,15 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
 
     /// <summary>For each lease, the entry that its worker last ran alone.</summary>
     public GridHash<string, string> Isolated { get; } = keyspace.GetHash<string, string>($"{{{name}}}:isolated");
+
+    /// <summary>Exists while the queue is paused.</summary>
+    public GridHash<string, string> Paused { get; } = keyspace.GetHash<string, string>($"{{{name}}}:paused");
+
+    public JobKeys Keys { get; } = new(keyspace, name, deduplicationPeriod);
+
+    public ScheduleStore Schedules => field ??= new ScheduleStore(keyspace, this);
+
+    public MoveGuard DelayedGuard => GuardOf("delayed");
 
     public GridConsumerGroup<byte[]> Group => Jobs.GetGroup(GroupName);
 
@@ -51,7 +60,9 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         {
             if (outcome == JobOutcome.Retried)
                 batch.Add(Delayed, delayed => delayed.AddAsync(job.Encode(), ScoreOf(due)));
-            else if (outcome != JobOutcome.Completed)
+            else if (outcome == JobOutcome.Completed)
+                Keys.Release(batch, job.Id, hasCompleted: true);
+            else
                 batch.Add(outcome == JobOutcome.Requeued ? Jobs : DeadLetters, stream => stream.AppendAsync(job.Encode()));
         }
     }
@@ -61,7 +72,7 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
     public async Task<DateTimeOffset?> PromoteAsync(CancellationToken token)
     {
         DateTimeOffset now = time.GetUtcNow();
-        MoveGuard guard = GuardOf("delayed");
+        MoveGuard guard = DelayedGuard;
         GridBatch read = new();
         GridBatchValue<ulong> version = guard.Read(read);
         ScoreRange dueRange = new(Max: now.ToUnixTimeMilliseconds());
@@ -96,6 +107,8 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
             move.Add(DeadLetters, dead => dead.RemoveManyAsync([id]));
             if (replay)
                 move.Add(Jobs, jobs => jobs.AppendAsync(StoredJob.From(entry).EncodeForReplay()));
+            else
+                Keys.Release(move, StoredJob.From(entry).Id, hasCompleted: false);
             if (await guard.TryCommitAsync(move, version.Value, token).ConfigureAwait(false))
                 return true;
         }
@@ -103,6 +116,15 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         throw new GridConflictException(
             $"Dead letter {id} of queue '{name}' was not changed, because other callers kept changing the queue's dead letters. " +
             "Retry with fewer concurrent calls.");
+    }
+
+    public async Task PauseAsync(CancellationToken token)
+    {
+        // The removal comes first, so that a full queue can be paused.
+        GridBatch batch = new();
+        batch.Add(Paused, static paused => paused.DeleteAsync());
+        batch.Add(Paused, static paused => paused.SetAsync("paused", ""));
+        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
     }
 
     public async Task<WorkQueueStatus> GetStatusAsync(CancellationToken token)
@@ -115,6 +137,7 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         GridBatchValue<long> due = read.Add(Delayed, set => set.CountByScoreAsync(new ScoreRange(Max: nowMs)));
         GridBatchValue<ScoredMember<byte[]>[]> firstDelayed = read.Add(Delayed, static set => set.RangeByRankAsync(0, 0));
         GridBatchValue<long> dead = read.Add(DeadLetters, static letters => letters.CountAsync());
+        GridBatchValue<bool> isPaused = read.Add(Paused, static paused => paused.ExistsAsync());
 
         // Listing the groups of a missing stream would fail the batch. Once the stream exists, it stays.
         GridBatchValue<GridConsumerGroupInfo[]>? groups = await Jobs.ExistsAsync(default, token).ConfigureAwait(false)
@@ -131,6 +154,9 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         if (firstDelayed.Value is [var member])
             oldestMs = Math.Min(oldestMs, (long)member.Score);
         long ready = length.Value - running + due.Value;
-        return new WorkQueueStatus(ready, running, delayed.Value - due.Value, dead.Value, TimeSpan.FromMilliseconds(nowMs - oldestMs));
+        return new WorkQueueStatus(ready, running, delayed.Value - due.Value, dead.Value, TimeSpan.FromMilliseconds(nowMs - oldestMs))
+        {
+            IsPaused = isPaused.Value,
+        };
     }
 }

@@ -12,6 +12,8 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
 
     private const byte Version = 1;
     private const int MaxErrorLength = 1000;
+    private const int MaxDetailsLength = 8000;
+    private const char DetailsSeparator = '\f';
     private const int IdBytes = 16;
     private const byte IsolatedFlag = 1;
     private const byte CorruptFlag = 2;
@@ -31,25 +33,33 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
 
     public string Error { get; private init; } = "";
 
+    /// <summary>The exception with its stack trace, or an empty string. It is stored as the end of the error.</summary>
+    public string ErrorDetails { get; private init; } = "";
+
     /// <summary>Decodes an entry. An unreadable one becomes a corrupt job, so that it cannot block the queue.</summary>
-    public static StoredJob From(GridStreamEntry<byte[]> entry)
+    public static StoredJob From(GridStreamEntry<byte[]> entry) => entry.Error is { } error ? Corrupt([], error) : FromBytes(entry.Value);
+
+    public static StoredJob FromBytes(byte[] bytes)
     {
         try
         {
-            return Decode(entry.Value);
+            return Decode(bytes);
         }
-        catch (Exception error) when (error is IOException or FormatException or ArgumentException or GridSerializationException)
+        catch (Exception error) when (error is IOException or FormatException or ArgumentException)
         {
-            StoredJob corrupt = new(Guid.Empty, DateTimeOffset.UnixEpoch, entry.Error is null ? entry.Value : []) { IsCorrupt = true };
-            return corrupt.WithError($"The entry is not a job that this version can read: {error.Message}");
+            return Corrupt(bytes, error);
         }
     }
 
-    public StoredJob WithError(string error) => this with { Error = error.Length > MaxErrorLength ? error[..MaxErrorLength] : error };
+    public StoredJob WithError(string error, string details = "") => this with
+    {
+        Error = error[..Math.Min(error.Length, MaxErrorLength)].Replace(DetailsSeparator, ' '),
+        ErrorDetails = details[..Math.Min(details.Length, MaxDetailsLength)],
+    };
 
     /// <summary>Returns the entry that replays this dead letter.</summary>
     public byte[] EncodeForReplay() =>
-        IsCorrupt ? Payload.ToArray() : (this with { Attempts = 0, IsIsolated = false, Error = "" }).Encode();
+        IsCorrupt ? Payload.ToArray() : (WithError("") with { Attempts = 0, IsIsolated = false }).Encode();
 
     public byte[] Encode()
     {
@@ -62,10 +72,14 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
         writer.Write(Attempts);
         writer.Write(TraceParent);
         writer.Write(TraceState);
-        writer.Write(Error);
+        writer.Write(ErrorDetails.Length == 0 ? Error : $"{Error}{DetailsSeparator}{ErrorDetails}");
         writer.Write(Payload.Span);
         return bytes.ToArray();
     }
+
+    private static StoredJob Corrupt(byte[] bytes, Exception error) =>
+        new StoredJob(Guid.Empty, DateTimeOffset.UnixEpoch, bytes) { IsCorrupt = true }
+            .WithError($"The entry is not a job that this version can read: {error.Message}");
 
     private static StoredJob Decode(byte[] bytes)
     {
@@ -81,7 +95,7 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
             throw new FormatException($"Its number of attempts is {attempts}.");
         string traceParent = reader.ReadString();
         string traceState = reader.ReadString();
-        string error = reader.ReadString();
+        string[] error = reader.ReadString().Split(DetailsSeparator, 2);
         return new StoredJob(id, enqueuedAt, bytes.AsMemory((int)reader.BaseStream.Position))
         {
             Attempts = attempts,
@@ -89,7 +103,8 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
             IsCorrupt = (flags & CorruptFlag) != 0,
             TraceParent = traceParent,
             TraceState = traceState,
-            Error = error,
+            Error = error[0],
+            ErrorDetails = error is [_, var details] ? details : "",
         };
     }
 }

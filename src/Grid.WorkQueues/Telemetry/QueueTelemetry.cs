@@ -23,6 +23,7 @@ internal sealed class QueueTelemetry
     private readonly KeyValuePair<string, object?>[] _spanTags;
     private readonly Counter<long> _settled;
     private readonly Histogram<double> _duration;
+    private readonly UpDownCounter<long> _stuck;
 
     public QueueTelemetry(string queue, IMeterFactory? meters)
     {
@@ -33,6 +34,7 @@ internal sealed class QueueTelemetry
         Meter meter = meters?.Create(GridTelemetry.MeterName) ?? SharedMeter;
         _settled = meter.CreateCounter<long>("grid.queue.attempts", "{attempt}", "Attempts of jobs whose outcome was stored.");
         _duration = meter.CreateHistogram("grid.queue.attempt.duration", "s", "Duration of job handlers.", tags: null, Seconds);
+        _stuck = meter.CreateUpDownCounter<long>("grid.queue.handlers.stuck", "{handler}", "Handlers that ignore their cancellation.");
     }
 
     public static void SetError(Activity? span, Exception error) =>
@@ -52,6 +54,8 @@ internal sealed class QueueTelemetry
     }
 
     public void OnHandled(TimeSpan duration) => _duration.Record(duration.TotalSeconds, _queue);
+
+    public void OnStuck(int change) => _stuck.Add(change, _queue);
 
     public void OnSettled(JobOutcome outcome)
     {

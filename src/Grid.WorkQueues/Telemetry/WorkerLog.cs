@@ -29,4 +29,19 @@ internal static partial class WorkerLog
         Level = LogLevel.Warning,
         Message = "The worker of queue {Queue} stopped with {Jobs} unfinished jobs; they run again after the visibility timeout.")]
     public static partial void Abandoned(this ILogger logger, string queue, int jobs);
+
+    [LoggerMessage(EventId = 6406, Level = LogLevel.Warning,
+        Message = "Job {Job} in queue {Queue} is postponed without using an attempt.")]
+    public static partial void Postponed(this ILogger logger, Exception error, Guid job, string queue);
+
+    [LoggerMessage(
+        EventId = 6407,
+        Level = LogLevel.Error,
+        Message = "The handler of job {Job} in queue {Queue} ignores its cancellation and is still running. The worker can use {Usable} " +
+            "of its {Slots} slots. Pass the token to every call, and restart the process to end the handler.")]
+    public static partial void HandlerStuck(this ILogger logger, Guid job, string queue, int usable, int slots);
+
+    [LoggerMessage(EventId = 6408, Level = LogLevel.Error,
+        Message = "Recurring job {Name} in queue {Queue} is due, but could not be enqueued; retrying.")]
+    public static partial void ScheduleFailed(this ILogger logger, Exception error, string name, string queue);
 }

@@ -9,13 +9,23 @@ namespace Grid.WorkQueues.Workers;
 /// <summary>Runs the handlers of one worker, and decides the outcome of each attempt. Thread-safe.</summary>
 internal sealed class JobRunner(WorkerContext context, Func<StoredJob, CancellationToken, Task> handler)
 {
-    private int _running;
+    /// <summary>The time that a handler has to return after its cancellation. It is shorter than a stopping worker waits.</summary>
+    private static readonly TimeSpan CancellationGrace = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>Raised when a handler has returned.</summary>
+    /// <summary>The delay of a job that has met back pressure or an older worker.</summary>
+    private static readonly TimeSpan PostponementDelay = TimeSpan.FromSeconds(2);
+
+    private int _running;
+    private int _stuck;
+
+    /// <summary>Raised when a handler has returned or has lost its slot.</summary>
     public event Action? SlotFreed;
 
-    /// <summary>The number of unused slots. A handler that ignores its cancellation keeps its slot until it returns.</summary>
-    public int FreeSlots => context.Options.MaxConcurrency - Volatile.Read(ref _running);
+    /// <summary>The number of unused slots. As many stuck handlers as there are slots run without one, and further ones keep theirs.</summary>
+    public int FreeSlots => MaxConcurrency - Volatile.Read(ref _running) + Math.Min(Volatile.Read(ref _stuck), MaxConcurrency);
+
+    private int MaxConcurrency => context.Options.MaxConcurrency;
 
     /// <summary>Starts an attempt on the thread pool.</summary>
     /// <param name="entry">The delivered entry.</param>
@@ -30,7 +40,6 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
 
     private async Task RunAsync(StreamEntryId entry, StoredJob job, Action<Settlement> settle, CancellationToken interrupted)
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using Activity? span = context.Telemetry.StartProcess(job);
         long start = context.Time.GetTimestamp();
         TimeSpan? limit = context.Options.JobTimeout;
@@ -39,32 +48,69 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
             timeout is null ? null : CancellationTokenSource.CreateLinkedTokenSource(interrupted, timeout.Token);
         CancellationToken token = linked?.Token ?? interrupted;
 
-        // With a timeout, a handler that blocks its thread must not delay the outcome.
-        Task handling = timeout is null ? InvokeAsync(job, token) : Task.Run(() => InvokeAsync(job, token), CancellationToken.None);
-        Settlement settlement;
-        try
-        {
-            await handling.WaitAsync(timeout?.Token ?? default).ConfigureAwait(false);
-            settlement = new Settlement(entry, JobOutcome.Completed, job);
-        }
-        catch (OperationCanceledException) when (timeout is { IsCancellationRequested: true })
-        {
-            settlement = Fail(entry, job, new TimeoutException($"The handler did not finish within {limit}."), span);
-        }
-        catch (OperationCanceledException) when (interrupted.IsCancellationRequested)
-        {
-            settlement = new Settlement(entry, JobOutcome.Requeued, job);
-        }
-        catch (Exception error)
-        {
-            settlement = Fail(entry, job, error, span);
-        }
-
-        settle(settlement);
-        await handling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A handler that blocks its thread must not delay the outcome.
+        Task handling = Task.Run(() => InvokeAsync(job, token), CancellationToken.None);
+        await handling.WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task grace = handling.WaitAsync(CancellationGrace, context.Time, CancellationToken.None);
+        if (timeout is { IsCancellationRequested: true } && !handling.IsCompletedSuccessfully)
+            settle(Fail(entry, job, new TimeoutException($"The handler did not finish within {limit}."), span));
+        else
+            settle(await GetOutcomeAsync(entry, job, grace, span, interrupted).ConfigureAwait(false));
+        await grace.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!handling.IsCompleted)
+            await WatchStuckAsync(handling, job).ConfigureAwait(false);
         Interlocked.Decrement(ref _running);
         SlotFreed?.Invoke();
         context.Telemetry.OnHandled(context.Time.GetElapsedTime(start));
+    }
+
+    private async ValueTask<Settlement> GetOutcomeAsync(
+        StreamEntryId entry, StoredJob job, Task handling, Activity? span, CancellationToken interrupted)
+    {
+        try
+        {
+            await handling.ConfigureAwait(false);
+            return new Settlement(entry, JobOutcome.Completed, job);
+        }
+        catch (Exception error) when (interrupted.IsCancellationRequested && error is not JobRejectedException)
+        {
+            // Libraries report a cancellation with exceptions of their own, so the type says nothing.
+            return new Settlement(entry, JobOutcome.Requeued, job);
+        }
+        catch (Exception error) when (IsBackPressure(error) || AwaitsDeployment(job, error))
+        {
+            StoredJob postponed = job.WithError(error.Message);
+            if (job.Error.Length == 0)
+                context.Logger.Postponed(error, job.Id, context.Store.Name);
+            return new Settlement(entry, JobOutcome.Retried, postponed, context.Time.GetUtcNow() + PostponementDelay);
+        }
+        catch (Exception error)
+        {
+            return Fail(entry, job, error, span);
+        }
+    }
+
+    private static bool IsBackPressure(Exception? error) =>
+        error is GridOverloadedException || (error is not (null or JobRejectedException) && IsBackPressure(error.InnerException));
+
+    private bool AwaitsDeployment(StoredJob job, Exception error) =>
+        error is UnreadableJobException && context.Time.GetUtcNow() - job.EnqueuedAt < context.Options.UnreadableJobTimeout;
+
+    /// <summary>Reports a handler that ignores its cancellation until it returns.</summary>
+    private async Task WatchStuckAsync(Task handling, StoredJob job)
+    {
+        Interlocked.Increment(ref _stuck);
+        context.Telemetry.OnStuck(1);
+        SlotFreed?.Invoke();
+        while (!handling.IsCompleted)
+        {
+            int usable = Math.Min(MaxConcurrency, (2 * MaxConcurrency) - Volatile.Read(ref _stuck));
+            context.Logger.HandlerStuck(job.Id, context.Store.Name, usable, MaxConcurrency);
+            await handling.WaitAsync(ReportInterval, context.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        context.Telemetry.OnStuck(-1);
+        Interlocked.Decrement(ref _stuck);
     }
 
     private async Task InvokeAsync(StoredJob job, CancellationToken token)
@@ -78,7 +124,7 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
     private Settlement Fail(StreamEntryId entry, StoredJob job, Exception error, Activity? span)
     {
         QueueTelemetry.SetError(span, error);
-        bool isRejected = error is JobRejectedException;
+        bool isRejected = error is JobRejectedException or UnreadableJobException;
         StoredJob failed = job.WithError(isRejected ? error.Message : $"{error.GetType().Name}: {error.Message}") with
         {
             Attempts = job.Attempts + 1,
@@ -86,7 +132,7 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
         if (isRejected || failed.Attempts >= context.Options.MaxAttempts)
         {
             context.Logger.DeadLettered(error, job.Id, context.Store.Name, failed.Error);
-            return new Settlement(entry, JobOutcome.DeadLettered, failed);
+            return new Settlement(entry, JobOutcome.DeadLettered, failed.WithError(failed.Error, error.ToString()));
         }
 
         Backoff backoff = new(context.Options.RetryDelay, context.Options.MaxRetryDelay);
@@ -95,3 +141,6 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
         return new Settlement(entry, JobOutcome.Retried, failed, context.Time.GetUtcNow() + delay);
     }
 }
+
+/// <summary>This worker cannot deserialize the value of a job.</summary>
+internal sealed class UnreadableJobException(string message, Exception cause) : Exception(message, cause);

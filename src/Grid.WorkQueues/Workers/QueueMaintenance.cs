@@ -4,13 +4,15 @@ using Grid.WorkQueues.Telemetry;
 
 namespace Grid.WorkQueues.Workers;
 
-/// <summary>Moves due jobs into the queue, and recovers the jobs of lost workers. Every worker runs it.</summary>
+/// <summary>Moves due and recurring jobs into the queue, and recovers the jobs of lost workers. Every worker runs it.</summary>
 internal sealed class QueueMaintenance(WorkerContext context) : IDisposable
 {
     /// <summary>How often to look for jobs that other processes have delayed.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
     private readonly WakeSignal _wake = new(context.Time);
+    private long? _reportedAt;
 
     private QueueStore Store => context.Store;
 
@@ -33,7 +35,8 @@ internal sealed class QueueMaintenance(WorkerContext context) : IDisposable
                 }
 
                 TimeSpan untilDue = (await Store.PromoteAsync(stopping).ConfigureAwait(false) - now) ?? PollInterval;
-                await _wake.WaitAsync(start, untilDue < PollInterval ? untilDue : PollInterval).ConfigureAwait(false);
+                if (!await Store.Schedules.EnqueueDueAsync(OnScheduleFailed, stopping).ConfigureAwait(false))
+                    await _wake.WaitAsync(start, untilDue < PollInterval ? untilDue : PollInterval).ConfigureAwait(false);
             }
             catch (Exception error)
             {
@@ -43,6 +46,14 @@ internal sealed class QueueMaintenance(WorkerContext context) : IDisposable
     }
 
     public void Dispose() => _wake.Dispose();
+
+    private void OnScheduleFailed(string name, Exception error)
+    {
+        if (_reportedAt is { } last && context.Time.GetElapsedTime(last) < ReportInterval)
+            return;
+        _reportedAt = context.Time.GetTimestamp();
+        context.Logger.ScheduleFailed(error, name, Store.Name);
+    }
 
     private async Task RecoverAsync(CancellationToken token)
     {

@@ -41,22 +41,30 @@ internal sealed class WorkerLease(WorkerContext context) : IDisposable
     }
 
     /// <summary>Executes a batch if the lease is still held, and renews the lease if that is due.</summary>
+    /// <param name="batch">A batch without conditions.</param>
+    /// <param name="receives">Whether the batch receives jobs.</param>
+    /// <param name="token">Cancels the call.</param>
+    /// <returns>False if the batch was not applied, because it receives jobs and the queue is paused.</returns>
     /// <exception cref="OperationCanceledException">The lease is lost, or the token was canceled.</exception>
-    public async Task ExecuteAsync(GridBatch batch, CancellationToken token)
+    public async Task<bool> ExecuteAsync(GridBatch batch, bool receives, CancellationToken token)
     {
         long sentAt = context.Time.GetTimestamp();
         bool renews = IsRenewalDue;
         batch.RequirePresent(Key);
+        if (receives)
+            batch.RequireAbsent(Store.Paused);
         if (renews)
             batch.Add(Key, key => key.ExpireAsync(context.Options.VisibilityTimeout));
-        if (!(await batch.ExecuteAsync(default, token).ConfigureAwait(false)).Applied)
+        GridBatchResult result = await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+        if (result.FailedCondition == 0)
         {
             MarkLost();
             throw new OperationCanceledException(Lost);
         }
 
-        if (renews)
+        if (renews && result.Applied)
             OnRenewed(sentAt);
+        return result.Applied;
     }
 
     /// <summary>Deletes the lease. The next recovery removes its consumer.</summary>

@@ -9,6 +9,7 @@ namespace Grid.WorkQueues.Workers;
 internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, JobRunner runner, Action onRetryStored) : IDisposable
 {
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PausePollInterval = TimeSpan.FromSeconds(1);
 
     private readonly WakeSignal _wake = new(context.Time);
     private readonly ConcurrentQueue<Settlement> _finished = new();
@@ -29,6 +30,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
 
     private volatile bool _mayHaveJobs = true;
     private volatile bool _isWatching;
+    private volatile bool _isPaused;
     private CancellationToken _interrupted;
 
     private QueueStore Store => context.Store;
@@ -102,7 +104,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         bool startsAlone = _isolated.Count > 0 && unsettled == _isolated.Count && runner.FreeSlots > 0;
 
         // Check this after counting the slots, so that one that is freed after the stop request isn't filled.
-        int wanted = stopping.IsCancellationRequested || isIsolating ? 0 : Math.Min(free, QueueStore.MaxBatchJobs);
+        int wanted = stopping.IsCancellationRequested || isIsolating || _isPaused ? 0 : Math.Min(free, QueueStore.MaxBatchJobs);
         if (_sending.Count == 0 && !startsAlone && !lease.IsRenewalDue && !(wanted > 0 && _mayHaveJobs))
         {
             if (wanted > 0 && !_isWatching)
@@ -122,7 +124,12 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         if (startsAlone)
             RecordIsolation(batch, _isolated.Peek().Entry);
         GridBatchValue<GridPendingEntry[]>? pending = lease.IsRenewalDue ? ListPending(batch, _held.Count + wanted + 1) : null;
-        await lease.ExecuteAsync(batch, token).ConfigureAwait(false);
+        if (!await lease.ExecuteAsync(batch, receives: wanted > 0, token).ConfigureAwait(false))
+        {
+            _ = PauseAsync();
+            return true;
+        }
+
         _sending.ForEach(OnSettled);
         _sending.Clear();
         Array.ForEach(received?.Value ?? [], OnReceived);
@@ -167,7 +174,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
             GridBatch batch = new();
             GridBatchValue<GridStreamEntry<byte[]>[]> page =
                 batch.Add(Store.Jobs, jobs => GroupOf(jobs).ReadPendingAsync(lease.Name, after, QueueStore.MaxBatchJobs));
-            await lease.ExecuteAsync(batch, token).ConfigureAwait(false);
+            await lease.ExecuteAsync(batch, receives: false, token).ConfigureAwait(false);
             pending.UnionWith(page.Value.Select(static entry => entry.Id));
             unknown.AddRange(page.Value.Where(entry => !_held.Contains(entry.Id)));
             if (page.Value.Length < QueueStore.MaxBatchJobs)
@@ -210,6 +217,16 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         context.Telemetry.OnSettled(settlement.Outcome);
         if (settlement.Outcome == JobOutcome.Retried)
             onRetryStored();
+    }
+
+    /// <summary>Stops receiving for a moment. It uses the system's clock, so that a test can resume a queue under a fake one.</summary>
+    private async Task PauseAsync()
+    {
+        _isPaused = true;
+        await Task.Delay(PausePollInterval, _interrupted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _mayHaveJobs = true;
+        _isPaused = false;
+        _wake.Set();
     }
 
     /// <summary>Wakes the session when the queue has an undelivered job. It takes none, because only a fenced batch may do that.</summary>

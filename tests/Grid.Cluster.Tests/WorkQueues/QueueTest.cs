@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Threading.Channels;
+using Grid.Cluster.Tests.Embedding;
 using Grid.Testing;
 using Grid.WorkQueues;
 using Microsoft.Extensions.Time.Testing;
@@ -31,6 +33,8 @@ public abstract class QueueTest : IAsyncDisposable
 
     protected WorkQueue<Mail> Queue { get; }
 
+    protected ConcurrentQueue<string> Log { get; } = new();
+
     protected CancellationTokenSource Stopping { get; } = new();
 
     public async ValueTask DisposeAsync()
@@ -49,7 +53,7 @@ public abstract class QueueTest : IAsyncDisposable
 
     protected Task StartWorker(WorkerOptions? options = null, Func<Job<Mail>, CancellationToken, Task>? handler = null)
     {
-        _workers.Add(Queue.RunWorkerAsync(handler ?? ReportAsync, options, stoppingToken: Stopping.Token));
+        _workers.Add(Queue.RunWorkerAsync(handler ?? ReportAsync, options, new LineLog(Log), Stopping.Token));
         return _workers[^1];
     }
 

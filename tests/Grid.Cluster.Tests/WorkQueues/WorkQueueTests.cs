@@ -86,6 +86,7 @@ public sealed class WorkQueueTests : QueueTest
         await UntilStatusAsync(dead: 1);
         DeadLetter letter = Assert.Single(await Queue.GetDeadLettersAsync(cancellationToken: Token));
         Assert.Equal((id, 3, "IOException: No route."), (letter.JobId, letter.Attempts, letter.Error));
+        Assert.Contains("   at ", letter.ErrorDetails, StringComparison.Ordinal);
         Assert.Single(await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Queue.ReplayDeadLetterAsync(letter.Id, Token))), true);
         Job<Mail> replayed = (await NextAsync()).Job;
         Assert.Equal((id, 1), (replayed.Id, replayed.Attempt));
@@ -97,6 +98,7 @@ public sealed class WorkQueueTests : QueueTest
     {
         await Store.GetWorkQueue<string>(Queue.Name).EnqueueAsync("not json", cancellationToken: Token);
         await Queue.Store.Jobs.AppendAsync([1, 0, 3], cancellationToken: Token);
+        Time.Advance(new WorkerOptions().UnreadableJobTimeout);
         await EnqueueAsync("ada");
         _ = StartWorker(new() { MaxConcurrency = 1 });
         (await NextAsync()).Outcome.SetResult();

@@ -115,7 +115,35 @@ public sealed class WorkerTests : QueueTest
     }
 
     [Fact]
-    public async Task A_stopping_worker_finishes_jobs_and_returns_the_rest_without_using_an_attempt()
+    public async Task A_handler_that_ignores_its_timeout_is_reported_and_loses_its_slot()
+    {
+        await EnqueueAsync("ada");
+        await EnqueueAsync("bob");
+        _ = StartWorker(new() { MaxAttempts = 1, MaxConcurrency = 1, JobTimeout = TimeSpan.FromSeconds(1) });
+        for (int stuck = 1; stuck <= 2; stuck++)
+        {
+            await NextAsync();
+            Time.Advance(TimeSpan.FromSeconds(1));
+            await UntilStatusAsync(ready: 2 - stuck, dead: stuck);
+            Time.Advance(TimeSpan.FromSeconds(3));
+            await Until.TrueAsync("it is reported", () => Log.Any(line => line.Contains($"use {2 - stuck} of its 1", StringComparison.Ordinal)));
+        }
+    }
+
+    [Fact]
+    public async Task Back_pressure_and_a_job_of_a_newer_shape_cost_no_attempt()
+    {
+        await Store.GetWorkQueue<int[]>(Queue.Name).EnqueueAsync([1], cancellationToken: Token);
+        await EnqueueAsync("ada");
+        _ = StartWorker(new() { MaxAttempts = 1 }, static (_, _) => throw new AggregateException(new GridOverloadedException("Full.")));
+        await UntilStatusAsync(delayed: 2);
+        Assert.All(await Queue.GetWaitingJobsAsync(2, Token), static job => Assert.Equal(0, job.Attempts));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_stopping_worker_finishes_jobs_and_returns_the_rest_without_using_an_attempt(bool isWrapped)
     {
         await Task.WhenAll(Enumerable.Range(0, 3).Select(i => EnqueueAsync($"{i}")));
         Task worker = StartWorker(new() { MaxConcurrency = 2 });
@@ -128,7 +156,7 @@ public sealed class WorkerTests : QueueTest
 
         Time.Advance(TimeSpan.FromSeconds(20));
         await slow.UntilCanceledAsync();
-        slow.Outcome.SetCanceled(slow.Canceled);
+        slow.Outcome.SetException(isWrapped ? new IOException("The command was aborted.") : new OperationCanceledException(slow.Canceled));
         await Until.OverAsync("the worker", worker);
         await UntilStatusAsync(ready: 2);
         GridStreamEntry<byte[]>[] entries = await Queue.Store.Jobs.RangeAsync(cancellationToken: Token);
