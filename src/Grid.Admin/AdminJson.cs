@@ -17,6 +17,8 @@ namespace Grid.Admin;
 [JsonSerializable(typeof(TransactionReport))]
 [JsonSerializable(typeof(QueueReport[]))]
 [JsonSerializable(typeof(DeadLetterPage))]
+[JsonSerializable(typeof(ShownSubscription[]))]
+[JsonSerializable(typeof(JobPage))]
 [JsonSerializable(typeof(DataRequest))]
 [JsonSerializable(typeof(SearchResult))]
 [JsonSerializable(typeof(ShownEntry))]

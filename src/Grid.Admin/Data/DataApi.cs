@@ -19,6 +19,8 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
 
     private delegate Task<T> Handler<T>(IKeyspace keyspace, DataRequest request, CancellationToken token);
 
+    private IGrid Grid => grid() ?? throw new GridUnavailableException("The silo has left the cluster.");
+
     public void Map(IEndpointRouteBuilder actions, AdminApi api)
     {
         AdminJson json = AdminJson.Default;
@@ -36,6 +38,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         DeadLetters("dead-letters", AdminDataAccess.Read, json.DeadLetterPage, static letters => letters.ListAsync());
         DeadLetters("replay", AdminDataAccess.Write, json.ActionAnswer, static letters => letters.ReplayAsync());
         DeadLetters("discard", AdminDataAccess.Write, json.ActionAnswer, static letters => letters.DiscardAsync());
+        MapQueues(actions);
         actions.MapPost("/data/transactions", (Delegate)ReadTransactionsAsync);
 
         async Task<IResult> ReadTransactionsAsync(HttpContext context)
@@ -50,8 +53,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         void Read<T>(string name, JsonTypeInfo<T> type, Handler<T> read) => Post(actions, name, AdminDataAccess.Read, type, read);
 
         void DeadLetters<T>(string name, AdminDataAccess needed, JsonTypeInfo<T> type, Func<DeadLetterEditor, Task<T>> run) =>
-            Post(actions, name, needed, type, (_, request, token) =>
-                run(new DeadLetterEditor(grid() ?? throw new GridUnavailableException("The silo has left the cluster."), request, token)));
+            Post(actions, name, needed, type, (_, request, token) => run(new DeadLetterEditor(Grid, request, token)));
 
         void Write(string name, Func<EntryEditor, Task> edit) =>
             Post(actions, name, AdminDataAccess.Write, json.ActionAnswer, async (keyspace, request, token) =>
@@ -74,6 +76,29 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
     }
 
     private static string UserOf(HttpContext context) => context.User.Identity?.Name ?? "the admin token";
+
+    private void MapQueues(IEndpointRouteBuilder actions)
+    {
+        AdminJson json = AdminJson.Default;
+        Post(actions, "subscriptions", AdminDataAccess.Read, json.ShownSubscriptionArray, (_, request, token) =>
+            new QueueEditor(Grid, request, token).ListSubscriptionsAsync());
+        Post(actions, "jobs", AdminDataAccess.Read, json.JobPage, (_, request, token) => new QueueEditor(Grid, request, token).ListJobsAsync());
+        Change("skip", static queue => queue.SkipAsync());
+        Change("rewind", static queue => queue.RewindAsync());
+        Change("unsubscribe", static queue => queue.UnsubscribeAsync());
+        Change("retire", static queue => queue.RetireAsync());
+        Change("cancel", static queue => queue.CancelAsync());
+        Change("unschedule", static queue => queue.UnscheduleAsync());
+        Change("pause", static queue => queue.PauseAsync());
+        Change("resume", static queue => queue.ResumeAsync());
+
+        void Change(string name, Func<QueueEditor, Task> change) =>
+            Post(actions, name, AdminDataAccess.Write, json.ActionAnswer, async (_, request, token) =>
+            {
+                await change(new QueueEditor(Grid, request, token));
+                return new ActionAnswer(null);
+            });
+    }
 
     private void Post<T>(IEndpointRouteBuilder actions, string name, AdminDataAccess needed, JsonTypeInfo<T> type, Handler<T> handle)
     {

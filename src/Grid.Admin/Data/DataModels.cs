@@ -32,8 +32,14 @@ internal sealed record DataRequest
 
     public byte[]? Key { get; init; }
 
-    /// <summary>The ID of a dead letter.</summary>
+    /// <summary>The ID of a dead letter, a subscription or a job, or the name of a grain type or a recurring job.</summary>
     public string? Id { get; init; }
+
+    /// <summary>For subscriptions, their stream as <c>NAMESPACE/KEY</c>.</summary>
+    public string? Stream { get; init; }
+
+    /// <summary>The time to which to rewind a subscription.</summary>
+    public DateTimeOffset? Time { get; init; }
 
     /// <summary>For a change, the version that the entry must still have.</summary>
     public string? Version { get; init; }

@@ -4,7 +4,8 @@ using Grid.Client;
 namespace Grid.Admin.Data;
 
 /// <summary>A dead letter as the page shows it.</summary>
-internal sealed record ShownDeadLetter(string Id, DateTimeOffset FailedAt, string Subject, string Error, ShownBytes Payload);
+internal sealed record ShownDeadLetter(
+    string Id, DateTimeOffset FailedAt, string Subject, string Error, ShownBytes Payload, string? ErrorDetails);
 
 /// <summary>A page of dead letters, and the cursor of the next page if there may be one.</summary>
 internal sealed record DeadLetterPage(IReadOnlyList<ShownDeadLetter> Items, string? Cursor);
@@ -32,6 +33,9 @@ internal sealed class DeadLetterEditor(IGrid grid, DataRequest request, Cancella
 
     private static ActionAnswer AnswerFor(bool existed) => existed ? new ActionAnswer(null) : throw new KeyNotFoundException();
 
-    private static ShownDeadLetter Show(QueueDeadLetter letter) =>
-        new($"{letter.Id}", letter.FailedAt, letter.Subject, letter.Error, ShownBytes.Of(letter.Payload.Span, MaxPayloadBytes));
+    private static ShownDeadLetter Show(QueueDeadLetter letter)
+    {
+        var payload = ShownBytes.Of(letter.ReadablePayload.Span, MaxPayloadBytes);
+        return new ShownDeadLetter($"{letter.Id}", letter.FailedAt, letter.Subject, letter.Error, payload, letter.ErrorDetails);
+    }
 }

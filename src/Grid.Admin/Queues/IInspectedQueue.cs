@@ -1,3 +1,4 @@
+using System.Text;
 using Grid.Client;
 
 namespace Grid.Admin.Queues;
@@ -24,7 +25,9 @@ internal interface IInspectedQueue
 /// <param name="DeadLetters">The number of dead letters.</param>
 /// <param name="Running">For a work queue, the jobs that workers hold.</param>
 /// <param name="Delayed">For a work queue, the jobs that are not due yet.</param>
-internal sealed record QueueStatus(long Lag, double OldestAgeSeconds, long DeadLetters, long? Running = null, long? Delayed = null);
+/// <param name="IsPaused">For a work queue, whether it is paused.</param>
+internal sealed record QueueStatus(
+    long Lag, double OldestAgeSeconds, long DeadLetters, long? Running = null, long? Delayed = null, bool? IsPaused = null);
 
 /// <summary>
 /// A job or event that is not delivered again until it is replayed. The subject, the error and the payload are user data.
@@ -35,4 +38,13 @@ internal sealed record QueueStatus(long Lag, double OldestAgeSeconds, long DeadL
 /// <param name="Error">The reason why its last delivery failed.</param>
 /// <param name="Payload">The serialized value.</param>
 internal sealed record QueueDeadLetter(
-    StreamEntryId Id, DateTimeOffset FailedAt, string Subject, string Error, ReadOnlyMemory<byte> Payload);
+    StreamEntryId Id, DateTimeOffset FailedAt, string Subject, string Error, ReadOnlyMemory<byte> Payload)
+{
+    /// <summary>The exception with its stack trace, or null.</summary>
+    public string? ErrorDetails { get; init; }
+
+    /// <summary>An event as JSON, or null.</summary>
+    public string? PayloadText { get; init; }
+
+    public ReadOnlyMemory<byte> ReadablePayload => PayloadText is null ? Payload : Encoding.UTF8.GetBytes(PayloadText);
+}

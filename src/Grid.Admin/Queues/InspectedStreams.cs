@@ -17,7 +17,7 @@ internal sealed class InspectedStreams(DurableStreamAdmin streams) : IInspectedQ
     public async Task<IReadOnlyList<QueueDeadLetter>> GetDeadLettersAsync(StreamEntryId after, int count, CancellationToken token)
     {
         IReadOnlyList<StreamDeadLetter> letters = await streams.GetDeadLettersAsync(after, count, token);
-        return [.. letters.Select(static one => new QueueDeadLetter(one.Id, one.FailedAt, SubjectOf(one), one.Error, one.Payload))];
+        return [.. letters.Select(Describe)];
     }
 
     public async Task<bool> ReplayAsync(StreamEntryId id, CancellationToken token)
@@ -34,5 +34,10 @@ internal sealed class InspectedStreams(DurableStreamAdmin streams) : IInspectedQ
 
     public Task<bool> DiscardAsync(StreamEntryId id, CancellationToken token) => streams.DeleteDeadLetterAsync(id, token);
 
-    private static string SubjectOf(StreamDeadLetter letter) => $"{letter.StreamId} to {letter.Consumer}";
+    private static QueueDeadLetter Describe(StreamDeadLetter letter) =>
+        new(letter.Id, letter.FailedAt, $"{letter.StreamId} to {letter.Consumer}", letter.Error, letter.Payload)
+        {
+            ErrorDetails = letter.ErrorDetails,
+            PayloadText = letter.PayloadText,
+        };
 }

@@ -13,16 +13,19 @@ internal sealed class InspectedWorkQueue(WorkQueue queue) : IInspectedQueue
     public async Task<QueueStatus> GetStatusAsync(CancellationToken token)
     {
         WorkQueueStatus status = await queue.GetStatusAsync(token);
-        return new QueueStatus(status.Ready, status.OldestAge.TotalSeconds, status.DeadLetters, status.Running, status.Delayed);
+        return new QueueStatus(status.Ready, status.OldestAge.TotalSeconds, status.DeadLetters, status.Running, status.Delayed, status.IsPaused);
     }
 
     public async Task<IReadOnlyList<QueueDeadLetter>> GetDeadLettersAsync(StreamEntryId after, int count, CancellationToken token)
     {
         IReadOnlyList<DeadLetter> letters = await queue.GetDeadLettersAsync(after, count, token);
-        return [.. letters.Select(static one => new QueueDeadLetter(one.Id, one.FailedAt, $"{one.JobId}", one.Error, one.Payload))];
+        return [.. letters.Select(Describe)];
     }
 
     public Task<bool> ReplayAsync(StreamEntryId id, CancellationToken token) => queue.ReplayDeadLetterAsync(id, token);
 
     public Task<bool> DiscardAsync(StreamEntryId id, CancellationToken token) => queue.DeleteDeadLetterAsync(id, token);
+
+    private static QueueDeadLetter Describe(DeadLetter letter) =>
+        new(letter.Id, letter.FailedAt, $"{letter.JobId}", letter.Error, letter.Payload) { ErrorDetails = letter.ErrorDetails };
 }

@@ -89,6 +89,28 @@ public sealed class QueueOperationsTests(OneSilo shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_admin_API_lists_and_changes_subscriptions_and_refuses_bad_input()
+    {
+        Guid id = await StuckSubscription.StoreAsync(_cluster.Grid, _queue.Name, Hostile);
+        string keyspace = $"orleans:streams:{_queue.Name}";
+        _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", OneSilo.Token);
+        Assert.Equal(Hostile, (string?)(await PostAsync("subscriptions", new { keyspace, stream = "scans/p1" }))[0]!["lastError"]);
+        string[] cells = (await _cluster.RunAsync("queue", "subscriptions", _queue.Name)).Expect(0).Output.TrimEnd().Split('\t');
+        Assert.Equal([$"{id}", "scans/p1", "parcel/p1", "3", cells[4], "1", @"[red]<b>\x1b[2J\n"], cells);
+
+        await PostAsync("subscriptions", new { keyspace, stream = "scans" }, HttpStatusCode.BadRequest);
+        await PostAsync("pause", new { keyspace }, HttpStatusCode.BadRequest);
+        await PostAsync("skip", new { keyspace, id = "first" }, HttpStatusCode.BadRequest);
+        await PostAsync("rewind", new { keyspace, id, time = DateTimeOffset.MaxValue }, HttpStatusCode.BadRequest);
+        await PostAsync("skip", new { keyspace, id });
+        await PostAsync("rewind", new { keyspace, id, time = DateTimeOffset.UnixEpoch });
+        await PostAsync("unsubscribe", new { keyspace, id });
+        await PostAsync("skip", new { keyspace, id }, HttpStatusCode.Conflict);
+        Assert.Equal("Subscribe Skip Rewind Unsubscribe", await StuckSubscription.ReadChangesAsync(_cluster.Grid, _queue.Name));
+        await _cluster.Grid.GetKeyspace(keyspace).ClearAsync(cancellationToken: Token);
+    }
+
+    [Fact]
     public async Task A_silo_reports_the_queue_in_its_metrics()
     {
         string[] expected = ["grid_queue_dead_letters 3", "grid_queue_lag 1"];

@@ -1,11 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Runtime.CompilerServices;
-using System.Text;
 using Grid.Admin.Queues;
 using Grid.Client;
 using Grid.Client.Serialization;
-using Grid.Server.Commands.Entries;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Queues;
@@ -14,7 +12,6 @@ namespace Grid.Server.Commands.Queues;
 internal static class DeadLetterCommands
 {
     private const int PageSize = 100;
-    private const int MaxShownPayloadBytes = 200;
 
     public static Command List()
     {
@@ -25,19 +22,13 @@ internal static class DeadLetterCommands
             HelpName = "ID",
             CustomParser = static result => ParseIds(result).FirstOrDefault(),
         };
-        Option<int> limit = new("--limit")
+        Option<int> limit = QueueOptions.CreateLimit("dead letters");
+        Option<bool> details = new("--details") { Description = "Also print the stack traces, and the payloads in full." };
+        Command command = new("dead-letters", "List a queue's dead letters: ID, time, job or stream, error and payload.")
         {
-            Description = "The maximum number of dead letters to list.",
-            HelpName = "N",
-            DefaultValueFactory = _ => PageSize,
+            after, limit, details,
         };
-        Command command = new("dead-letters", "List a queue's dead letters: ID, time, job or stream, error and payload.") { after, limit };
         options.AddTo(command);
-        limit.Validators.Add(result =>
-        {
-            if (result.Tokens is [var token] && int.TryParse(token.Value, out int value) && value < 1)
-                result.AddError("--limit must be at least 1.");
-        });
         command.SetAction((parsed, cancellation) => options.RunAsync(parsed, async (cluster, name) =>
         {
             IInspectedQueue queue = name!.Value.Open(cluster.Grid);
@@ -51,12 +42,12 @@ internal static class DeadLetterCommands
                     break;
                 }
 
-                Print(letter, parsed.GetValue(options.Json));
+                Print(letter, parsed.GetValue(options.Json), parsed.GetValue(details));
                 last = letter.Id;
             }
 
             if (listed == 0)
-                await QueueOptions.RequireDataAsync(cluster.Grid, name.Value, cancellation);
+                await options.RequireDataAsync(cluster.Grid, name.Value, cancellation);
             return ExitCode.Done;
         }, cancellation));
         return command;
@@ -67,9 +58,6 @@ internal static class DeadLetterCommands
 
     public static Command Discard() =>
         Change(new("discard", "Delete dead letters permanently."), "Discarded", static (queue, id, token) => queue.DiscardAsync(id, token));
-
-    /// <summary>Makes user text safe for one line of a terminal.</summary>
-    public static string Escape(string text) => EntryText.Line(Encoding.UTF8.GetBytes(text));
 
     private static Command Change(Command command, string done, Func<IInspectedQueue, StreamEntryId, CancellationToken, Task<bool>> change)
     {
@@ -94,7 +82,7 @@ internal static class DeadLetterCommands
             IInspectedQueue queue = name!.Value.Open(cluster.Grid);
             StreamEntryId[] selected = parsed.GetValue(all) ? await ListIdsAsync(queue, cancellation) : parsed.GetValue(ids)!;
             if (selected.Length == 0)
-                await QueueOptions.RequireDataAsync(cluster.Grid, name.Value, cancellation);
+                await options.RequireDataAsync(cluster.Grid, name.Value, cancellation);
             List<string> problems = [];
             foreach (StreamEntryId id in selected)
             {
@@ -105,7 +93,7 @@ internal static class DeadLetterCommands
                 }
                 catch (GridConflictException refused)
                 {
-                    problems.Add(Escape(refused.Message));
+                    problems.Add(QueueText.Escape(refused.Message));
                 }
             }
 
@@ -160,21 +148,33 @@ internal static class DeadLetterCommands
         }
     }
 
-    private static void Print(QueueDeadLetter letter, bool json)
+    private static void Print(QueueDeadLetter letter, bool json, bool hasDetails)
     {
         ReadOnlySpan<byte> payload = letter.Payload.Span;
         if (json)
         {
             string? text = StoredText.TryText(payload);
             string? base64 = text is null ? Convert.ToBase64String(payload) : null;
-            Terminal.WriteJson(
-                new { Id = $"{letter.Id}", letter.FailedAt, letter.Subject, letter.Error, Payload = text, PayloadBase64 = base64 },
-                oneLine: true);
+            var shown = new
+            {
+                Id = $"{letter.Id}",
+                letter.FailedAt,
+                letter.Subject,
+                letter.Error,
+                letter.ErrorDetails,
+                Payload = text,
+                PayloadBase64 = base64,
+                letter.PayloadText,
+            };
+            Terminal.WriteJson(shown, oneLine: true);
             return;
         }
 
-        bool isLong = payload.Length > MaxShownPayloadBytes;
-        string shown = isLong ? $"{EntryText.Line(payload[..MaxShownPayloadBytes])}…" : EntryText.Line(payload);
-        Console.Out.WriteLine($"{letter.Id}\t{letter.FailedAt.UtcDateTime:s}Z\t{Escape(letter.Subject)}\t{Escape(letter.Error)}\t{shown}");
+        string cells = $"{letter.Id}\t{QueueText.Time(letter.FailedAt)}\t{QueueText.Escape(letter.Subject)}\t{QueueText.Escape(letter.Error)}";
+        Console.Out.WriteLine($"{cells}\t{QueueText.Payload(letter.ReadablePayload.Span, inFull: hasDetails)}");
+        if (!hasDetails || letter.ErrorDetails is null)
+            return;
+        foreach (string line in letter.ErrorDetails.ReplaceLineEndings("\n").Split('\n'))
+            Console.Out.WriteLine($"    {QueueText.Escape(line)}");
     }
 }

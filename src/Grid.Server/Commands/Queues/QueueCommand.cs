@@ -7,15 +7,26 @@ using Spectre.Console;
 
 namespace Grid.Server.Commands.Queues;
 
-/// <summary><c>grid queue</c>: inspects work queues and durable streams, and manages their dead letters.</summary>
+/// <summary><c>grid queue</c>: inspects and manages work queues and durable streams.</summary>
 internal static class QueueCommand
 {
-    public static Command Create() => new("queue", "Inspect work queues and durable streams, and replay their dead letters.")
+    public static Command Create() => new("queue", "Manage work queues and durable streams: jobs, subscriptions and dead letters.")
     {
         List(),
         DeadLetterCommands.List(),
         DeadLetterCommands.Replay(),
         DeadLetterCommands.Discard(),
+        SubscriptionCommands.List(),
+        SubscriptionCommands.Skip(),
+        SubscriptionCommands.Rewind(),
+        SubscriptionCommands.Unsubscribe(),
+        SubscriptionCommands.Retire(),
+        JobCommands.List(),
+        JobCommands.Cancel(),
+        JobCommands.Schedules(),
+        JobCommands.Unschedule(),
+        JobCommands.Pause(),
+        JobCommands.Resume(),
     };
 
     private static Command List()
@@ -28,14 +39,14 @@ internal static class QueueCommand
             QueueName[] queues = named is { } one ? [one] : await FindAllAsync(cluster, cancellation);
             QueueReport[] reports = await QueueReport.ReadAsync(cluster.Grid, queues, cluster.Plan.Timeout, cancellation);
             if (named is not null && reports[0].Status is { Lag: 0, DeadLetters: 0, Running: null or 0, Delayed: null or 0 })
-                await QueueOptions.RequireDataAsync(cluster.Grid, named.Value, cancellation);
+                await options.RequireDataAsync(cluster.Grid, named.Value, cancellation);
             if (parsed.GetValue(options.Json))
                 Terminal.WriteJson(reports);
             else
                 Show(reports);
             QueueReport[] failed = Array.FindAll(reports, static report => report.Error is not null);
             foreach (QueueReport report in failed)
-                Terminal.Note($"cannot read {report.Keyspace}: {DeadLetterCommands.Escape(report.Error!)}");
+                Terminal.Note($"cannot read {report.Keyspace}: {QueueText.Escape(report.Error!)}");
             return failed.Length == 0 ? ExitCode.Done : ExitCode.Failed;
         }, cancellation));
         return command;
@@ -63,7 +74,7 @@ internal static class QueueCommand
         {
             string age = status is { OldestAgeSeconds: > 0 } ? Amounts.Seconds(TimeSpan.FromSeconds(status.OldestAgeSeconds)) : "-";
             string[] figures = [Count(status?.Lag), age, Count(status?.Running), Count(status?.Delayed), Count(status?.DeadLetters)];
-            table.AddRow([Markup.Escape(name), kind, .. figures]);
+            table.AddRow([Markup.Escape(name), status?.IsPaused == true ? $"{kind}, paused" : kind, .. figures]);
         }
 
         Terminal.Out.Write(table);
