@@ -11,6 +11,8 @@ internal static class StuckSubscription
     /// <summary>A grain type that subscribes implicitly to another namespace.</summary>
     public const string DeletedType = "deleted";
 
+    public const string Id = "00112233-4455-4677-8899-aabbccddeeff";
+
     /// <summary>Stores an explicit subscription to the stream scans/p1 that has failed once, and returns its ID.</summary>
     public static async Task<Guid> StoreAsync(IGrid grid, string provider, string error)
     {
@@ -19,7 +21,7 @@ internal static class StuckSubscription
         ImmutableDictionary<string, string> binding = ImmutableDictionary<string, string>.Empty.Add("pattern", "namespace:other");
         await store.GrainTypes.SetAsync(new GrainBindings(GrainType.Create(DeletedType), [binding]), default);
         PartitionStore partition = store.GetPartition(0);
-        Subscription subscription = new(Guid.NewGuid(), StreamId.Create("scans", "p1"), GrainId.Create("parcel", "p1"));
+        Subscription subscription = new(Guid.Parse(Id), StreamId.Create("scans", "p1"), GrainId.Create("parcel", "p1"));
         var position = EventPosition.At(await partition.Subscriptions.AddAsync(subscription, start: null));
         Checkpoint checkpoint = new()
         {
