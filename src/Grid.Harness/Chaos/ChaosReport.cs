@@ -64,6 +64,15 @@ internal sealed record ChaosReport
     /// <summary>The lists whose calls did not take effect in the order in which they were started.</summary>
     public IReadOnlyList<string> OrderViolations { get; init; } = [];
 
+    /// <summary>The number of calls without effect that were in flight together with a write of their key.</summary>
+    public long RetryPairs { get; init; }
+
+    /// <summary>Those of them that saw the later write, or that failed although a retry was possible.</summary>
+    public IReadOnlyList<string> RetryViolations { get; init; } = [];
+
+    /// <summary>The number of calls that were refused or have an unknown outcome, for each workload.</summary>
+    public IReadOnlyDictionary<string, long> FailedCalls { get; init; } = new Dictionary<string, long>();
+
     /// <summary>The number of native consumers that waited for an element until they canceled or timed out.</summary>
     public int NativeConsumers { get; init; }
 
@@ -101,6 +110,8 @@ internal sealed record ChaosReport
     /// Whether the round passed. With <see cref="MustLose"/>, the checker must have found a violation and no other problem.
     /// </summary>
     public bool IsGood => Violated > 0 == MustLose && GaveUp == 0 && Differing == 0 && Problem is null && TransactionAnomalies.Count == 0
+        && Unavailable == 0 && Unexpected.Count == 0
+        && (MustLose || RetryViolations.Count == 0)
         && Events.Violations.Count + Jobs.Violations.Count == 0
         && (MustLose || Rows.All(static keyspace => keyspace.Violations.Count == 0))
         && (MustLose || FloodWrong.Count + AtomicViolations.Count + OrderViolations.Count + ConsumerViolations.Count == 0);

@@ -36,6 +36,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
 
     private string OrderKeyspace => string.Create(CultureInfo.InvariantCulture, $"order-{number}");
 
+    private string RetryKeyspace => string.Create(CultureInfo.InvariantCulture, $"retry-{number}");
+
     private string ConsumerPrefix => string.Create(CultureInfo.InvariantCulture, $"consumer-{number}");
 
     private string ListPrefix => string.Create(CultureInfo.InvariantCulture, $"list-{number}");
@@ -54,6 +56,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await using MixedLoad load = new(clients, Keyspace, options, plan, clock);
         await using AtomicLoad atomic = new(clients, AtomicKeyspace, options, plan);
         await using OrderLoad order = new(clients, OrderKeyspace, options, plan);
+        await using RetryLoad retries = new(clients, RetryKeyspace, options, plan);
         await using ListLoad lists = new(clients, ListPrefix, options, plan, clock);
         await using ConsumerLoad consumers = new(cluster, clients, ConsumerPrefix, options, plan);
         await using DeliveryLoad messages = new(clients, number, options, plan);
@@ -65,14 +68,20 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await Task.Delay(QuietPeriod, cancellation);
         string?[] hung = await Task.WhenAll(
             load.StopAsync(), atomic.StopAsync(), order.StopAsync(), lists.StopAsync(), consumersLeft, messages.StopAsync(),
-            rows.StopAsync());
+            rows.StopAsync(), retries.StopAsync());
         problem ??= hung.OfType<string>().FirstOrDefault();
         if (flood is not null && await flood.StopAsync() is { } left)
             problem ??= left;
-        ClusterStatus? status = await observer.UntilAnsweredAsync(RecoveryTimeout, cancellation);
+
+        // A shard has no primary for a moment during a handover. Only a round that has already failed doesn't wait for that.
+        bool hasFailed = problem is not null;
+        ClusterStatus? status = await observer.UntilAsync(
+            found => hasFailed || found.Shards.All(static shard => shard.Primary is not null), RecoveryTimeout, cancellation);
         if (status is null)
             problem ??= "no silo returned the cluster status";
         int unavailable = status?.Shards.Count(static shard => shard.Primary is null) ?? options.Shards;
+        if (unavailable > 0)
+            problem ??= $"{unavailable} shards have no primary, so the copies and the transactions in doubt were not checked";
         (int refused, string? unread) = await load.ReadAllAsync(clients[0], Keyspace, options.Keys, unavailable == 0 ? ReadTries : 1);
         problem ??= unread;
         if (unavailable == 0 && refused > 0)
@@ -96,7 +105,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             problem ??= await observer.UntilNoneInDoubtAsync(DigestTime, cancellation);
         int differing = unavailable == 0 ? await CountDifferingAsync(cancellation) : 0;
         progress($"round {number}: checking {load.Count:N0} calls");
-        return Check(load, atomic, order, lists, consumers, messages, rows, clock, flood, problem, unavailable, differing);
+        return Check(load, atomic, order, retries, lists, consumers, messages, rows, clock, flood, problem, unavailable, differing);
     }
 
     /// <summary>
@@ -194,8 +203,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     }
 
     private ChaosReport Check(
-        MixedLoad load, AtomicLoad atomic, OrderLoad order, ListLoad lists, ConsumerLoad consumers, DeliveryLoad messages, RowLoad rows,
-        HistoryClock clock, WriteFlood? flood, string? problem, int unavailable, int differing)
+        MixedLoad load, AtomicLoad atomic, OrderLoad order, RetryLoad retries, ListLoad lists, ConsumerLoad consumers,
+        DeliveryLoad messages, RowLoad rows, HistoryClock clock, WriteFlood? flood, string? problem, int unavailable, int differing)
     {
         History history = load.History();
         IReadOnlyList<KeyVerdict> verdicts = Check(history, clock);
@@ -221,6 +230,17 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             TransactionAnomalies = [.. SerializabilityChecker.Check(transactions).Take(MaxAnomalies).Select(static anomaly => $"{anomaly}")],
             OrderedLists = order.Checked,
             OrderViolations = order.Violations,
+            RetryPairs = retries.Pairs,
+            RetryViolations = retries.Violations,
+            FailedCalls = new Dictionary<string, long>
+            {
+                ["keys"] = history.Operations.Count(static call => call.Outcome is HistoryOutcome.Refused or HistoryOutcome.Unknown),
+                ["atomic"] = atomic.Failed,
+                ["order"] = order.Failed,
+                ["retries"] = retries.Failed,
+                ["transactions"] = lists.Failed,
+                ["consumers"] = consumers.Failed,
+            },
             NativeConsumers = consumers.Native,
             RedisConsumers = consumers.Disconnected,
             ConsumerViolations = consumers.Violations,
@@ -232,7 +252,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Unexpected =
             [
                 .. load.Unexpected, .. atomic.Unexpected, .. order.Unexpected, .. lists.Unexpected, .. consumers.Unexpected,
-                .. messages.Unexpected, .. rows.Unexpected,
+                .. messages.Unexpected, .. rows.Unexpected, .. retries.Unexpected,
             ],
             Problem = problem,
         };

@@ -23,11 +23,14 @@ internal static class ChaosText
                 $"  {report.OrderedLists:N0} lists of unawaited calls checked: {report.OrderViolations.Count} violations"));
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"  {report.NativeConsumers:N0} native and {report.RedisConsumers:N0} Redis consumers left: {report.ConsumerViolations.Count} violations"));
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"  {report.RetryPairs:N0} calls without effect checked: {report.RetryViolations.Count} violations"));
+            Console.WriteLine($"  failed calls: {string.Join(", ", report.FailedCalls.Select(static load => $"{load.Value} {load.Key}"))}");
             string apis = string.Join(", ", report.Transactions.Select(static api => $"{api.Value} {api.Key}"));
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"  {report.Transactions.Values.Sum():N0} transactions checked ({apis}): {report.TransactionAnomalies.Count} anomalies"));
             string[] violations = [.. report.AtomicViolations, .. report.OrderViolations, .. report.ConsumerViolations, .. report.TransactionAnomalies];
-            foreach (string violation in violations)
+            foreach (string violation in violations.Concat(report.RetryViolations))
                 Console.WriteLine($"  VIOLATED: {violation}");
             Show("events", report.Events);
             Show("jobs", report.Jobs);
@@ -40,7 +43,7 @@ internal static class ChaosText
             foreach (string wrong in report.FloodWrong)
                 Console.WriteLine($"  LOST: {wrong}");
             foreach (string unexpected in report.Unexpected)
-                Console.WriteLine($"  unexpected: {unexpected}");
+                Console.WriteLine($"  UNEXPECTED: {unexpected}");
             if (report.Problem is not null)
                 Console.WriteLine($"  PROBLEM: {report.Problem}");
             if (report.Evidence is not null)

@@ -32,13 +32,18 @@ internal sealed class ClusterObserver(HarnessClient client)
 
     /// <summary>Polls until a silo returns the status. After the machine stalls, none may respond for several seconds.</summary>
     /// <returns>The status, or null if the timeout expired.</returns>
-    public async Task<ClusterStatus?> UntilAnsweredAsync(TimeSpan limit, CancellationToken cancellation)
+    public Task<ClusterStatus?> UntilAnsweredAsync(TimeSpan limit, CancellationToken cancellation) =>
+        UntilAsync(static _ => true, limit, cancellation);
+
+    /// <summary>Polls until the status meets a condition or the timeout expires.</summary>
+    /// <returns>The result of the last poll, which is null if no silo responded.</returns>
+    public async Task<ClusterStatus?> UntilAsync(Func<ClusterStatus, bool> condition, TimeSpan limit, CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
         while (true)
         {
             ClusterStatus? status = await TryGetStatusAsync();
-            if (status is not null || Stopwatch.GetElapsedTime(began) > limit)
+            if ((status is not null && condition(status)) || Stopwatch.GetElapsedTime(began) > limit)
                 return status;
             await Task.Delay(Pause, cancellation);
         }

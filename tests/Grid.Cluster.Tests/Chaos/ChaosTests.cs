@@ -51,7 +51,7 @@ public sealed class ChaosTests(ChaosRounds rounds) : IClassFixture<ChaosRounds>
 
         // The number of calls depends on the machine's speed, so this only rules out a round in which nothing was checked.
         Assert.True(report.GetProperty("outcomes").GetProperty("ok").GetInt32() > report.GetProperty("keys").GetInt32(), $"{report}");
-        foreach (string count in (string[])["transfers", "pops", "orderedLists", "nativeConsumers", "redisConsumers"])
+        foreach (string count in (string[])["transfers", "pops", "orderedLists", "retryPairs", "nativeConsumers", "redisConsumers"])
             Assert.True(report.GetProperty(count).GetInt32() > 0, $"no {count}: {report}");
         foreach (string api in (string[])["single", "batch", "interactive", "multi", "script"])
             Assert.True(report.GetProperty("transactions").TryGetProperty(api, out _), $"no {api} transaction: {report}");

@@ -27,6 +27,9 @@ internal sealed class AtomicGroup(string keyspace, int number, bool hasHashTag, 
     /// <summary>The exceptions that the client's contract does not allow. Read this after the last call.</summary>
     public IEnumerable<string> Unexpected => _unexpected;
 
+    /// <inheritdoc cref="PacedCallers.Failed"/>
+    public long Failed { get; private set; }
+
     /// <summary>The bank's history. Read this after the last call.</summary>
     public BankHistory Bank => new($"bank {number}", _transfers, _unknownTransfers, _totals, _finalCount);
 
@@ -119,6 +122,7 @@ internal sealed class AtomicGroup(string keyspace, int number, bool hasHashTag, 
         {
             lock (_lock)
             {
+                Failed++;
                 if (!CallRecorder.IsRefusal(failure))
                     onUnknown?.Invoke();
                 if (!CallRecorder.IsRefusal(failure) && failure is not GridIndeterminateException && _unexpected.Count < MaxUnexpected)

@@ -34,6 +34,9 @@ internal sealed class AtomicLoad : IAsyncDisposable
     /// <summary>The exceptions that the client's contract does not allow.</summary>
     public IEnumerable<string> Unexpected => _groups.SelectMany(static group => group.Unexpected).Distinct();
 
+    /// <inheritdoc cref="PacedCallers.Failed"/>
+    public long Failed => _groups.Sum(static group => group.Failed);
+
     /// <summary>The violated invariants. Call <see cref="FinishAsync"/> first.</summary>
     public IReadOnlyList<string> Violations =>
         [.. _groups.SelectMany(static group => AtomicChecker.Check(group.Bank).Concat(AtomicChecker.Check(group.Queue)))];

@@ -62,6 +62,9 @@ internal sealed class ConsumerLoad : IAsyncDisposable
     /// <inheritdoc cref="PacedCallers.Unexpected"/>
     public IEnumerable<string> Unexpected => _callers.Unexpected;
 
+    /// <inheritdoc cref="PacedCallers.Failed"/>
+    public long Failed => _callers.Failed;
+
     /// <returns>Null, or a description of hung calls.</returns>
     public Task<string?> StopAsync() => _callers.StopAsync("a consumer's wait");
 

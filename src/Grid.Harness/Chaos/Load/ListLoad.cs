@@ -53,6 +53,9 @@ internal sealed class ListLoad : IAsyncDisposable
     /// <inheritdoc cref="PacedCallers.Unexpected"/>
     public IEnumerable<string> Unexpected => _callers.Unexpected;
 
+    /// <inheritdoc cref="PacedCallers.Failed"/>
+    public long Failed => _callers.Failed;
+
     /// <summary>Records that most silos have just been killed.</summary>
     public void NotePowerFailure() => _powerFailuresUs.Add(_clock.NowUs);
 

@@ -15,6 +15,10 @@ internal sealed class PacedCallers : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<string, bool> _unexpected = [];
     private Task _callers = Task.CompletedTask;
+    private long _failed;
+
+    /// <summary>The number of calls that were refused or have an unknown outcome.</summary>
+    public long Failed => Interlocked.Read(ref _failed);
 
     /// <summary>The exceptions that the client's contract does not allow.</summary>
     public IEnumerable<string> Unexpected => _unexpected.Keys;
@@ -51,6 +55,7 @@ internal sealed class PacedCallers : IAsyncDisposable
         }
         catch (Exception failure)
         {
+            Interlocked.Increment(ref _failed);
             if (CallRecorder.IsRefusal(failure))
                 return HistoryOutcome.Refused;
             if (failure is not (GridIndeterminateException or GridManyException) && _unexpected.Count < MaxUnexpected)
