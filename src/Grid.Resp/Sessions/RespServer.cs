@@ -75,6 +75,8 @@ internal sealed partial class RespServer(
 
     public ScriptGroups ScriptGroups { get; } = new(data, time);
 
+    public BulkAdmission Bulk { get; } = new(time);
+
     public SlowLog SlowLog { get; } = new(time);
 
     public PortSamples Samples { get; } = new(time);
@@ -218,6 +220,7 @@ internal sealed partial class RespServer(
     {
         _events?.Dispose();
         IdleTimeout.Dispose();
+        Bulk.Dispose();
     }
 
     private static void ReplyWithError(RespSession session, string error) => session.Reply((_, _, reply) => reply.Error(error), default);

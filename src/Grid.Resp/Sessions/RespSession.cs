@@ -140,6 +140,12 @@ internal sealed class RespSession : IDisposable
     public void OnWritten()
     {
         State.Subscriptions?.CheckOutput();
+        Resume();
+    }
+
+    /// <summary>Starts the commands that no longer have to wait.</summary>
+    public void Resume()
+    {
         lock (_lock)
             Advance();
     }
@@ -235,6 +241,7 @@ internal sealed class RespSession : IDisposable
     /// <summary>Handles the reply to a call.</summary>
     public void OnCompleted(ShardCall call, ReadOnlySpan<byte> reply)
     {
+        Server.Bulk.Exit(call, reply);
         if (call.IsWrite)
             State.Tracker?.OwnWrites.OnCompleted(call);
         if (call.Result is null)

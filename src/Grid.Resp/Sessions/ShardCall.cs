@@ -37,6 +37,9 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// </summary>
     public bool IsInsertion { get; init; }
 
+    /// <summary>Its cost in the <see cref="BulkAdmission"/>, or 0 if it needs no turn.</summary>
+    public int BulkCost { get; set; }
+
     /// <summary>Whether it is a command that may state a wider scope than its key. A get or a set can't.</summary>
     public bool CanWiden { get; set; }
 

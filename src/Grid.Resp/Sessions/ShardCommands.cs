@@ -174,6 +174,8 @@ internal static class ShardCommands
         };
         if (keys.Length > 1)
             call.AddKeys(arguments, keys);
+        if (keys.Length >= BulkAdmission.MinKeys && !call.IsBarrier && SpansShards(session, command.Spec, arguments))
+            call.BulkCost = BulkAdmission.CostOf(keys.Length);
         return call;
     }
 

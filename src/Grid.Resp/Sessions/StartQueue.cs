@@ -16,7 +16,7 @@ internal sealed class StartQueue(RespServer server, CommandOrder order)
         call.RequestBytes = operation.Key.Length + operation.Value.Length;
         call.CanWiden = operation.IsCommand && server.FormatLevel >= FormatLevels.Extended;
         CallStart start = IsEmpty ? Admit(call) : CallStart.Later;
-        if (start == CallStart.Now)
+        if (start == CallStart.Now && server.Bulk.TryEnter(call))
             Start(call, operation);
         else if (start == CallStart.InShardOrder)
             Start(call, operation with { Scope = OperationScope.Shard });
@@ -58,7 +58,7 @@ internal sealed class StartQueue(RespServer server, CommandOrder order)
         (OperationKind kind, OperationFlags flags, ulong principal) = (operation.Kind, operation.Flags, operation.Principal);
         (byte[] key, byte[] value) = (operation.Key.ToArray(), operation.Value.ToArray());
         Hold(
-            () => Admit(call) == CallStart.Now,
+            () => Admit(call) == CallStart.Now && server.Bulk.TryEnter(call),
             () => Start(call, new Operation { Kind = kind, Flags = flags, Principal = principal, Key = key, Value = value }));
     }
 }

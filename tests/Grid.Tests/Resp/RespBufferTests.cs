@@ -77,7 +77,8 @@ public sealed class RespBufferTests : IDisposable
         Echo(_rig.Connect(), 1000);
         Assert.Equal("+PONG", _rig.Connect().Call("PING"));
         _client.Session.OnStalled(RespSession.StallTimeout);
-        Assert.NotNull(_client.Violation);
+        Assert.True(_client.IsClosed);
+        Assert.EndsWith("the RESP port is short of memory", _client.Violation, StringComparison.Ordinal);
     }
 
     [Fact]
