@@ -4,6 +4,7 @@ namespace Grid.Client;
 public sealed class GridClientOptions
 {
     /// <summary>The timeout of each call, including queuing and retries. The default is 5 s; the range is 1 ms to 1 day.</summary>
+    /// <remarks>For a call that sets or deletes 100 keys or more, it restarts whenever a shard makes progress with the call.</remarks>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The durability of writes. The default is <see cref="Durability.Replicated"/>.</summary>

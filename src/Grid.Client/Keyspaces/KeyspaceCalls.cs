@@ -231,7 +231,7 @@ internal sealed class KeyspaceCalls
         Func<GridSerializationException, T>? unreadable = null)
     {
         Checks.ManyKeys(keys.Length, nameof(keys));
-        ManyCall<T> call = new(kind, reader, unreadable, Settings(options), token);
+        ManyCall<T> call = new(kind, reader, unreadable, SettingsForMany(kind, keys.Length, options), token);
         foreach (ReadOnlyMemory<byte> key in keys)
             Checks.Key(key.Span);
         bool local = MayReadLocally(call.Settings) && kind is (OperationKind.Get or OperationKind.Peek) && !token.IsCancellationRequested;
@@ -253,7 +253,8 @@ internal sealed class KeyspaceCalls
         ReadOnlySpan<KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>>> entries, TimeSpan? timeToLive, in CallOptions options, CancellationToken token)
     {
         Checks.ManyKeys(entries.Length, nameof(entries));
-        ManyCall<ulong> call = new(OperationKind.Set, Readers.Version, null, Settings(options), token);
+        CallSettings settings = SettingsForMany(OperationKind.Set, entries.Length, options);
+        ManyCall<ulong> call = new(OperationKind.Set, Readers.Version, null, settings, token);
         long timeToLiveMs = TimeToLiveMs(timeToLive);
         foreach (ref readonly KeyValuePair<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> entry in entries)
         {
@@ -366,4 +367,10 @@ internal sealed class KeyspaceCalls
 
     private long TimeToLiveMs(TimeSpan? timeToLive) =>
         timeToLive is { } time ? Checks.TimeToLive(time, nameof(SetOptions.TimeToLive)) : _timeToLiveMs;
+
+    /// <summary>A timeout that the caller has set for this call is never extended.</summary>
+    private CallSettings SettingsForMany(OperationKind kind, int keys, in CallOptions options) => Settings(options) with
+    {
+        IsBulk = kind is OperationKind.Set or OperationKind.Delete && keys >= CallSettings.MinBulkKeys && options.Timeout is null,
+    };
 }

@@ -9,6 +9,12 @@ namespace Grid.Client.Operations;
 /// <param name="MaxStalenessMs">The maximum staleness of a local read.</param>
 internal readonly record struct CallSettings(Durability Durability, ReadMode ReadMode, int TimeoutMs, int MaxStalenessMs)
 {
+    /// <summary>The number of keys from which a write can take longer than a timeout that was chosen for single calls.</summary>
+    public const int MinBulkKeys = 100;
+
+    /// <summary>Whether the call is a bulk write, whose timeout restarts whenever a shard makes progress with it.</summary>
+    public bool IsBulk { get; init; }
+
     /// <summary>The format level that the cluster must have before the call is sent, or 0 if the call's kind alone determines it.</summary>
     public int FormatLevel { get; init; }
 
@@ -16,7 +22,8 @@ internal readonly record struct CallSettings(Durability Durability, ReadMode Rea
     public CallSettings ForPrimary => ReadMode == ReadMode.Local ? this with { ReadMode = ReadMode.Linearizable } : this;
 
     /// <summary>Returns whether operations with these settings and with <paramref name="other"/> can share a batch.</summary>
-    public bool SharesBatchWith(in CallSettings other) => Durability == other.Durability && ReadMode == other.ReadMode;
+    public bool SharesBatchWith(in CallSettings other) =>
+        Durability == other.Durability && ReadMode == other.ReadMode && IsBulk == other.IsBulk;
 
     /// <summary>The wire value of the durability.</summary>
     public WriteDurability WireDurability => Durability switch

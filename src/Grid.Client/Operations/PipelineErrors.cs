@@ -81,16 +81,6 @@ internal static class PipelineErrors
         Keyspace = operation.Keyspace,
     };
 
-    /// <summary>Creates the exception for a read whose reply was lost after a later operation on its key was answered.</summary>
-    public static GridUnavailableException Unrepeatable(PendingOperation operation, int shard, Trouble? failureReason) => new(
-        $"The reply to {What(operation, shard)} was lost when the shard's primary changed. The read cannot be retried in order, " +
-        "because a later operation of this client that may use the same key has completed. Read again.",
-        failureReason?.Fault)
-    {
-        Shard = shard,
-        Keyspace = operation.Keyspace,
-    };
-
     /// <summary>Creates the exception for a protocol error between the client and the silo.</summary>
     public static GridException NotUnderstood(PendingOperation operation, int shard, BatchStatus status, string message) => new(
         $"{What(operation, shard)} failed with a protocol error ({status}){Unchanged(operation)}: {message} " +

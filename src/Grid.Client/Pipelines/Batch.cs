@@ -64,6 +64,9 @@ internal sealed class Batch
     /// <summary>The lowest operation number in the batch. The client numbers operations per shard.</summary>
     public long FirstOperation { get; private set; }
 
+    /// <summary>The highest operation number in the batch.</summary>
+    public long LastOperation { get; private set; }
+
     /// <summary>Whether the operations were sent before, so the shard must check each for a duplicate.</summary>
     public bool Repeats { get; set; }
 
@@ -117,6 +120,9 @@ internal sealed class Batch
     /// <summary>Whether any operation in the batch writes.</summary>
     public bool HasWrites { get; private set; }
 
+    /// <summary>Whether any operation that a caller waits for must only be looked up.</summary>
+    public bool HasLookups { get; private set; }
+
     /// <summary>Whether any operation in the batch may run for long, like a query, a clear or a procedure.</summary>
     public bool MayRunLong { get; private set; }
 
@@ -146,9 +152,11 @@ internal sealed class Batch
         _writer.Write(operation.Keyspace, data, number);
         if (Count == 0)
             FirstOperation = number;
+        LastOperation = number;
         bool continuesCall = index > 0 && Count > 0 && Entries[Count - 1].Operation == operation;
         Entries[Count++] = new BatchEntry(operation, index);
         Bytes += SizeOf(data);
+        HasLookups |= data.Flags.HasFlag(OperationFlags.OnlyLookUp);
 
         // The operations of one call agree in everything below.
         if (continuesCall)
@@ -172,7 +180,7 @@ internal sealed class Batch
     /// <summary>Sets the number of the batch's only operation after that operation has been written.</summary>
     public void NumberOnly(long number)
     {
-        FirstOperation = number;
+        FirstOperation = LastOperation = number;
         RequestHeader.PatchFirstOperation(Request, number);
     }
 
@@ -237,7 +245,7 @@ internal sealed class Batch
     }
 
     /// <summary>Writes the numbers, epoch and timeout into the header. Copies the buffer first if an attempt may still read it.</summary>
-    public void Address(long epoch, long acknowledgedBelow, long settledBelow, int timeoutMs)
+    public void Address(long epoch, long acknowledgedBelow, long settledBelow, int timeoutMs, bool needsSession = true)
     {
         if (Lent > 0)
         {
@@ -250,8 +258,8 @@ internal sealed class Batch
 
         RequestHeader.PatchCount(Request, Count);
         RequestHeader.PatchOrder(Request, Number, epoch, acknowledgedBelow, timeoutMs);
-        RequestHeader.PatchSession(Request, settledBelow, Repeats);
-        if (Repeats)
+        RequestHeader.PatchSession(Request, settledBelow, Repeats && needsSession);
+        if (Repeats && needsSession)
             OnlyLookUpAbandoned();
     }
 
@@ -290,11 +298,12 @@ internal sealed class Batch
         {
             ShardCount = _address.ShardCount,
             RoutingVersion = _address.RoutingVersion,
+            WantsProgress = Settings.IsBulk,
         }.Write(Request);
         _writer = new OperationWriter(Request);
         Count = LargestCall = 0;
         Bytes = 0;
-        IsTraced = HasRecipients = HasWrites = MayRunLong = false;
+        IsTraced = HasRecipients = HasWrites = HasLookups = MayRunLong = false;
         EarliestDeadlineMs = long.MaxValue;
         LatestDeadlineMs = 0;
     }

@@ -9,6 +9,9 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
     private readonly RetryState _retry = state.Retry;
     private readonly ShardEpoch _epoch = state.Epoch;
 
+    /// <summary>The highest operation number in the batches with writes that have been sent.</summary>
+    private long _latestWrites;
+
     /// <summary>Whether <see cref="NextAttempt"/> is likely to return an attempt.</summary>
     public bool HasWork => (_retry.HasResends || MaySendNew()) && !IsHeld;
 
@@ -116,7 +119,15 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
     {
         long now = state.Dispatcher.Clock.NowMs;
         batch.Repeats = _epoch.IsRepetition(batch);
-        batch.Address(_epoch.Current, _window.Low, unresolved.SettledBelow(), (int)Math.Clamp(batch.LatestDeadlineMs - now, 1, int.MaxValue));
+        if (batch.Settings.IsBulk)
+            batch.RefreshDeadlines();
+        if (batch.HasWrites)
+            _latestWrites = Math.Max(_latestWrites, batch.LastOperation);
+
+        // Reads that nothing can have overtaken are sent as new ones, because a shard that has evicted sessions could reject their retry.
+        bool needsSession = batch.HasLookups || _latestWrites >= batch.FirstOperation;
+        int timeoutMs = (int)Math.Clamp(batch.LatestDeadlineMs - now, 1, int.MaxValue);
+        batch.Address(_epoch.Current, _window.Low, unresolved.SettledBelow(), timeoutMs, needsSession);
         batch.NeedsSend = false;
         batch.AttemptsOut++;
         batch.Lent++;

@@ -1,4 +1,3 @@
-using Grid.Client.Operations;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
@@ -41,8 +40,8 @@ internal static class Renumbering
     }
 
     /// <summary>
-    /// Copies the pending operations to a new batch, because attempts may still use the old one. A write that precedes an answered
-    /// operation that conflicts with it is only looked up. Such a read fails, because the shard does not remember reads.
+    /// Copies the pending operations to a new batch, because attempts may still use the old one. An operation that precedes an
+    /// answered one that conflicts with it is only looked up.
     /// </summary>
     private static void RequeueCopy(PipelineState state, Batch batch, KeyOrderTracker answered)
     {
@@ -52,14 +51,7 @@ internal static class Renumbering
         {
             if (batch.Entries[i] is not ({ IsOver: false } operation, int index))
                 continue;
-            bool isOvertaken = answered.HasLater(Footprint.Of(data));
-            if (isOvertaken && !operation.IsWrite)
-            {
-                state.Fail(operation, index, PipelineErrors.Unrepeatable(operation, state.Shard, state.Retry.Trouble));
-                continue;
-            }
-
-            if (isOvertaken)
+            if (answered.HasLater(Footprint.Of(data)))
                 data.Flags |= OperationFlags.OnlyLookUp;
             state.CopyTo(ref copy, operation, index, data);
         }

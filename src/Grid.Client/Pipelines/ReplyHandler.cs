@@ -13,6 +13,8 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
     /// <summary>A send time that makes the pipeline stop waiting for a batch's earlier attempts.</summary>
     private const long LongAgo = long.MinValue / 2;
 
+    private readonly BulkProgress _bulk = new(state);
+
     /// <summary>Handles a reply. Returns true if it has the batch's results, which the caller must deliver.</summary>
     public bool OnReply(Batch batch, ReadOnlySpan<byte> reply)
     {
@@ -32,8 +34,12 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
             batch.IsUnknown = true;
         }
 
+        if (header.Status == BatchStatus.Ok && batch.Settings.IsBulk && HasCompletedAny(batch))
+            _bulk.Renew();
         if (header.Status == BatchStatus.Ok)
             OnAnswered(batch);
+        else if (header.Progress > 0)
+            _bulk.OnRunning(batch, header.Progress);
         else
             OnRejected(batch, header, new Trouble(header.Status, message, null));
         return header.Status == BatchStatus.Ok;
@@ -46,6 +52,9 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
         batch.NeedsSend = batch.AttemptsOut == 0;
         state.Pause(new Trouble(null, fault.Message, fault));
     }
+
+    private static bool HasCompletedAny(Batch answered) =>
+        Array.FindIndex(answered.Entries, 0, answered.Count, static entry => !entry.IsWithdrawn) >= 0;
 
     /// <summary>Withdraws the operations of an answered batch that must be sent again.</summary>
     private void KeepUnexecuted(Batch batch, in ReplyHeader header, ReadOnlySpan<byte> reply)

@@ -256,9 +256,10 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         Footprint footprint = Footprint.Of(data);
         if (batch.Entries[position].IsWithdrawn || !_parked.Blocks(footprint))
             return;
-        if (footprint.IsWrite && (isSent || MustNotWait(batch.Settings) || data.Flags.HasFlag(OperationFlags.OnlyLookUp)))
+        bool isLookup = data.Flags.HasFlag(OperationFlags.OnlyLookUp);
+        if (footprint.IsWrite && (isSent || MustNotWait(batch.Settings) || isLookup))
             _parked.AddOvertaker(footprint);
-        else if (!batch.IsDone)
+        else if (!batch.IsDone && !isLookup)
             Park(batch, position, data);
     }
 

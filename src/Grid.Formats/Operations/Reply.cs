@@ -10,8 +10,8 @@ namespace Grid.Formats.Operations;
 /// <param name="Status">The outcome of the batch.</param>
 /// <param name="Epoch">The epoch of the replying primary, or 0 if unknown.</param>
 /// <param name="Argument">The number to resend from (<see cref="BatchStatus.ResendFrom"/>), the cluster's shard count
-/// (<see cref="BatchStatus.ShardCountChanged"/>), or the shard's lineage, if given (<see cref="BatchStatus.EpochChanged"/>). Otherwise
-/// 0.</param>
+/// (<see cref="BatchStatus.ShardCountChanged"/>), or the shard's lineage, if given (<see cref="BatchStatus.EpochChanged"/>). With
+/// <see cref="BatchStatus.Indeterminate"/>, the progress of a batch that is still running. Otherwise 0.</param>
 /// <param name="Count">The number of results that follow.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ReplyHeader(BatchStatus Status, long Epoch, long Argument, int Count)
@@ -27,6 +27,9 @@ public readonly record struct ReplyHeader(BatchStatus Status, long Epoch, long A
 
     /// <summary>Whether any result is <see cref="OperationStatus.NotEnoughReplicas"/>. The client can retry those operations.</summary>
     public bool RefusedForReplicas { get; init; }
+
+    /// <summary>If the batch is still running, a number that grows as its client's operations complete. Otherwise 0.</summary>
+    internal long Progress => Status == BatchStatus.Indeterminate ? Argument : 0;
 
     /// <summary>Starts a reply blob.</summary>
     public void Write(PooledBuffer buffer)

@@ -66,6 +66,10 @@ public readonly record struct RequestHeader(
     /// <remarks>It is encoded in a second such mark, so it requires <see cref="ShardCount"/>.</remarks>
     internal long RoutingVersion { get; init; }
 
+    /// <summary>Whether the shard answers a duplicate of a waiting batch at once, with <see cref="ReplyHeader.Progress"/>.</summary>
+    /// <remarks>It is encoded as a third such mark, so it requires <see cref="RoutingVersion"/>.</remarks>
+    internal bool WantsProgress { get; init; }
+
     /// <summary>Starts a request blob by writing the header with an operation count of 0.</summary>
     public void Write(PooledBuffer buffer)
     {
@@ -96,6 +100,8 @@ public readonly record struct RequestHeader(
         RoutingMark.CopyTo(mark);
         BinaryPrimitives.WriteInt64LittleEndian(mark[RoutingMark.Length..], RoutingVersion);
         buffer.Advance(RoutingMarkLength);
+        if (WantsProgress)
+            buffer.Write(ProgressMark);
     }
 
     /// <summary>Patches the number of operations into a blob that <see cref="Write"/> began.</summary>
@@ -170,6 +176,9 @@ public readonly record struct RequestHeader(
     /// <summary>A keyspace mark whose name is the byte 1 and the 64-bit routing version.</summary>
     private static ReadOnlySpan<byte> RoutingMark => [Operation.KeyspaceMark, 9, 1];
 
+    /// <summary>A keyspace mark whose name is the byte 2.</summary>
+    private static ReadOnlySpan<byte> ProgressMark => [Operation.KeyspaceMark, 1, 2];
+
     private static long ReadRoutingVersion(ReadOnlySpan<byte> blob)
     {
         const int Start = Length + ShardCountMarkLength;
@@ -195,6 +204,7 @@ public readonly record struct RequestHeader(
             throw new MalformedException($"A request of {blob.Length} bytes is shorter than its {Length}-byte header.");
         if (blob[0] != Version)
             throw new MalformedException($"A request has layout version {blob[0]}; this version reads {Version}. Upgrade the older side.");
+        long routingVersion = ReadRoutingVersion(blob);
         RequestHeader header = new(
             BinaryPrimitives.ReadInt32LittleEndian(blob[4..]),
             BinaryPrimitives.ReadUInt64LittleEndian(blob[8..]),
@@ -209,7 +219,8 @@ public readonly record struct RequestHeader(
             SettledBelow = BinaryPrimitives.ReadInt64LittleEndian(blob[SettledOffset..]),
             Repeats = (blob[FlagsOffset] & RepeatsBit) != 0,
             ShardCount = ReadShardCount(blob),
-            RoutingVersion = ReadRoutingVersion(blob),
+            RoutingVersion = routingVersion,
+            WantsProgress = routingVersion != 0 && blob[(Length + ShardCountMarkLength + RoutingMarkLength)..].StartsWith(ProgressMark),
         };
         operations = BinaryPrimitives.ReadInt32LittleEndian(blob[CountOffset..]);
         if (header.Durability > WriteDurability.Persisted || blob[2] > 1 || blob[FlagsOffset] > (RepeatsBit | TracedBit))

@@ -118,6 +118,9 @@ public sealed partial class ShardPrimary
             case OrderVerdict.Execute:
                 ExecuteBatch(token, request, header, operations, now);
                 break;
+            case OrderVerdict.Stale when header.WantsProgress && _executor.Waiting.FindCurrent(header) is { } current:
+                _output.Reply(token, ReplyHeader.Refusal(BatchStatus.Indeterminate, _epoch, "The batch is still running.", current));
+                break;
             case OrderVerdict.Stale:
                 OnDuplicate(new DuplicateBatch(header.Client, header.Number, token, StaleRefusal()));
                 break;
@@ -155,6 +158,17 @@ public sealed partial class ShardPrimary
 
     /// <summary>The largest number of batches that any client has buffered after a gap.</summary>
     internal int BatchesKeptMost => _clients.KeptMost;
+
+    private void ReleaseResults(Instant now)
+    {
+        long end = LogEnd;
+        if (!IsSealed)
+            _executor.Retained.Tick(now.MonotonicMs);
+        if (LogEnd == end)
+            return;
+        AdvanceCommitted(now);
+        Flush(now);
+    }
 
     private void AnswerHoles(Instant now) => _clients.RefuseOverdue(now.MonotonicMs, ReplyResend);
 

@@ -165,6 +165,7 @@ public sealed partial class ShardPrimary
         if (!IsUnconfirmed(now))
         {
             ExpireSlice(now);
+            ReleaseResults(now);
             EvictSlice(now);
             ContinueWaiting(now);
             TickStores(now);

@@ -1,3 +1,4 @@
+using Grid.Commands.Unique;
 using Grid.Formats.Operations;
 using Grid.Replication.Fetching;
 using Grid.Replication.Time;
@@ -51,6 +52,10 @@ internal sealed partial class Coordinator
         call.StoreWrite?.Owner.OnCallEnded(call.StoreWrite, isCommitted);
         Locks.Release(call);
         calls.Remove(call);
+        if (call.Run.PlainWrite is not null)
+            SetCommand.ConvertResult(call.Run.Reply, start: 0);
+        if (!isCommitted)
+            executor.Retained.Add(ref call.Run, call.Operation, call.Run.Reply.Span);
         call.Batch.OnCallEnded();
         executor.ReplyIfComplete(call.Batch, call.Run.Now);
     }

@@ -42,6 +42,7 @@ internal sealed partial class Coordinator(
         (TransactionId id, long startedMs) = Locks.NextOwner(batch.Now);
         startedMs = evaluation.Transaction.PriorityMs ?? startedMs;
         run.PlainWrite = batch.PlainWrite;
+        run.OtherKeys = batch.OtherKeys;
         CrossShardCall call = new(id, startedMs, run, operation, keyspace)
         {
             Batch = batch.Open ??= new OpenBatch(),
@@ -257,7 +258,7 @@ internal sealed partial class Coordinator(
         call.Batch.ReplyBytes += evaluation.Reply.Length - (call.Outcome.Reply?.Length ?? 0);
         long result = run.PlainWrite == OperationKind.Increment
             ? new RespReader(evaluation.Reply).Read().Number
-            : CommandExecutor.ResultOf(transaction, call.Keyspace, KeyHash.Compute(call.Key), evaluation.Reply);
+            : CommandExecutor.ResultOf(call.OrderedKeys, evaluation.Reply);
         ulong version = transaction.Entries is [var first, ..] ? first.Version : 0;
         long before = call.Outcome.Bytes;
         call.Outcome = new CallOutcome(parts, changes.ToArray(), evaluation.Reply.ToArray(), result, version);
@@ -343,7 +344,9 @@ internal sealed partial class Coordinator(
             return false;
         }
 
-        if (!executor.Sessions.TryRemember(ref run, call.Number, recorded.Length, out MutationOrigin origin))
+        var keys = OperationKeys.Of(call.Operation, KeyHash.Compute(call.Key), call.OrderedKeys);
+        PrimaryKeyspace staging = executor.Keyspaces.Find(StagingKeyspace.Name)!;
+        if (!executor.Sessions.TryRemember(ref run, staging, keys, recorded.Length, out MutationOrigin origin))
             return false;
         RecordedCall session = new()
         {

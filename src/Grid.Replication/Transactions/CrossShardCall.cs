@@ -70,6 +70,12 @@ internal sealed class CrossShardCall : LockOwner
     /// <summary>Whether the client holds back all of its operations that conflict with this one.</summary>
     public bool IsIndependent => Operation.Scope == OperationScope.Independent;
 
+    /// <summary>
+    /// The filter of the other keys on which the call overtakes its client's earlier operations. A client that sends a call across shards
+    /// without a wide scope has ordered those keys itself.
+    /// </summary>
+    public long OrderedKeys => IsWide || View is null ? Run.OtherKeys : 0;
+
     /// <summary>The size of the operation, of everything that the call has fetched, and of its current outcome.</summary>
     public long Bytes { get; set; }
 

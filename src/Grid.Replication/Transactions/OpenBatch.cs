@@ -1,4 +1,3 @@
-using Grid.Commands.Unique;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Fetching;
@@ -67,8 +66,6 @@ internal sealed class OpenBatch
         foreach ((int position, CrossShardCall call) in _calls)
         {
             ref BatchRun result = ref call.Run;
-            if (result.PlainWrite is not null)
-                SetCommand.ConvertResult(result.Reply, start: 0);
             OperationKind kind = result.PlainWrite ?? call.Kind;
             reply.Write(Run.Reply.Span[copied..position]);
             reply.Write(result.Reply.Span);

@@ -85,6 +85,9 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     /// <summary>The encoded requests, in order of arrival.</summary>
     public List<byte[]> Arrived { get; } = [];
 
+    /// <summary>Takes the place of the network and the fake shards, or is null.</summary>
+    public Func<int, PooledBuffer, ValueTask<PooledBuffer>>? Server { get; init; }
+
     public void Queue(IThreadPoolWorkItem work) => _work.Add(work);
 
     public ValueTask<ClusterInfo> GetAsync() => IsReachable
@@ -98,6 +101,8 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
 
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
     {
+        if (Server is not null)
+            return Server(shard, request);
         double draw = Random.NextDouble();
         FaultRates m = FaultRates;
         if ((draw -= m.Refused) < 0)

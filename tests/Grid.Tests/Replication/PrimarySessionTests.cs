@@ -53,7 +53,7 @@ public sealed class PrimarySessionTests
     [Fact]
     public void A_retry_is_not_executed_after_a_later_operation_on_its_key()
     {
-        Assert.Equal([OperationStatus.NotFound, OperationStatus.Ok], Do(1, Op.Delete("k"), Op.Set("k", "later")).Results.Select(result => result.Status));
+        Do(2, Op.Set("k", "later"));
         Assert.Equal(OperationStatus.Overtaken, Repeat(1, Op.Delete("k")).Only.Status);
         Assert.Equal(OperationStatus.Overtaken, Repeat(1, Op.Get("k")).Only.Status);
         Assert.Equal(OperationStatus.Overtaken, Repeat(1, Op.Clear()).Only.Status);
@@ -64,7 +64,7 @@ public sealed class PrimarySessionTests
     [Fact]
     public void A_clear_overtakes_every_key_of_its_keyspace()
     {
-        Do(1, Op.Get("k"), Op.Set("l"), Op.Clear());
+        Do(2, Op.Set("l"), Op.Clear());
         Assert.Equal(OperationStatus.Overtaken, Repeat(1, Op.Get("k")).Only.Status);
         Assert.Equal(OperationStatus.NotFound, Repeat(1, Op.Get("k") with { Keyspace = "other" }).Only.Status);
     }

@@ -73,6 +73,17 @@ internal sealed partial class Oracle
             Require(
                 !arrival.WasSuperseded || call.Header.Committed || call.Operations[i].Kind is not (OperationKind.Get or OperationKind.Peek),
                 $"7: {call} is answered although a later epoch had committed before it arrived");
+            if (call.Header.Repeats && term.Model.Sessions.ResultOf(call.Header.Client, call.Operations[i].Number) is { } logged)
+            {
+                // The result can precede this request. The checks of the clients' histories decide whether it fits the call.
+                world.Count(logged.At.Offset <= arrival.LogEnd ? "ResultReplayed" : "ResultLogged");
+                if (term.Model.Sessions.EffectOf(call.Header.Client, call.Operations[i].Number) is null)
+                {
+                    CheckResult(term, call, call.Operations[i], results[i], committed);
+                    continue;
+                }
+            }
+
             TrueMutation? effect = IsClearedByLaterAttempt(term, call, i, results[i], arrival)
                 ? null
                 : EffectOf(term, call, i, results[i], committed);

@@ -1,5 +1,5 @@
-using System.Text;
 using Grid.Formats.Mutations;
+using Grid.Replication.Primary.Execution;
 using Grid.Replication.Sessions;
 
 namespace Grid.Tests.Simulation;
@@ -11,12 +11,16 @@ internal sealed class SessionModel
 {
     private readonly Dictionary<int, Session> _open = [];
     private readonly Dictionary<(ulong Client, long Number), TrueMutation> _took = [];
+    private readonly Dictionary<(ulong Session, long Number), TrueMutation> _results = [];
     private readonly Dictionary<(ulong Client, int Keyspace), (long Any, long Clear)> _lastIn = [];
     private readonly Dictionary<(ulong Client, int Keyspace, string Key), long> _lastOn = [];
     private ulong _evictedUpTo;
 
     /// <summary>Returns the mutation that an operation caused, or null if it had no effect.</summary>
     public TrueMutation? EffectOf(ulong client, long number) => _took.GetValueOrDefault((client, number));
+
+    /// <summary>Returns the mutation that has logged the result of an operation without effect, or null.</summary>
+    public TrueMutation? ResultOf(ulong client, long number) => _results.GetValueOrDefault((ResultLog.IdOf(client), number));
 
     /// <summary>Returns the client of an open session.</summary>
     public ulong ClientOf(int session) => _open[session].Client;
@@ -51,6 +55,13 @@ internal sealed class SessionModel
             session.Settle(origin.Floor);
         if (origin.Number >= session.Floor)
             session.Applied[origin.Number] = mutation;
+        if (mutation is { Kind: MutationKind.Compound, Value: "", Reply: [< ' ', ..] })
+        {
+            // An encoded result starts with its status, and a command's reply with a printable character.
+            _results[(session.Client, origin.Number)] = mutation;
+            return null;
+        }
+
         if (!_took.TryAdd((session.Client, origin.Number), mutation))
             return $"operation {origin.Number} of client {session.Client} takes effect twice, at {_took[(session.Client, origin.Number)].At} and {mutation.At}";
         return isOrdered ? CheckOrder(session.Client, mutation) : null;
@@ -73,7 +84,7 @@ internal sealed class SessionModel
                 AppliedOperation expected = new(number, mutation.Version, mutation.Result, mutation.KeyHash, AppliedOperation.PlaceOf(mutation.Keyspace, mutation.Kind == MutationKind.Clear));
                 if (there.Entries[i++] != expected)
                     return $"client {there.Client}: {there.Entries[i - 1]}, not {expected}";
-                if (mutation.Reply != "" && !Ascii.Equals(there.Replies?.Find(number), mutation.Reply))
+                if (mutation.Reply != "" && !Mutation.Read(mutation.Bytes).Reply.SequenceEqual(there.Replies?.Find(number)))
                     return $"another reply to operation {number} of client {there.Client}";
             }
         }

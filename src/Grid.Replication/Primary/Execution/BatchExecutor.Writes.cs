@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Text.Unicode;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Replication.Sessions;
 using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Storage;
@@ -145,7 +146,7 @@ internal sealed partial class BatchExecutor
             expiry = DefaultExpiry(keyspace, run.Now);
         if (!Limits.MayGrow(ref run, keyspace, hash, operation.Key, operation.Value.Length, expiry))
             return;
-        if (!_sessions.TryRemember(ref run, operation.Number, out MutationOrigin origin))
+        if (!TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
             return;
         long offset = Entries.AppendSet(keyspace, operation.Key, hash, operation.Value, expiry, origin);
         if (run.IsRefused(offset))
@@ -157,7 +158,7 @@ internal sealed partial class BatchExecutor
 
     private void ExecuteDelete(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation)
     {
-        if (!MayChange(ref run, keyspace, hash, operation) || !_sessions.TryRemember(ref run, operation.Number, out MutationOrigin origin))
+        if (!MayChange(ref run, keyspace, hash, operation) || !TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
             return;
         long offset = Entries.AppendDelete(keyspace, operation.Key, hash, origin);
         if (run.IsRefused(offset))
@@ -169,7 +170,7 @@ internal sealed partial class BatchExecutor
 
     private void ExecuteExpire(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation)
     {
-        if (!MayChange(ref run, keyspace, hash, operation) || !_sessions.TryRemember(ref run, operation.Number, out MutationOrigin origin))
+        if (!MayChange(ref run, keyspace, hash, operation) || !TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
             return;
         long expiry = operation.TimeToLiveMs > 0 ? run.Now.UnixMs + operation.TimeToLiveMs : 0;
         long offset = Entries.AppendExpire(keyspace, operation.Key, hash, expiry, origin);
@@ -222,7 +223,7 @@ internal sealed partial class BatchExecutor
         Utf8Formatter.TryFormat(counter, digits, out int length);
         if (!Limits.MayGrow(ref run, keyspace, hash, operation.Key, length, expiry))
             return;
-        if (!_sessions.TryRemember(ref run, operation.Number, out MutationOrigin origin))
+        if (!TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
             return;
         long offset = Entries.AppendSet(keyspace, operation.Key, hash, digits[..length], expiry, origin, counter);
         if (run.IsRefused(offset))
@@ -235,7 +236,7 @@ internal sealed partial class BatchExecutor
     private void ExecuteClear(ref BatchRun run, PrimaryKeyspace keyspace, in Operation operation)
     {
         run.Observe(_term.LogEnd);
-        if (!_sessions.TryRemember(ref run, operation.Number, out MutationOrigin origin))
+        if (!TryRemember(ref run, keyspace, hash: 0, operation, out MutationOrigin origin))
             return;
         long offset = Entries.AppendClear(keyspace, origin, out long entries);
         if (run.IsRefused(offset))
@@ -244,6 +245,9 @@ internal sealed partial class BatchExecutor
         run.Wrote(offset);
         run.Answer(OperationStatus.Ok, number: entries);
     }
+
+    private bool TryRemember(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation, out MutationOrigin origin) =>
+        _sessions.TryRemember(ref run, keyspace, OperationKeys.Of(operation, hash), out origin);
 
     /// <summary>Returns the expiry time for an entry written without one, or 0 if it never expires.</summary>
     private static long DefaultExpiry(PrimaryKeyspace keyspace, Instant now) =>

@@ -42,13 +42,15 @@ internal sealed partial class BatchExecutor
         _replies = replies;
         _admission = admission;
         RecordedReplies = new ReplyBudget(term, clients);
-        _sessions = new Deduplicator(term, RecordedReplies, new SessionRetention(term, clients));
+        ResultLog results = new(term, this);
+        Retained = new RetainedResults(term, results, bytes => Commands!.Host.Memory.HasRoomFor(bytes));
+        _sessions = new Deduplicator(term, RecordedReplies, new SessionRetention(term, clients), Retained, results);
         Keyspaces = new KeyspaceTable(term);
         Entries = new EntryWriter(term, _sessions);
         Limits = new MemoryLimits(term, links, Keyspaces, new Evictor(term, Keyspaces, Entries, admission));
         _logStall = new LogStall(term);
         Waiting = new WaitingWrites(term, duplicate => Transactions!.Calls.TryHold(duplicate));
-        PlainSets = new PlainSetWriter(term, Entries, Limits, admission);
+        PlainSets = new PlainSetWriter(term, Entries, Limits, Retained, admission);
         SilentShards = new SilentShards(term.Locks);
         _gate = new LockGate(term.Locks, SilentShards);
         Stores = new ShardStores(term, this, replies, admission);
@@ -59,6 +61,8 @@ internal sealed partial class BatchExecutor
     }
 
     public ReplyBudget RecordedReplies { get; }
+
+    public RetainedResults Retained { get; }
 
     public KeyspaceTable Keyspaces { get; }
 
@@ -197,6 +201,7 @@ internal sealed partial class BatchExecutor
         ref readonly RequestHeader header = ref run.Header;
         if (run.LacksReplicas && reply.Span[1] == (byte)BatchStatus.Ok)
             ReplyHeader.PatchRefusedForReplicas(reply);
+        Retained.OnExecuted(run);
         _term.Output.NoteExecuted(token, run.Appended ? _term.LogEnd : 0);
         bool needsReplicas = run.Writes && header.Durability != WriteDurability.Primary;
         bool needsLease = !(run.Appended && needsReplicas) && (run.MeansToWrite || !header.Committed);
@@ -223,6 +228,8 @@ internal sealed partial class BatchExecutor
         if (!reader.TryRead(out Operation operation))
             return false;
         int at = run.Reply.Length;
+        run.IsRecorded = false;
+        run.OtherKeys = 0;
         PrimaryKeyspace? keyspace = ExecuteOperation(ref run, operation);
         if (run.MustWait)
             return false;
@@ -234,6 +241,8 @@ internal sealed partial class BatchExecutor
             return true;
         if (run.HidesExpired)
             run.RefuseToHide(at);
+        if (!run.IsRecorded)
+            Retained.Add(ref run, operation, run.Reply.Span[at..]);
         executed = new OperationRun(keyspace?.Data, operation.Kind, (OperationStatus)run.Reply.Span[at], 1);
         return true;
     }

@@ -70,6 +70,12 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether an operation took effect in this execution, since its last wait.</summary>
     public bool Appended;
 
+    /// <summary>Whether a session has the current operation's result.</summary>
+    public bool IsRecorded;
+
+    /// <summary>The filter of the keys that the current command has opened besides its routing key, or 0.</summary>
+    public long OtherKeys;
+
     /// <summary>The client's session, or null if it has none.</summary>
     public ClientSession? Session;
 
@@ -112,7 +118,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Records a write. With <see cref="WriteDurability.Primary"/>, the reply does not wait for its commit.</summary>
     public void Wrote(long offset)
     {
-        Appended = Writes = true;
+        Appended = Writes = IsRecorded = true;
         if (Durability != WriteDurability.Primary)
             Observe(offset);
     }
@@ -122,7 +128,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// </summary>
     public void FoundWritten(long offset)
     {
-        Writes = true;
+        Writes = IsRecorded = true;
         NeedsDisks |= Durability == WriteDurability.Persisted;
         Observe(offset);
     }

@@ -55,8 +55,7 @@ internal sealed partial class CommandExecutor(
         };
 
     /// <summary>Returns what a session records for a command: the filter of its other keys, or its reply if that is short.</summary>
-    public static long ResultOf(Transaction transaction, string keyspace, ulong routingHash, ReadOnlySpan<byte> reply) =>
-        OtherKeysOf(transaction, keyspace, routingHash) ?? ShortReply.Of(reply);
+    public static long ResultOf(long otherKeys, ReadOnlySpan<byte> reply) => otherKeys != 0 ? otherKeys : ShortReply.Of(reply);
 
     /// <summary>Aborts the running call. <see cref="Execute"/> then throws <see cref="OperationCanceledException"/>.</summary>
     public void Abort() => _context?.Transaction.Abort();
@@ -87,6 +86,7 @@ internal sealed partial class CommandExecutor(
             context.Run(call, operation.Value, reply, seed: term.LogEnd ^ run.Now.UnixMs);
             if (transaction.IsAborted)
                 throw new OperationCanceledException("The call was aborted.");
+            run.OtherKeys = operation.Number == 0 ? 0 : OtherKeysOf(transaction, call.Keyspace, operation);
             bool isWrittenThrough = false;
             if (context.HasYielded)
                 run.MustWait = run.HasYielded = true;
@@ -112,7 +112,7 @@ internal sealed partial class CommandExecutor(
                 return;
             else if (!ObserveReads(ref run, transaction))
                 run.AnswerNoMemory();
-            else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation.Number, transaction))
+            else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation, transaction))
                 run.Answer(OperationStatus.Overtaken);
             else if (run.NeedsRoutingCheck && UsesOutdatedRouting(run.Header.RoutingVersion, operation, transaction))
                 run.Answer(OperationStatus.RoutingChanged);
@@ -176,17 +176,17 @@ internal sealed partial class CommandExecutor(
         _written.Clear();
     }
 
-    /// <summary>Returns the filter of the keys that a command opened besides its routing key, or null if there are none.</summary>
-    private static long? OtherKeysOf(Transaction transaction, string keyspace, ulong routingHash)
+    /// <summary>Returns the filter of the keys that a command opened besides its routing key, or 0 if there are none.</summary>
+    private static long OtherKeysOf(Transaction transaction, string keyspace, in Operation operation)
     {
-        long filter = transaction.HasScanned ? OtherKeys.All : 0;
+        long filter = transaction.HasScanned && operation.Kind == OperationKind.WriteCommand ? OtherKeys.All : 0;
         foreach (Entry entry in transaction.Entries)
         {
-            if (entry.Hash != routingHash || entry.Keyspace != keyspace)
+            if (!operation.Key.SequenceEqual(entry.Key) || entry.Keyspace != keyspace)
                 filter |= OtherKeys.Of((uint)entry.Hash);
         }
 
-        return filter == 0 ? null : filter;
+        return filter;
     }
 
     /// <summary>A call across shards stops waiting while it still has time to report the reason.</summary>
@@ -225,7 +225,7 @@ internal sealed partial class CommandExecutor(
             run.Answer(OperationStatus.RoutingChanged);
         else if (detached is not null)
             Coordinator!.OnEvaluated(detached, evaluation);
-        else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation.Number, transaction))
+        else if (run.Header.Repeats && sessions.IsOvertakenOnAnyKey(run, operation, transaction))
             run.Answer(OperationStatus.Overtaken);
         else
             Coordinator!.Detach(ref run, operation, keyspace, evaluation);
@@ -300,9 +300,10 @@ internal sealed partial class CommandExecutor(
 
         ReadOnlySpan<byte> reply = _reply.Buffer.Span;
         (PrimaryKeyspace routing, ulong hash) = (routed ?? _written[0], KeyHash.Compute(operation.Key));
-        long result = ResultOf(transaction, routing.Data.Name, hash, reply);
+        long others = routed is null ? OtherKeysOf(transaction, routing.Data.Name, operation) : run.OtherKeys;
+        long result = ResultOf(others, reply);
         ReadOnlySpan<byte> recorded = (result == ShortReply.None || OtherKeys.IsFilter(result)) && operation.Number != 0 ? reply : [];
-        if (!sessions.TryRemember(ref run, operation.Number, recorded.Length, out MutationOrigin origin))
+        if (!sessions.TryRemember(ref run, routing, OperationKeys.Of(operation, hash, others), recorded.Length, out MutationOrigin origin))
             return;
         long offset = TryEncodeChanges(transaction)
             ? entries.AppendCompound(routing, hash, _changes.Buffer.Span, origin, result, recorded)

@@ -11,7 +11,8 @@ namespace Grid.Replication.Primary.Execution;
 /// Deduplicates client operations. Each mutation records the operation that caused it, and repeated operations are looked up. The primary
 /// decides which sessions to evict and logs that decision.
 /// </summary>
-internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, SessionRetention retention)
+internal sealed class Deduplicator(
+    PrimaryTerm term, ReplyBudget replies, SessionRetention retention, RetainedResults retained, ResultLog results)
 {
     private const int NoKeyspace = -1;
 
@@ -26,7 +27,8 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, Sessio
         if (operation.Kind is OperationKind.Scan or OperationKind.Statistics)
             return false;
 
-        run.MeansToWrite |= operation.Kind is not (OperationKind.Get or OperationKind.Peek or OperationKind.ReadCommand);
+        bool isRead = operation.Kind is OperationKind.Get or OperationKind.Peek or OperationKind.ReadCommand;
+        run.MeansToWrite |= !isRead;
 
         // The adopted log is authoritative only once the barrier commits. Until then a copy that knows more could become primary.
         if (term.Committed < term.EpochStart)
@@ -34,7 +36,9 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, Sessio
         bool forgotten = run.Session is null ? run.Header.Client <= term.Copy.Sessions.EvictedUpTo : operation.Number < run.Session.Floor;
         if (forgotten)
         {
-            run.Answer(OperationStatus.SessionExpired);
+            // A primary before version 0.5.0 may have executed a write again despite its logged result.
+            if (!isRead || !results.TryAnswer(ref run, operation.Number))
+                run.Answer(OperationStatus.SessionExpired);
             return true;
         }
 
@@ -44,8 +48,14 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, Sessio
             return true;
         }
 
+        if (results.TryAnswer(ref run, operation.Number))
+            return true;
         if (!operation.Flags.HasFlag(OperationFlags.OnlyLookUp) && !IsOvertaken(run, keyspace, operation))
+        {
+            retained.BeforeRetry(run, operation.Number);
             return false;
+        }
+
         run.Answer(OperationStatus.Overtaken);
         return true;
     }
@@ -54,11 +64,13 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, Sessio
     /// Gets the origin for an operation's mutation, or writes a rejection and returns false if the operation can't be recorded. Call this
     /// before writing that mutation, because it may append others.
     /// </summary>
-    public bool TryRemember(ref BatchRun run, long number, out MutationOrigin origin)
+    public bool TryRemember(ref BatchRun run, PrimaryKeyspace keyspace, in OperationKeys keys, out MutationOrigin origin)
     {
         origin = default;
+        long number = keys.Number;
         if (number == 0)
             return true;
+        retained.BeforeWrite(run, keyspace, keys);
 
         // At most three sessions are evicted and one is opened, each with its own mutation.
         bool needsRoom = run.Session is null || term.Copy.Sessions.Entries >= term.Options.SessionEntriesTotalMax;
@@ -81,25 +93,46 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, Sessio
         return true;
     }
 
-    /// <summary>Like <see cref="TryRemember(ref BatchRun, long, out MutationOrigin)"/>, and makes room for a reply of the given size.</summary>
-    public bool TryRemember(ref BatchRun run, long number, int replyBytes, out MutationOrigin origin)
+    /// <summary>Like the other overload, and makes room for a reply of the given size.</summary>
+    public bool TryRemember(ref BatchRun run, PrimaryKeyspace keyspace, in OperationKeys keys, int replyBytes, out MutationOrigin origin)
     {
         origin = default;
-        while (replyBytes > 0 && replies.FindEvictable(run, replyBytes) is { } unneeded && term.TryReserve(Mutation.LengthMax(0, 0), out _))
-            Evict(unneeded);
+        MakeRoomForReply(run, replyBytes);
         if (replies.HasSpace(run, replyBytes))
-            return TryRemember(ref run, number, out origin);
+            return TryRemember(ref run, keyspace, keys, out origin);
         string reason = $"the shard keeps {term.Copy.Sessions.ReplyBytes >> 20} MiB of replies that clients may still need for a retry: " +
             "retry later, or request fewer elements at a time";
         new OperationResult { Status = OperationStatus.Overloaded, HasValue = true, Value = Encoding.UTF8.GetBytes(reason) }.Write(run.Reply);
         return false;
     }
 
+    /// <summary>Returns the client's session in the <see cref="ResultLog"/>, or null if a result would take room that writes need.</summary>
+    public ClientSession? OpenForResult(in BatchRun run, int bytes)
+    {
+        SessionTable table = term.Copy.Sessions;
+        PrimaryOptions options = term.Options;
+        ulong client = ResultLog.IdOf(run.Header.Client);
+        MakeRoomForReply(run, bytes);
+        if (table.ReplyBytes + bytes > options.MaxShardReplyBytes / 2 || !term.TryReserve(2 * Mutation.LengthMax(0, 0), out _))
+            return null;
+        if (table.Entries >= options.SessionEntriesTotalMax || (table.Count >= options.SessionsMax && table.Find(client) is null))
+            TryEvict(run, isUrgent: false);
+        if (table.Find(client) is not { } session)
+            return table.Count < options.SessionsMax ? Open(client, run.Header.SettledBelow) : null;
+        bool hasRoom = session.Count < options.SessionEntriesMax && table.Entries < options.SessionEntriesTotalMax;
+        return hasRoom || session.HasEntryBelow(run.Header.SettledBelow) ? session : null;
+    }
+
     /// <summary>
     /// Returns whether a repeated command is overtaken on any key that it has opened. Only its evaluation shows which keys those are.
     /// </summary>
-    public bool IsOvertakenOnAnyKey(in BatchRun run, long number, Transaction transaction)
+    public bool IsOvertakenOnAnyKey(in BatchRun run, in Operation operation, Transaction transaction)
     {
+        long number = operation.Number;
+        if (!CanBeOvertaken(operation))
+            return false;
+        if (results.HasLater(run, OperationKeys.Of(operation, KeyHash.Compute(operation.Key), run.OtherKeys)))
+            return true;
         if (run.Session is not { Entries: [.., var latest] } session || latest.Number < number)
             return false;
         if (transaction.HasScanned && transaction.HasChanges)
@@ -137,8 +170,22 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, Sessio
         run.Answer(OperationStatus.Ok, hasVersion ? applied.Version : 0, number: applied.Result);
     }
 
+    /// <summary>The client holds back every operation that conflicts with an independent one, so a match would be a false one.</summary>
+    private static bool CanBeOvertaken(in Operation operation) =>
+        operation.Scope != OperationScope.Independent && RetainedResults.IsOrdered(operation);
+
+    private void MakeRoomForReply(in BatchRun run, int bytes)
+    {
+        while (bytes > 0 && replies.FindEvictable(run, bytes) is { } unneeded && term.TryReserve(Mutation.LengthMax(0, 0), out _))
+            Evict(unneeded);
+    }
+
     private bool IsOvertaken(in BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
+        if (!CanBeOvertaken(operation))
+            return false;
+        if (results.HasLater(run, OperationKeys.Of(operation, KeyHash.Compute(operation.Key))))
+            return true;
         if (run.Session is null)
             return false;
         int id = keyspace?.Data.Id ?? IdOf(Encoding.UTF8.GetString(operation.Keyspace));
@@ -169,10 +216,14 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, Sessio
         // If the client may have had an evicted session, the outcome of its earlier operations is unknown.
         ref readonly RequestHeader header = ref run.Header;
         bool mayBeKnown = header.Client <= term.Copy.Sessions.EvictedUpTo;
-        long floor = mayBeKnown ? number : Math.Min(header.SettledBelow, number);
+        return Open(header.Client, mayBeKnown ? number : Math.Min(header.SettledBelow, number));
+    }
+
+    private ClientSession Open(ulong client, long floor)
+    {
         int id = term.Copy.Sessions.FreeId();
-        long offset = term.Append(Mutation.WriteOpenSession(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(0, 0)), id, header.Client, floor));
-        return term.Copy.Sessions.Open(id, header.Client, floor, offset);
+        long offset = term.Append(Mutation.WriteOpenSession(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(0, 0)), id, client, floor));
+        return term.Copy.Sessions.Open(id, client, floor, offset);
     }
 
     private bool TryEvict(in BatchRun run, bool isUrgent)
@@ -183,7 +234,8 @@ internal sealed class Deduplicator(PrimaryTerm term, ReplyBudget replies, Sessio
         return true;
     }
 
-    private void Evict(ClientSession idlest)
+    /// <summary>Removes a session from all copies. The caller has reserved room for one mutation.</summary>
+    public void Evict(ClientSession idlest)
     {
         term.Append(Mutation.WriteEvictSession(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(0, 0)), idlest.Id));
         Evicted?.Invoke(idlest.Client);

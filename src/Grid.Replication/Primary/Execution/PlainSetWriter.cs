@@ -12,7 +12,8 @@ namespace Grid.Replication.Primary.Execution;
 /// It never rejects a set. It stops at the first set that is near a limit or needs any other decision, and leaves that to
 /// <see cref="BatchExecutor"/>. The log, data, sessions and reply must be those that the executor would have produced.
 /// </remarks>
-internal sealed class PlainSetWriter(PrimaryTerm term, EntryWriter entries, MemoryLimits limits, IWriteAdmission admission)
+internal sealed class PlainSetWriter(
+    PrimaryTerm term, EntryWriter entries, MemoryLimits limits, RetainedResults retained, IWriteAdmission admission)
 {
     /// <summary>The maximum number of sets in one call.</summary>
     private const int MaxSets = 32;
@@ -104,6 +105,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, EntryWriter entries, Memo
     {
         (Keyspace data, BackedShard? backing) = (keyspace.Data, keyspace.Backing);
         ulong firstVersion = EntryVersion.Pack(term.Epoch, term.LogEnd + 1);
+        UnsettledResults? earlier = retained.Of(run);
         while (stored.Count < count
             && TryRead(operations, stored.RequestBytes, term.Options, out PlainSet set)
             && Mutation.LengthMax(set.KeyLength, set.ValueLength) <= log.Length - stored.LogBytes)
@@ -112,6 +114,10 @@ internal sealed class PlainSetWriter(PrimaryTerm term, EntryWriter entries, Memo
             ReadOnlySpan<byte> value = operations.Slice(set.ValueStart, set.ValueLength);
             long expiry = set.TimeToLiveMs == 0 ? 0 : run.Now.UnixMs + set.TimeToLiveMs;
             ulong hash = KeyHash.Compute(key);
+
+            // The executor first logs the results that the set would overtake.
+            if (earlier?.MayPrecede(new OperationKeys(firstNumber + stored.Count, (uint)hash, Others: 0)) is true)
+                return;
 
             // The executor writes a key that has yet to be marked for its backing store.
             if (backing?.TryRewrite(key, hash, new UnsavedWrite(firstVersion + (uint)stored.Count, run.Now.UnixMs)) is false)

@@ -29,6 +29,12 @@ internal sealed class WaitingWrites(PrimaryTerm term, Predicate<DuplicateBatch> 
     /// <summary>Returns whether a client's batches wait only for a worker thread.</summary>
     public bool HasYielded(ulong client) => Find(client) is { } line && !AwaitsRoom(line);
 
+    /// <summary>Returns how far a client's operations have run, as a number that grows. Null unless the given batch is waiting.</summary>
+    public long? FindCurrent(in RequestHeader header) =>
+        Find(header.Client)?.Batches.Peek() is { } oldest && oldest.Run.Header.Number <= header.Number
+            ? oldest.Run.Header.FirstOperation + oldest.Run.Executed
+            : null;
+
     /// <summary>Holds a duplicate until its client's waiting batches have been executed.</summary>
     public void AddDuplicate(DuplicateBatch duplicate)
     {
