@@ -24,6 +24,8 @@ internal sealed class SimClient : IClusterInfoSource
 
     private const int CalmThinkMs = 100;
 
+    private const int MaxRandomShards = 32;
+
     private readonly World _world;
     private readonly OperationDispatcher _dispatcher;
     private readonly SharedKeysWorkload _sharedKeys;
@@ -176,6 +178,10 @@ internal sealed class SimClient : IClusterInfoSource
         if (_world.AreClientsStopped || Home?.FrozenUntilUs > _world.NowUs)
             return;
         int shard = Random.Below(_world.Plan.Shards);
+
+        // Random choices would take too long to reach every one of many shards.
+        if (!_world.Chaos && _world.Plan.Shards > MaxRandomShards && Random.Chance(0.9))
+            shard = Array.IndexOf(_lastSuccessMs, _lastSuccessMs.Min());
         bool usesOwnKeys = Random.Chance(_world.Plan.OwnKeys);
         bool usesLists = _world.Plan.Transactions > 0 && Random.Chance(_world.Plan.Transactions);
         for (int calls = Random.Chance(0.6) ? 1 : Random.Between(2, MaxBatchOperations); calls > 0; calls--)

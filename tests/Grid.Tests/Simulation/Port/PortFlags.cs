@@ -21,7 +21,7 @@ internal sealed class PortFlags(World world, SimRandom random, Func<SimPort, Por
             return;
         if (_reader?.Port != writer.Port)
             _reader = connect(writer.Port);
-        Value[] values = [.. Enumerable.Range(0, random.Between(1, MaxValues)).Select(_ => Set(writer))];
+        Value[] values = [.. Enumerable.Range(0, random.Between(1, Math.Max(MaxValues, world.Plan.Shards))).Select(_ => Set(writer))];
         Poll(_reader!, Set(writer), values, MaxPolls);
     }
 

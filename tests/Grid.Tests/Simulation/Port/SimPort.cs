@@ -40,8 +40,9 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
         options.BatchOperationsMin = 1;
         options.BatchOperationsMax = SimClient.MaxBatchOperations;
 
-        // The simulation has few shards.
-        WriteRounds rounds = new(scheduler, scheduler) { MinShards = 2 };
+        // Most plans have too few shards for the default.
+        int minShards = _world.Plan.Shards > 2 * WriteRounds.DefaultMinShards ? WriteRounds.DefaultMinShards : 2;
+        WriteRounds rounds = new(scheduler, scheduler) { MinShards = minShards };
         _dispatcher = new OperationDispatcher(options, routes.Router, this, scheduler, rounds, _random)
         {
             OnElementsLost = (_, _) => HasReportedLoss = true,
