@@ -4,7 +4,7 @@ namespace Grid.Testing;
 
 /// <summary>
 /// Locates the external programs listed in <c>tools.txt</c>. If a program is missing, the test is skipped with a message that names the
-/// package. With <c>GRID_TOOLS=required</c>, which <c>tests/run</c> sets, the test fails instead.
+/// package. With <c>GRID_TOOLS=required</c>, which <c>.ci/run</c> sets, the test fails instead.
 /// </summary>
 internal static class Tool
 {
@@ -29,7 +29,7 @@ internal static class Tool
     /// <param name="version">An additional requirement to include in the message.</param>
     public static string Miss(string name, string version = "")
     {
-        string missing = $"This test needs {name}{version}: apt-get install {All[name][1]} ('bash tests/run --all' installs every tool)";
+        string missing = $"This test needs {name}{version}: apt-get install {All[name][1]} ('bash tests/install-tools' installs every tool)";
         if (Environment.GetEnvironmentVariable("GRID_TOOLS") == "required")
             Assert.Fail(missing);
         TestContext.Current.SendDiagnosticMessage(missing);

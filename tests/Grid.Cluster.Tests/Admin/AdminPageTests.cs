@@ -31,7 +31,6 @@ public sealed class AdminPageTests
     /// show.
     /// </summary>
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public async Task Actions_need_the_token_and_the_page_and_the_terminal_show_the_same_cluster_syncs_and_dead_silo()
     {
         Assert.True(Browser.IsInstalled, "This test needs Chromium: apt-get install chromium chromium-driver");

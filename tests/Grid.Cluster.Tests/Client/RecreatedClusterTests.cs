@@ -13,7 +13,6 @@ public sealed class RecreatedClusterTests
     private const int Keys = 200;
 
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public async Task An_old_client_writes_where_new_ones_read()
     {
         using TemporaryDirectory home = new();

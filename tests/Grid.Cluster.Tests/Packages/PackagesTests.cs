@@ -95,7 +95,6 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public async Task The_tool_serves_from_any_folder_once_it_is_installed()
     {
         string tools = workshop.Folder("tools"), folder = workshop.Folder("anywhere");

@@ -22,7 +22,6 @@ public sealed class UserProcessTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public async Task Users_are_added_log_in_and_are_removed()
     {
         using TemporaryDirectory home = new();

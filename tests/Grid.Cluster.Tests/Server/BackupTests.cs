@@ -15,7 +15,6 @@ public sealed class BackupTests(OneSilo shared)
     private static readonly TimeSpan WaitLimit = Until.Limit;
 
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public async Task A_backup_under_writes_and_the_changes_behind_it_are_restored_into_another_number_of_shards()
     {
         using TemporaryDirectory home = new();

@@ -17,7 +17,6 @@ public sealed class JourneyTests(OneSilo shared)
     private static readonly TimeSpan WaitLimit = Until.Limit;
 
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public async Task Data_of_a_redis_server_live_through_import_a_full_sync_under_load_and_a_killed_silo_and_go_back_to_a_redis_server()
     {
         Assert.True(RedisServer.IsInstalled, "This test needs redis-server: apt-get install redis-server lz4");

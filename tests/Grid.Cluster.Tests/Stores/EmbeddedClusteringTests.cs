@@ -22,7 +22,6 @@ public sealed class EmbeddedClusteringTests
 
     /// <summary>Uses one cluster for all voter failures: one voter dies, then another, and finally the quorum is lost.</summary>
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public async Task The_cluster_survives_single_failures_and_keeps_its_data_through_a_renewal_after_two_voters_are_lost()
     {
         using TemporaryDirectory home = new();

@@ -22,7 +22,6 @@ public sealed class PostgreSqlTests
     /// Uses one cluster for all cases: a foreign silo is rejected, a silo dies, and another dies while the database is unresponsive.
     /// </summary>
     [Fact]
-    [Trait(Suite.Name, Suite.Extended)]
     public async Task A_cluster_on_PostgreSQL_rejects_foreign_silos_survives_silo_failures_and_is_found_through_the_database()
     {
         using TemporaryDirectory home = new();

@@ -47,7 +47,7 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
 
     /// <summary>Runs the seeds that <see cref="Seeds"/> selects, and fails with the violations found.</summary>
     public static SeedRun Pass(ITestOutputHelper output, long seeds, Func<SimPlan, SimPlan> change) =>
-        new SeedRun(Seeds.First, Seeds.Count(seeds), change).Pass(output);
+        new SeedRun(Seeds.First, Seeds.ClusterCount(seeds), change).Pass(output);
 
     /// <summary>Runs the seeds, and fails with the first violation, its transcript, and the start of a few others.</summary>
     public SeedRun Pass(ITestOutputHelper output)
@@ -69,8 +69,12 @@ internal sealed class SeedRun(ulong from, long seeds, Func<SimPlan, SimPlan>? ch
     }
 
     /// <summary>Checks that each event has happened more often than a given average, so that the test has exercised it.</summary>
-    public void Expect(double timesPerSeed, params string[] events) =>
-        Assert.All(events, what => Assert.True(_counts.GetValueOrDefault(what) > timesPerSeed * Done, $"{what} is too rare: {this}"));
+    /// <remarks>A quick run has too few seeds for an average.</remarks>
+    public void Expect(double timesPerSeed, params string[] events)
+    {
+        if (!Seeds.IsQuick)
+            Assert.All(events, what => Assert.True(_counts.GetValueOrDefault(what) > timesPerSeed * Done, $"{what} is too rare: {this}"));
+    }
 
     public override string ToString()
     {

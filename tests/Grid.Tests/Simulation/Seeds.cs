@@ -5,13 +5,22 @@ namespace Grid.Tests.Simulation;
 /// <summary>Selects the seeds of a simulation: <c>GRID_SEED</c> alone, or <c>GRID_SEEDS</c> seeds starting at <c>GRID_FROM</c>.</summary>
 internal static class Seeds
 {
+    /// <summary>The number of seeds of a cluster simulation in a quick run.</summary>
+    private const int Few = 2;
+
+    /// <summary>Whether <c>GRID_QUICK=1</c> asks for fewer seeds and samples, as <c>tests/run</c> does outside CI.</summary>
+    public static bool IsQuick => Setting("GRID_QUICK") == 1;
+
     public static ulong First => (ulong)(Setting("GRID_SEED") ?? Setting("GRID_FROM") ?? 1);
 
     /// <summary>Returns the number of seeds to run, given the test's number for a full run.</summary>
     public static long Count(long full) => Setting("GRID_SEED") is null ? Setting("GRID_SEEDS") ?? DefaultCount(full) : 1;
 
-    /// <summary>Returns the given number of seeds or samples in <c>tests/run --all</c>, and otherwise half of it, rounded up.</summary>
-    public static long DefaultCount(long full) => Setting("GRID_FULL_RUN") == 1 ? full : (full + 1) / 2;
+    /// <summary>Returns the given number of seeds or samples or, in a quick run, half of it, rounded up.</summary>
+    public static long DefaultCount(long full) => IsQuick ? (full + 1) / 2 : full;
+
+    /// <summary>Like <see cref="Count"/>, for the simulation of a whole cluster, whose seeds take much longer.</summary>
+    public static long ClusterCount(long full) => Count(IsQuick ? Math.Min(full, 2 * Few) : full);
 
     /// <summary>Returns the numeric value of an environment variable, or null if it has none.</summary>
     public static long? Setting(string variable) =>

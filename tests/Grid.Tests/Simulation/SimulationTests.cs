@@ -26,7 +26,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     {
         get
         {
-            long seeds = Seeds.Count(RandomSeeds);
+            long seeds = Seeds.ClusterCount(RandomSeeds);
             TheoryData<long, long> parts = [];
             for (long done = 0; done < seeds; done += SeedsInOnePart)
                 parts.Add((long)Seeds.First + done, Math.Min(SeedsInOnePart, seeds - done));
@@ -124,7 +124,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
         run.Expect(
             timesPerSeed: 0.25,
             "GrainCall", "BundleOfSeveral", "PartialReply", "ConnectionRead", "ConnectionFault", "DirectRead",
-            "CompletedSynchronously", "ExecutedInline", "ExecutedOnTurn", "OrderedRead", "ResultNotEnoughReplicas",
+            "CompletedSynchronously", "ExecutedInline", "ExecutedOnTurn", "OrderedRead", "ResultNotEnoughReplicas", "ResultReplayed",
             nameof(OperationCanceledException), nameof(GridTimeoutException), nameof(GridIndeterminateException));
     }
 
@@ -145,7 +145,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
             CallTimeoutMs = 25_000,
             Primary = plan.Primary with { ClientsMax = 4096, SessionsMax = 4096, SessionEntriesMax = 16_384, SessionEntriesTotalMax = 262_144 },
         });
-        Assert.True(run.Counts["Surrendered"] > run.Done && !run.Counts.ContainsKey(nameof(GridIndeterminateException)), $"{run}");
+        run.Expect(timesPerSeed: 1, "Surrendered");
+        Assert.False(run.Counts.ContainsKey(nameof(GridIndeterminateException)), $"{run}");
     }
 
     [Fact]
