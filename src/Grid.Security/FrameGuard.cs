@@ -38,6 +38,6 @@ internal sealed class FrameGuard(Caller caller, TargetRules rules, Action<string
                 + "clients (a client version without user support also does this)");
         }
 
-        return TargetRules.IsGridGrain(head.TargetType) ? _sender : default(ReadOnlySpan<byte>);
+        return rules.IsGridGrain(head.TargetType) ? _sender : default(ReadOnlySpan<byte>);
     }
 }

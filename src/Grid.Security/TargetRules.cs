@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Metadata;
 
 namespace Grid.Security;
@@ -9,21 +11,37 @@ namespace Grid.Security;
 /// Defines the grains that clients may call when the cluster has users: Grid's client-facing grains and the application's grains. Grid's
 /// internal grains and Orleans' own grains are excluded.
 /// </summary>
-/// <remarks>Thread-safe.</remarks>
-internal sealed class TargetRules(IClusterManifestProvider manifests)
+/// <remarks>Thread-safe. One of Grid's grains is client-facing if its constructor takes the <see cref="CallGate"/>.</remarks>
+internal sealed class TargetRules
 {
     /// <summary>The manifest property with the name of a grain class's assembly.</summary>
     internal const string AssemblyProperty = "diag.asm";
 
     private const int KnownMax = 10_000;
-    private static readonly string[] Closed = ["grid-shard", "grid-replica"];
-    private static readonly string[] Open = ["grid-front", "grid-keyspace", "grid-management", "grid-operator", "grid-export", "grid-backup", "grid-user", "grid-keyspace-settings", "grid-indexes", "grid-topic", "grid-follow", "grid-region", "grid-region-reader", "sys.svc.manifest"];
+    private const string GridAssembly = "Grid.Silo";
 
-    private readonly ConcurrentDictionary<string, bool> _known = new(Open.Select(static type => KeyValuePair.Create(type, true)), StringComparer.Ordinal);
+    /// <summary>The system target from which every Orleans client reads the grain types.</summary>
+    private const string ManifestService = "sys.svc.manifest";
+
+    private readonly IClusterManifestProvider _manifests;
+    private readonly ConcurrentDictionary<string, bool> _known = new(StringComparer.Ordinal);
+
+    /// <summary>Whether each of Grid's grain types is client-facing.</summary>
+    private readonly Dictionary<string, bool> _gridGrains = new(StringComparer.Ordinal);
+
+    public TargetRules(IClusterManifestProvider manifests, IOptions<GrainTypeOptions> grains)
+    {
+        _manifests = manifests;
+        foreach (Type grain in grains.Value.Classes.Where(static grain => grain.Assembly.GetName().Name == GridAssembly))
+        {
+            if (grain.GetCustomAttribute<GrainTypeAttribute>() is { } attribute)
+                _gridGrains.Add(attribute.GetGrainType(null!, grain).ToString()!, TakesGate(grain));
+        }
+    }
 
     /// <summary>Returns whether a grain type is Grid's, whose calls <see cref="CallGate"/> authorizes.</summary>
-    public static bool IsGridGrain(ReadOnlySpan<byte> type) =>
-        type.SequenceEqual("grid-front"u8) || (type.StartsWith("grid-"u8) && Open.Contains(Encoding.UTF8.GetString(type)));
+    public bool IsGridGrain(ReadOnlySpan<byte> type) =>
+        type.SequenceEqual("grid-front"u8) || _gridGrains.GetValueOrDefault(Encoding.UTF8.GetString(type));
 
     /// <summary>Returns whether a client may send a message to a grain type.</summary>
     /// <param name="type">The grain type.</param>
@@ -34,20 +52,28 @@ internal sealed class TargetRules(IClusterManifestProvider manifests)
         if (type.SequenceEqual("grid-front"u8))
             return !isAnswer;
         string name = Encoding.UTF8.GetString(type);
-        return _known.TryGetValue(name, out bool may) ? may && !(isAnswer && Open.Contains(name)) : IsOfApplication(name);
+        if (_gridGrains.TryGetValue(name, out bool isClientFacing))
+            return isClientFacing && !isAnswer;
+        if (name == ManifestService)
+            return !isAnswer;
+        return _known.TryGetValue(name, out bool may) ? may : IsOfApplication(name);
     }
+
+    private static bool TakesGate(Type grain) => grain.GetConstructors()
+        .SelectMany(static constructor => constructor.GetParameters())
+        .Any(static parameter => parameter.ParameterType == typeof(CallGate));
 
     private bool IsOfApplication(string type)
     {
         // Objects of other clients are allowed: their IDs are long and random, so the sender must have been given the ID.
         if (type.StartsWith(GrainTypePrefix.ClientPrefix, StringComparison.Ordinal))
             return true;
-        if (string.IsNullOrWhiteSpace(type) || type.StartsWith(GrainTypePrefix.SystemPrefix, StringComparison.Ordinal) || Closed.Contains(type))
+        if (string.IsNullOrWhiteSpace(type) || type.StartsWith(GrainTypePrefix.SystemPrefix, StringComparison.Ordinal))
             return false;
 
         // Manifests list a generic class without its type arguments.
         GrainType known = GenericGrainType.TryParse(GrainType.Create(type), out GenericGrainType generic) ? generic.GetUnconstructedGrainType().GrainType : GrainType.Create(type);
-        GrainProperties[] classes = [.. manifests.Current.AllGrainManifests.Select(manifest => manifest.Grains.GetValueOrDefault(known)).OfType<GrainProperties>()];
+        GrainProperties[] classes = [.. _manifests.Current.AllGrainManifests.Select(manifest => manifest.Grains.GetValueOrDefault(known)).OfType<GrainProperties>()];
         bool may = !classes.Any(IsInfrastructure);
 
         // Cache only types that exist: a client can invent any number of names, and one of them may be deployed later. Orleans delivers
@@ -64,7 +90,7 @@ internal sealed class TargetRules(IClusterManifestProvider manifests)
     private static bool IsInfrastructure(GrainProperties grain)
     {
         string name = grain.Properties.GetValueOrDefault(AssemblyProperty) ?? grain.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.FullTypeName, "");
-        if (name == "Grid.Silo" || name.StartsWith("Grid.Silo.", StringComparison.Ordinal))
+        if (name == GridAssembly || name.StartsWith($"{GridAssembly}.", StringComparison.Ordinal))
             return true;
         if (!name.StartsWith($"{nameof(Orleans)}.", StringComparison.Ordinal))
             return false;

@@ -8,6 +8,8 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Security;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Metadata;
 using Xunit;
 
@@ -133,7 +135,9 @@ public sealed class FrameGuardTests
             [GrainType.Create("box`1")] = OfClass("Orleans.Box`1"),
         };
         GrainManifest manifest = new(grains.ToImmutableDictionary(), new Dictionary<GrainInterfaceType, GrainInterfaceProperties>().ToImmutableDictionary());
-        return new TargetRules(new Manifests(manifest));
+        GrainTypeOptions types = new();
+        types.Classes.UnionWith(ClientGrainTests.GrainClasses);
+        return new TargetRules(new Manifests(manifest), Options.Create(types));
     }
 
     private static GrainProperties OfClass(string name) => new(new Dictionary<string, string> { [WellKnownGrainTypeProperties.FullTypeName] = name }.ToImmutableDictionary(StringComparer.Ordinal));
