@@ -178,7 +178,7 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
         audit.Denied(user.Name, what);
         string grant = needed is null ? "" : $", which needs '{needed}'";
         return new GridAccessDeniedException(
-            $"User '{user.Name}' does not have permission to {what}{grant}. An administrator can grant it with 'grid user grant'.");
+            $"User '{user.Name}' does not have permission to {what}{grant}. An administrator can grant it with 'grid user grant --add'.");
     }
 
     /// <summary>Formats a call with its loggable arguments: numbers, silo names, and users with their grants.</summary>
@@ -193,7 +193,7 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
         UserRecord user => $"{user.Name} {string.Join(' ', user.Grants)}".TrimEnd(),
         FollowRequest follow => $"{follow.Name}{(follow.Replace ? " replace" : "")}{(follow.IsDryRun ? " dry-run" : "")}",
         PromoteRequest promote => promote.Force ? "forced" : "planned",
-        string or int or bool => $"{argument}",
+        string or int or bool or UserEdit => $"{argument}",
         _ => "...",
     };
 }

@@ -16,6 +16,7 @@ internal sealed class Callers
 
     private readonly Lock _lock = new();
     private readonly Dictionary<ConnectionContext, Caller?> _connections = [];
+    private readonly Dictionary<ConnectionContext, Login> _logins = [];
     private readonly Dictionary<string, (Caller Caller, int Connections)> _clients = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile UserTable _users = UserTable.Empty;
@@ -27,17 +28,15 @@ internal sealed class Callers
     public Task Known => _known.Task;
 
     /// <summary>
-    /// Updates the users. Disconnects clients whose user was removed or has a new password, and clients that connected before users
-    /// existed.
+    /// Updates the users. Disconnects clients whose user or password was removed, and clients that connected before users existed.
     /// </summary>
     public void Learn(UserTable users)
     {
         ConnectionContext[] over;
         lock (_lock)
         {
-            UserTable before = _users;
             _users = users;
-            over = users.HasUsers ? [.. _connections.Where(pair => !IsStillWelcome(pair.Value, before, users)).Select(static pair => pair.Key)] : [];
+            over = [.. _connections.Keys.Where(connection => !IsStillWelcome(connection))];
         }
 
         _known.TrySetResult();
@@ -65,20 +64,21 @@ internal sealed class Callers
 
     /// <summary>Registers an authenticated connection.</summary>
     /// <param name="connection">The connection.</param>
-    /// <param name="user">The user as of the login.</param>
+    /// <param name="login">The verified credentials.</param>
     /// <param name="client">The key of the client's ID.</param>
     /// <param name="caller">The client that owns the connection.</param>
     /// <returns>False if the user was removed or has a new password, or if another user has a client with this ID.</returns>
-    public bool TryAdd(ConnectionContext connection, KnownUser user, string client, [NotNullWhen(true)] out Caller? caller)
+    public bool TryAdd(ConnectionContext connection, Login login, string client, [NotNullWhen(true)] out Caller? caller)
     {
         lock (_lock)
         {
             (Caller? known, int connections) = _clients.GetValueOrDefault(client);
-            caller = known ?? new Caller(user.Name, client);
-            if (caller.User != user.Name || _users.Find(user.Name)?.Password != user.Password)
+            caller = known ?? new Caller(login.User.Name, client);
+            if (caller.User != login.User.Name || !login.IsValidIn(_users))
                 return false;
             _clients[client] = (caller, connections + 1);
             _connections.Add(connection, caller);
+            _logins.Add(connection, login);
             return true;
         }
     }
@@ -90,6 +90,7 @@ internal sealed class Callers
         {
             if (!_connections.Remove(connection, out Caller? caller) || caller is null)
                 return;
+            _logins.Remove(connection);
             int left = _clients[caller.Client].Connections - 1;
             if (left == 0)
                 _clients.Remove(caller.Client);
@@ -156,6 +157,6 @@ internal sealed class Callers
 
     private static IPAddress? AddressOf(ConnectionContext connection) => (connection.RemoteEndPoint as IPEndPoint)?.Address;
 
-    private static bool IsStillWelcome(Caller? caller, UserTable before, UserTable now) =>
-        caller is not null && now.Find(caller.User) is { } user && (before.Find(caller.User) is not { } old || old.Password == user.Password);
+    private bool IsStillWelcome(ConnectionContext connection) =>
+        !_users.HasUsers || _logins.GetValueOrDefault(connection)?.IsValidIn(_users) == true;
 }

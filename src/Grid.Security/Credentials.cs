@@ -6,7 +6,15 @@ using Microsoft.AspNetCore.Connections;
 namespace Grid.Security;
 
 /// <summary>A verified user, and whether it presented a password, a token or a certificate.</summary>
-internal sealed record Login(KnownUser User, string Means);
+internal sealed record Login(KnownUser User, string Means)
+{
+    /// <summary>The hash of the password that the client presented, or null if it used other means.</summary>
+    public string? PasswordHash { get; init; }
+
+    /// <summary>Returns whether the user still exists and still has the presented password.</summary>
+    public bool IsValidIn(UserTable users) =>
+        users.Find(User.Name) is { } user && (PasswordHash is null || user.Passwords.Contains(PasswordHash));
+}
 
 /// <summary>The result of checking credentials: a login, or the reason why there is none.</summary>
 internal sealed record Verdict(LoginAnswer Answer, Login? Login, string Reason);
@@ -22,11 +30,11 @@ internal sealed class Credentials(Callers callers, PasswordChecks passwords, Ser
         if (name.Length == 0)
             return await VerifyTokenAsync(context, secret, cancellation).ConfigureAwait(false);
         KnownUser? user = callers.Users.Find(name);
-        switch (await passwords.CheckAsync(name, user, secret, context.RemoteEndPoint).ConfigureAwait(false))
+        switch (await passwords.MatchAsync(name, user, secret, context.RemoteEndPoint).ConfigureAwait(false))
         {
-            case LoginAnswer.Welcome:
-                return new Verdict(LoginAnswer.Welcome, new Login(user!, "password"), "");
-            case LoginAnswer.Refused:
+            case (LoginAnswer.Welcome, var hash):
+                return new Verdict(LoginAnswer.Welcome, new Login(user!, "password") { PasswordHash = hash }, "");
+            case (LoginAnswer.Refused, _):
                 return Refuse(context, name, "the user name or password is incorrect");
             default:
                 audit.Refused(name, context.RemoteEndPoint, "too many login attempts for this user from this address");

@@ -126,7 +126,7 @@ internal sealed class GatewayLogin(
 
         // Orleans delivers replies by client ID, so an ID must belong to one user. Register first, then ask: of two users who connect with
         // the same ID at the same time, at least one is refused.
-        if (!callers.TryAdd(context, login.User, client, out Caller? caller)
+        if (!callers.TryAdd(context, login, client, out Caller? caller)
             || (await directory.AskOtherSilosAsync(client).ConfigureAwait(false)).Users.Any(user => user != login.User.Name))
         {
             audit.Refused(login.User.Name, context.RemoteEndPoint, "the client ID belongs to another user, or the user was removed or has a new password");
@@ -155,7 +155,7 @@ internal sealed class GatewayLogin(
     /// <summary>Runs a bundle connection. Its frames carry no sender, so it gets a unique client ID.</summary>
     private async Task RunBundlesAsync(ConnectionDelegate next, ConnectionContext context, Login login)
     {
-        if (!callers.TryAdd(context, login.User, $"bundles-{Guid.NewGuid():N}", out Caller? caller))
+        if (!callers.TryAdd(context, login, $"bundles-{Guid.NewGuid():N}", out Caller? caller))
         {
             audit.Refused(login.User.Name, context.RemoteEndPoint, "the user was removed or has a new password");
             return;

@@ -40,6 +40,7 @@ internal static class MethodPermissions
         nameof(ICopyReaderGrain.KeepAliveAsync) or nameof(ICopyReaderGrain.AbandonAsync) => GridPermissions.Export,
         nameof(IGridOperatorGrain.GetMarksAsync) or nameof(IGridOperatorGrain.PauseTransactionsAsync) => GridPermissions.Export,
         nameof(IUserGrain.GetUsersAsync) or nameof(IUserGrain.SetUserAsync) or nameof(IUserGrain.RemoveUserAsync) => GridPermissions.Administer,
+        nameof(IUserGrain.EditUserAsync) => GridPermissions.Administer,
         _ when IsRegionRead(call) => GridPermissions.Export,
         nameof(IRegionGrain.FreezeAsync) or nameof(IRegionGrain.ThawAsync) or nameof(IRegionGrain.FenceAsync) => GridPermissions.Administer,
         nameof(IFollowGrain.GetLinksAsync) => GridPermissions.View,

@@ -39,36 +39,43 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
     private readonly SemaphoreSlim _one = new(1, 1);
     private readonly Lock _lock = new();
     private readonly Dictionary<IPAddress, Dictionary<string, int>> _places = [];
-    private readonly Dictionary<string, (string Hash, byte[] Quick)> _right = new(StringComparer.Ordinal), _wrong = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Name, string Hash), byte[]> _right = [], _wrong = [];
     private int _waiting;
 
-    /// <summary>Verifies a user's password.</summary>
+    /// <summary>Like <see cref="MatchAsync"/>, for a caller that keeps no connection.</summary>
+    public async Task<LoginAnswer> CheckAsync(string name, KnownUser? user, string password, EndPoint? from) =>
+        (await MatchAsync(name, user, password, from).ConfigureAwait(false)).Answer;
+
+    /// <summary>Verifies a user's password, and returns the hash that it matches.</summary>
     /// <param name="name">The name that the client sent.</param>
     /// <param name="user">The user with that name, or null if there is none. The check takes the same time in both cases.</param>
     /// <param name="password">The password.</param>
     /// <param name="from">The client's endpoint.</param>
-    public async Task<LoginAnswer> CheckAsync(string name, KnownUser? user, string password, EndPoint? from)
+    public async Task<(LoginAnswer Answer, string? Hash)> MatchAsync(string name, KnownUser? user, string password, EndPoint? from)
     {
         long began = time.GetTimestamp();
         (IPAddress Network, string User) place = (NetworkOf(from), name);
         byte[] quick = HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
-        string hash = user?.Password ?? "";
-        bool isKnownRight = IsIn(_right, name, hash, quick);
-        if (!TryAttempt(place, takesPlace: !isKnownRight))
-            return LoginAnswer.Later;
-        if (isKnownRight)
-            return LoginAnswer.Welcome;
+        IReadOnlyList<string> hashes = user is { Passwords.Count: > 0 } ? user.Passwords : [""];
+        string? known = hashes.FirstOrDefault(hash => IsIn(_right, name, hash, quick));
+        if (!TryAttempt(place, takesPlace: known is null))
+            return (LoginAnswer.Later, null);
+        if (known is not null)
+            return (LoginAnswer.Welcome, known);
         try
         {
-            if (await InspectAsync(name, hash, password, quick).ConfigureAwait(false) is not { } isRight)
-                return LoginAnswer.Later;
-            if (isRight)
-                return LoginAnswer.Welcome;
+            foreach (string hash in hashes)
+            {
+                if (await InspectAsync(name, hash, password, quick).ConfigureAwait(false) is not { } isRight)
+                    return (LoginAnswer.Later, null);
+                if (isRight)
+                    return (LoginAnswer.Welcome, hash);
+            }
 
             // On a busy silo, the check may already have used up the delay.
             TimeSpan left = WrongTime - time.GetElapsedTime(began), least = TimeSpan.FromMilliseconds(1);
             await Task.Delay(left > least ? left : least, time).ConfigureAwait(false);
-            return LoginAnswer.Refused;
+            return (LoginAnswer.Refused, null);
         }
         finally
         {
@@ -104,13 +111,13 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
         }
     }
 
-    private bool IsIn(Dictionary<string, (string Hash, byte[] Quick)> examined, string name, string hash, byte[] quick)
+    private bool IsIn(Dictionary<(string, string), byte[]> examined, string name, string hash, byte[] quick)
     {
         lock (_lock)
-            return examined.TryGetValue(name, out (string Hash, byte[] Quick) known) && known.Hash == hash && CryptographicOperations.FixedTimeEquals(known.Quick, quick);
+            return examined.TryGetValue((name, hash), out byte[]? known) && CryptographicOperations.FixedTimeEquals(known, quick);
     }
 
-    private void Remember(Dictionary<string, (string Hash, byte[] Quick)> examined, string name, string hash, byte[] quick)
+    private void Remember(Dictionary<(string, string), byte[]> examined, string name, string hash, byte[] quick)
     {
         if (name.Length > NameLengthMax)
             return;
@@ -118,7 +125,7 @@ internal sealed class PasswordChecks(TimeProvider time) : IDisposable
         {
             if (examined.Count == RememberedMax)
                 examined.Clear();
-            examined[name] = (hash, quick);
+            examined[(name, hash)] = quick;
         }
     }
 

@@ -38,6 +38,8 @@ internal static class ChangingCommands
         ["store remove"] = "Check with 'grid store list'",
         ["user add"] = "Check with 'grid user list'",
         ["user grant"] = "Check with 'grid user list'",
+        ["user revoke"] = "Check with 'grid user list'",
+        ["user password"] = "Check by logging in with the password",
         ["user remove"] = "Check with 'grid user list'",
         ["drop"] = Status,
         ["drain"] = Status,

@@ -22,7 +22,7 @@ internal static class CommandErrors
         {
             "WRONGTYPE" => new GridWrongTypeException($"{failed}: a key holds another type than it needs. Use another key, or delete it first.")
             { Keyspace = keyspace },
-            "NOPERM" => new GridAccessDeniedException($"{failed}: {reason}. An administrator can grant it with `grid user grant`.")
+            "NOPERM" => new GridAccessDeniedException($"{failed}: {reason}. An administrator can grant it with `grid user grant --add`.")
             { Keyspace = keyspace },
             "CROSSSLOT" => new GridCrossShardException($"{failed}: {reason}. Keys of different shards need version 0.3.0 on all silos.")
             { Keyspace = keyspace },

@@ -253,7 +253,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             {
                 Fail([reader], new GridAccessDeniedException(
                     $"This client's user lacks permission to watch keyspace '{reader.Keyspace}'. Watching requires scan permission, " +
-                    "and read permission to include values. An administrator can grant them with `grid user grant`.")
+                    "and read permission to include values. An administrator can grant them with `grid user grant --add`.")
                 { Shard = shard, Keyspace = reader.Keyspace });
                 continue;
             }

@@ -66,6 +66,9 @@ internal sealed record UserGrant(string Keyspaces, GridPermissions Permissions)
     /// <param name="keyspace">The keyspace name in UTF-8.</param>
     public bool Covers(ReadOnlySpan<byte> keyspace) => Keyspaces[^1] == Star ? keyspace.StartsWith(_name) : keyspace.SequenceEqual(_name);
 
+    /// <summary>Returns whether both grants give the same permission on some keyspace or topic.</summary>
+    public bool Overlaps(UserGrant other) => (Permissions & other.Permissions) != 0 && (Covers(other._name) || other.Covers(_name));
+
     /// <summary>Returns whether the grant, written as <c>topic/NAME</c>, applies to a channel or to all that a glob pattern can match.</summary>
     public bool CoversTopic(ReadOnlySpan<byte> name, bool isPattern)
     {

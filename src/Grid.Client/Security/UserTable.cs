@@ -63,6 +63,7 @@ internal sealed class KnownUser
     public KnownUser(UserRecord record)
     {
         (Name, Password, Principal, Grants) = (record.Name, record.Password, PrincipalOf(record.Name), record.Grants);
+        Passwords = [.. new[] { record.Password, record.OldPassword ?? "" }.Where(static hash => hash.Length > 0)];
 
         // Ignore grants from a later version that this version cannot parse.
         _grants = [.. record.Grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>()];
@@ -74,6 +75,9 @@ internal sealed class KnownUser
 
     /// <summary>The password hash, or an empty string if the user has no password.</summary>
     public string Password { get; }
+
+    /// <summary>The hashes of all valid passwords, newest first. There are two during a rotation.</summary>
+    public IReadOnlyList<string> Passwords { get; }
 
     /// <summary>The grants, as they are stored.</summary>
     public IReadOnlyList<string> Grants { get; }

@@ -65,7 +65,7 @@ internal sealed class RespLogin(Credentials credentials, ServiceTokens tokens, C
         if (callers.UserOf(context) != name && limits.BoundsConnections)
             Check(context, name, callers.CountOf(name) + 1);
         callers.Remove(context);
-        if (!callers.TryAdd(context, login.User, $"resp-{Guid.NewGuid():N}", out _))
+        if (!callers.TryAdd(context, login, $"resp-{Guid.NewGuid():N}", out _))
         {
             // The connection is no longer registered for its previous user, so a later change of that user would not close it.
             audit.Refused(name, context.RemoteEndPoint, "the user was removed or has a new password");

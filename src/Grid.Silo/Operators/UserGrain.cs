@@ -14,7 +14,7 @@ internal sealed class UserGrain(ClusterUsers users, CallGate gate) : Grain, IUse
     public async Task<UserRecord[]> GetUsersAsync()
     {
         await users.InspectAsync();
-        return [.. users.Users.Select(static user => new UserRecord { Name = user.Name, Password = user.Password.Length > 0 ? "set" : "", Grants = user.Grants })];
+        return [.. users.Users.Select(WithoutHashes)];
     }
 
     public Task<UserAnswer> SetUserAsync(UserRecord user, bool isNew)
@@ -23,9 +23,23 @@ internal sealed class UserGrain(ClusterUsers users, CallGate gate) : Grain, IUse
         return users.ChangeAsync(known => UserRules.Set(known, user, isNew));
     }
 
+    public Task<UserAnswer> EditUserAsync(UserEdit edit)
+    {
+        ArgumentNullException.ThrowIfNull(edit);
+        return users.ChangeAsync(known => UserRules.Edit(known, edit));
+    }
+
     public Task<UserAnswer> RemoveUserAsync(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
         return users.ChangeAsync(known => UserRules.Remove(known, name));
     }
+
+    private static UserRecord WithoutHashes(UserRecord user) => new()
+    {
+        Name = user.Name,
+        Password = user.Password.Length > 0 ? "set" : "",
+        OldPassword = user.OldPassword is null ? null : "set",
+        Grants = user.Grants,
+    };
 }

@@ -126,7 +126,7 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
         string action = $"{(needed == GridPermissions.Write ? "publish" : "subscribe")} to topic '{Encoding.UTF8.GetString(filter.Name)}'";
         onDenied(_user.Name, action);
         return new GridAccessDeniedException(
-            $"User '{_user.Name}' does not have permission to {action}. An administrator can grant it with 'grid user grant'.");
+            $"User '{_user.Name}' does not have permission to {action}. An administrator can grant it with 'grid user grant --add'.");
     }
 
     private void Add(TopicDelivery delivery)

@@ -17,10 +17,10 @@ public sealed class CallersTests
     {
         Callers callers = new();
         callers.Learn(new UserTable([new UserRecord { Name = "shop", Password = "old" }]));
-        KnownUser before = callers.Users.Find("shop")!;
+        Login before = new(callers.Users.Find("shop")!, "password") { PasswordHash = "old" };
         callers.Learn(new UserTable([new UserRecord { Name = "shop", Password = "new" }]));
         Assert.False(callers.TryAdd(new DefaultConnectionContext(), before, "client", out _));
-        Assert.True(callers.TryAdd(new DefaultConnectionContext(), callers.Users.Find("shop")!, "client", out _));
+        Assert.True(callers.TryAdd(new DefaultConnectionContext(), before with { PasswordHash = "new" }, "client", out _));
         callers.Learn(new UserTable([new UserRecord { Name = "boss" }]));
         Assert.False(callers.TryAdd(new DefaultConnectionContext(), before, "another", out _));
     }

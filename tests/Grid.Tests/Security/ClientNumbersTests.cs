@@ -66,7 +66,7 @@ public sealed class ClientNumbersTests
         public Connection Connect(string user)
         {
             DefaultConnectionContext context = new();
-            Assert.True(Callers.TryAdd(context, Callers.Users.Find(user)!, $"{Guid.NewGuid():N}", out Caller? caller));
+            Assert.True(Callers.TryAdd(context, new Login(Callers.Users.Find(user)!, "token"), $"{Guid.NewGuid():N}", out Caller? caller));
             return new Connection(this, context, caller);
         }
     }

@@ -64,7 +64,7 @@ public sealed class FrameGuardTests
     {
         Callers callers = new();
         callers.Learn(new UserTable([new UserRecord { Name = "boss" }]));
-        Assert.True(callers.TryAdd(new DefaultConnectionContext(), callers.Users.Find("boss")!, Client, out Caller? boss));
+        Assert.True(callers.TryAdd(new DefaultConnectionContext(), new(callers.Users.Find("boss")!, "token"), Client, out Caller? boss));
         Caller eveAtOtherSilo = new("eve", Client);
         foreach (string claimed in new[] { Client, boss.Sender })
         {

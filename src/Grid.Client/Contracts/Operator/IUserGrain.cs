@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Grid.Client.Contracts.Operator;
 
 /// <summary>Manages the cluster's users for <c>grid user</c>. The grain key is 0.</summary>
@@ -13,6 +15,10 @@ internal interface IUserGrain : IGrainWithIntegerKey
     /// <param name="isNew">True if the user must not exist yet; false if it must exist.</param>
     [Alias("SetUser")]
     Task<UserAnswer> SetUserAsync(UserRecord user, bool isNew);
+
+    /// <summary>Changes a part of a user and keeps the rest. Silos before version 0.5.0 lack this method.</summary>
+    [Alias("EditUser")]
+    Task<UserAnswer> EditUserAsync(UserEdit edit);
 
     /// <summary>Removes a user. Removing the last user turns authentication off.</summary>
     [Alias("RemoveUser")]
@@ -31,6 +37,45 @@ internal sealed class UserRecord
 
     /// <summary>The user's permissions, in the format of <see cref="Security.UserGrant"/>.</summary>
     [Id(2)] public List<string> Grants { get; set; } = [];
+
+    /// <summary>The hash of the previous password while a rotation is in progress, and otherwise null.</summary>
+    [Id(3)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? OldPassword { get; set; }
+
+    /// <summary>Returns a copy that can be changed.</summary>
+    public UserRecord Copy() => new() { Name = Name, Password = Password, Grants = [.. Grants], OldPassword = OldPassword };
+}
+
+/// <summary>A change to an existing user. A member with its default value changes nothing.</summary>
+[GenerateSerializer, Immutable, Alias("Grid.UserEdit")]
+internal sealed record UserEdit([property: Id(0)] string Name)
+{
+    /// <summary>The hash of the new password.</summary>
+    [Id(1)] public string? Password { get; init; }
+
+    /// <summary>Whether the current password stays valid alongside the new one.</summary>
+    [Id(2)] public bool KeepsOldPassword { get; init; }
+
+    /// <summary>Whether to end a rotation.</summary>
+    [Id(3)] public bool RemovesOldPassword { get; init; }
+
+    /// <summary>The grants to add.</summary>
+    [Id(4)] public string[] Granted { get; init; } = [];
+
+    /// <summary>The permissions to remove from the grants on the same keyspace or prefix.</summary>
+    [Id(5)] public string[] Revoked { get; init; } = [];
+
+    /// <summary>Describes the change without the hash.</summary>
+    public override string ToString()
+    {
+        List<string> parts = [Name, .. Granted.Select(static grant => $"+{grant}"), .. Revoked.Select(static grant => $"-{grant}")];
+        if (Password is not null)
+            parts.Add(KeepsOldPassword ? "second-password" : "new-password");
+        if (RemovesOldPassword)
+            parts.Add("remove-old-password");
+        return string.Join(' ', parts);
+    }
 }
 
 /// <summary>The result of a change to the users.</summary>

@@ -11,9 +11,12 @@ namespace Grid.Server.Commands.Users;
 /// <summary><c>grid user</c>: manages users and permissions.</summary>
 internal static class UserCommand
 {
+    /// <summary>Earlier silos cannot edit a user, and would reject or drop a second password.</summary>
+    private static readonly Version FirstVersionWithEdits = new(0, 5);
+
     public static Command Create() => new("user",
         "Manage users and permissions. A cluster without users gives every client full access.")
-    { CreateAdd(), CreateGrant(), CreateRemove(), CreateList(), CreateHash() };
+    { CreateAdd(), CreateGrant(), CreateRevoke(), CreatePassword(), CreateRemove(), CreateList(), CreateHash() };
 
     private static Command CreateAdd()
     {
@@ -43,23 +46,87 @@ internal static class UserCommand
         Argument<string[]> grants = Grants(ArgumentArity.ZeroOrMore);
         Option<bool> password = new("--password")
         {
-            Description = "Also change the password. Prompts for it, or reads it from standard input.",
+            Description = "Also change the password, like 'grid user password'. If no permissions are listed, the user keeps all.",
         };
+        Option<bool> add = new("--add") { Description = "Add the permissions, and keep the user's other ones." };
         ConnectOptions connect = new();
         Command grant = new("grant",
-            "Replace all of a user's permissions. The change applies from the user's next request.")
-        { name, grants, password };
+            "Replace all of a user's permissions, or add some. The change applies from the user's next request.")
+        { name, grants, add, password };
         connect.AddTo(grant);
         grant.SetAction(async (parsed, cancellation) =>
         {
             UserRecord user = Make(parsed, name, grants);
-            if (parsed.GetValue(password))
-                user.Password = PasswordHash.Of(PasswordPrompt.AskNew(user.Name));
+            if (parsed.GetValue(add) && user.Grants.Count == 0)
+                throw new CommandException(ExitCode.Usage, "--add needs at least one KEYSPACE=RIGHTS.");
+            string? hash = parsed.GetValue(password) ? PasswordHash.Of(PasswordPrompt.AskNew(user.Name)) : null;
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
-            return await AnnounceAsync(await UsersOf(cluster).SetUserAsync(user, isNew: false),
-                $"User '{user.Name}' has {(user.Grants.Count == 0 ? "no permissions" : string.Join(' ', user.Grants))}.");
+            UserEdit edit = new(user.Name) { Password = hash, Granted = [.. user.Grants] };
+            if (parsed.GetValue(add))
+                return await EditAsync(cluster, edit, $"User '{user.Name}' now also has {Describe(user.Grants)}.");
+            if (hash is not null && user.Grants.Count == 0)
+                return await EditAsync(cluster, edit, $"User '{user.Name}' has a new password.");
+            user.Password = hash ?? "";
+            return await ReplaceGrantsAsync(cluster, user);
         });
         return grant;
+    }
+
+    private static Command CreateRevoke()
+    {
+        Argument<string> name = Name("The user name.");
+        Argument<string[]> grants = Grants(ArgumentArity.OneOrMore);
+        ConnectOptions connect = new();
+        Command revoke = new("revoke",
+            "Remove some of a user's permissions, and keep the others. Exits with code 4 if the user had none of them.")
+        { name, grants };
+        connect.AddTo(revoke);
+        revoke.SetAction(async (parsed, cancellation) =>
+        {
+            UserRecord user = Make(parsed, name, grants);
+            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
+            if (await GrantsOfAsync(cluster, user.Name) is { } held && !Parse(held).Any(grant => Parse(user.Grants).Any(grant.Overlaps)))
+                throw new CommandException(ExitCode.No, $"nothing was changed: user '{user.Name}' has {Describe(held)}.");
+            UserEdit edit = new(user.Name) { Revoked = [.. user.Grants] };
+            return await EditAsync(cluster, edit, $"User '{user.Name}' no longer has {Describe(user.Grants)}.");
+        });
+        return revoke;
+
+        static IEnumerable<UserGrant> Parse(List<string> texts) =>
+            texts.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>();
+    }
+
+    private static Command CreatePassword()
+    {
+        Argument<string> name = Name("The user name.");
+        Option<bool> keepOld = new("--keep-old") { Description = "Start a rotation: the current password stays valid too." };
+        Option<bool> removeOld = new("--remove-old") { Description = "End a rotation: remove the old password, and read no new one." };
+        ConnectOptions connect = new();
+        Command password = new("password",
+            "Change a user's password, and disconnect the clients that used a removed one. Prompts for the password, or reads it from " +
+            "standard input.")
+        { name, keepOld, removeOld };
+        connect.AddTo(password);
+        password.Validators.Add(result =>
+        {
+            if (result.GetValue(keepOld) && result.GetValue(removeOld))
+                result.AddError("Specify only one of --keep-old and --remove-old.");
+        });
+        password.SetAction(async (parsed, cancellation) =>
+        {
+            string user = parsed.GetValue(name)!;
+            UserEdit edit = parsed.GetValue(removeOld)
+                ? new(user) { RemovesOldPassword = true }
+                : new(user) { Password = PasswordHash.Of(PasswordPrompt.AskNew(user)), KeepsOldPassword = parsed.GetValue(keepOld) };
+            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
+            return await EditAsync(cluster, edit, edit switch
+            {
+                { RemovesOldPassword: true } => $"User '{user}' no longer has an old password.",
+                { KeepsOldPassword: true } => $"User '{user}' has a new password. When all clients use it, repeat this with --remove-old.",
+                _ => $"User '{user}' has a new password.",
+            });
+        });
+        return password;
     }
 
     private static Command CreateRemove()
@@ -91,13 +158,14 @@ internal static class UserCommand
             UserRecord[] users = [.. (await UsersOf(cluster).GetUsersAsync()).OrderBy(static user => user.Name, StringComparer.Ordinal)];
             if (parsed.GetValue(json))
             {
-                Terminal.WriteJson(users.Select(static user => new { user.Name, Password = user.Password.Length > 0, user.Grants }));
+                Terminal.WriteJson(users.Select(static user =>
+                    new { user.Name, Password = user.Password.Length > 0, user.Grants, OldPassword = user.OldPassword is not null }));
                 return ExitCode.Done;
             }
 
             Table table = new Table().Border(TableBorder.None).AddColumns("user", "authentication", "permissions");
             foreach (UserRecord user in users)
-                table.AddRow(Markup.Escape(user.Name), user.Password.Length > 0 ? "password, certificate" : "certificate", Markup.Escape(string.Join(' ', user.Grants)));
+                table.AddRow(Markup.Escape(user.Name), AuthenticationOf(user), Markup.Escape(string.Join(' ', user.Grants)));
             if (users.Length > 0)
                 Terminal.Out.Write(table);
             else
@@ -134,6 +202,42 @@ internal static class UserCommand
         Name = parsed.GetValue(name)!,
         Grants = [.. (parsed.GetValue(grants) ?? []).Select(static text => UserGrant.Parse(text, out string? problem)?.ToString() ?? throw new CommandException(ExitCode.Usage, problem!))],
     };
+
+    private static string AuthenticationOf(UserRecord user) => user switch
+    {
+        { OldPassword: not null } => "password, old password, certificate",
+        { Password.Length: > 0 } => "password, certificate",
+        _ => "certificate",
+    };
+
+    private static async Task<int> ReplaceGrantsAsync(ClusterConnection cluster, UserRecord user)
+    {
+        string[] removed = [.. (await GrantsOfAsync(cluster, user.Name) ?? []).Except(user.Grants)];
+        UserAnswer answer = await UsersOf(cluster).SetUserAsync(user, isNew: false);
+        if (answer.Problem is null && removed.Length > 0)
+            Terminal.Note($"this replaced {string.Join(' ', removed)}. To keep a user's other permissions, use --add.");
+        return await AnnounceAsync(answer, $"User '{user.Name}' has {Describe(user.Grants)}.");
+    }
+
+    private static string Describe(List<string> grants) => grants.Count == 0 ? "no permissions" : string.Join(' ', grants);
+
+    private static async Task<List<string>?> GrantsOfAsync(ClusterConnection cluster, string name) =>
+        Array.Find(await UsersOf(cluster).GetUsersAsync(), user => user.Name == name)?.Grants;
+
+    private static async Task<int> EditAsync(ClusterConnection cluster, UserEdit edit, string done)
+    {
+        foreach (SiloExamination silo in await cluster.Operator.ExamineAsync())
+        {
+            if (Version.TryParse(silo.Version.Split('+', '-')[0], out Version? version) && version < FirstVersionWithEdits)
+            {
+                throw new CommandException(ExitCode.Failed,
+                    $"nothing was changed: silo {silo.Silo} has version {version}. Upgrade it, or use 'grid user grant' with all of the " +
+                    "user's permissions.");
+            }
+        }
+
+        return await AnnounceAsync(await UsersOf(cluster).EditUserAsync(edit), done);
+    }
 
     private static IUserGrain UsersOf(ClusterConnection cluster) => cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(0);
 

@@ -56,7 +56,9 @@ internal sealed class NamedAdministrator(IOptions<GridSecurityOptions> options) 
         if (state.Taken.Contains(mark))
             return null;
         UserRecord? before = state.Users.Find(user => user.Name == Name);
-        UserRecord next = new() { Name = Name, Password = options.Value.AdministratorPassword is { Length: > 0 } hash ? hash : before?.Password ?? "", Grants = ["*=all"] };
+        string hash = options.Value.AdministratorPassword;
+        UserRecord next = before is null || hash.Length > 0 ? new() { Name = Name, Password = hash } : before.Copy();
+        next.Grants = ["*=all"];
         return new UserState { Version = state.Version + 1, Users = [.. state.Users.Where(user => user != before), next], Taken = [.. state.Taken.TakeLast(TakenMax - 1), mark], IsWrittenBack = state.IsWrittenBack };
     }
 }

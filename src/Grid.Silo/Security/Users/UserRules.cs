@@ -25,18 +25,29 @@ internal static class UserRules
             return Not(NamesAre);
         if (isNew != (before is null))
             return Not(isNew ? $"user '{user.Name}' already exists; use 'grid user grant' to change permissions" : $"user '{user.Name}' does not exist");
-        if (users.Count == UsersMax || user.Grants.Count > GrantsMax)
-            return Not($"a cluster can have at most {UsersMax} users, each with at most {GrantsMax} grants");
-        if (user.Password.Length > 0 && !PasswordHash.IsHash(user.Password))
-            return Not("the password hash is not in a format that this version supports");
-        foreach (string grant in user.Grants)
-        {
-            if (UserGrant.Parse(grant, out string? problem) is null)
-                return Not(problem!.TrimEnd('.'));
-        }
+        if (isNew && users.Count >= UsersMax)
+            return Not($"a cluster can have at most {UsersMax} users");
 
-        UserRecord next = new() { Name = user.Name, Password = user.Password.Length > 0 || before is null ? user.Password : before.Password, Grants = [.. user.Grants.Distinct()] };
-        return Checked([.. users.Where(known => known != before), next]);
+        // Tools before version 0.5.0 send this for a change of the password alone.
+        if (before is { Grants.Count: > 0 } && user is { Password.Length: > 0, Grants.Count: 0 })
+            return Not("this would also remove all of the user's permissions; repeat them, or use 'grid user password'");
+        if (FindProblem(user.Password.Length > 0 ? user.Password : null, user.Grants) is { } problem)
+            return Not(problem);
+
+        UserRecord next = before is null || user.Password.Length > 0 ? new() { Name = user.Name, Password = user.Password } : before.Copy();
+        next.Grants = [.. user.Grants.Distinct()];
+        return Replace(users, next);
+    }
+
+    /// <summary>Changes only the parts of a user that the edit names.</summary>
+    public static (UserRecord[] Next, string? Problem) Edit(IReadOnlyList<UserRecord> users, UserEdit edit)
+    {
+        if (users.FirstOrDefault(known => known.Name == edit.Name)?.Copy() is not { } next)
+            return Not($"user '{edit.Name}' does not exist");
+        string? problem = FindProblem(edit.Password, [.. edit.Granted, .. edit.Revoked])
+            ?? EditPasswords(next, edit)
+            ?? EditGrants(next, edit);
+        return problem is null ? Replace(users, next) : Not(problem);
     }
 
     /// <summary>Removes a user.</summary>
@@ -56,6 +67,60 @@ internal static class UserRules
     public static UserState? WriteBack(UserState stored, bool isThere, UserState known, bool isNoted) => stored.Version >= known.Version || (isNoted && isThere && !stored.IsWrittenBack)
         ? null
         : new UserState { Version = known.Version, Users = known.Users, Taken = known.Taken, IsWrittenBack = true };
+
+    private static string? FindProblem(string? password, IEnumerable<string> grants)
+    {
+        if (password is not null && !PasswordHash.IsHash(password))
+            return "the password hash is not in a format that this version supports";
+        foreach (string grant in grants)
+        {
+            if (UserGrant.Parse(grant, out string? problem) is null)
+                return problem!.TrimEnd('.');
+        }
+
+        return null;
+    }
+
+    private static string? EditPasswords(UserRecord user, UserEdit edit)
+    {
+        if (edit.RemovesOldPassword)
+            user.OldPassword = null;
+
+        // Hashes are salted, so an equal one means that this edit is a retry.
+        if (edit.Password is null || edit.Password == user.Password)
+            return null;
+        if (edit.KeepsOldPassword && user.OldPassword is not null)
+            return $"user '{user.Name}' already has two passwords; end that rotation with --remove-old first";
+        user.OldPassword = edit.KeepsOldPassword && user.Password.Length > 0 ? user.Password : null;
+        user.Password = edit.Password;
+        return null;
+    }
+
+    private static string? EditGrants(UserRecord user, UserEdit edit)
+    {
+        UserGrant[] revoked = [.. edit.Revoked.Select(static text => UserGrant.Parse(text, out _)!)];
+        user.Grants = [.. user.Grants.Concat(edit.Granted).Select(grant => Subtract(grant, revoked)).OfType<string>().Distinct()];
+        UserGrant? remaining = user.Grants.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>()
+            .FirstOrDefault(grant => revoked.Any(grant.Overlaps));
+        return remaining is null ? null : $"user '{user.Name}' would keep a revoked permission through '{remaining}'; revoke it there too";
+    }
+
+    /// <returns>Null if no permission is left.</returns>
+    private static string? Subtract(string text, UserGrant[] revoked)
+    {
+        if (UserGrant.Parse(text, out _) is not { } grant)
+            return text;
+        GridPermissions left = revoked.Where(other => other.Keyspaces == grant.Keyspaces)
+            .Aggregate(grant.Permissions, static (permissions, other) => permissions & ~other.Permissions);
+        return left == grant.Permissions ? text
+            : left == GridPermissions.None ? null
+            : new UserGrant(grant.Keyspaces, left).ToString();
+    }
+
+    private static (UserRecord[] Next, string? Problem) Replace(IReadOnlyList<UserRecord> users, UserRecord user) =>
+        user.Grants.Count > GrantsMax
+            ? Not($"a user can have at most {GrantsMax} grants")
+            : Checked([.. users.Where(known => known.Name != user.Name), user]);
 
     /// <summary>Ensures that at least one user is an administrator.</summary>
     private static (UserRecord[] Next, string? Problem) Checked(UserRecord[] next) => next.Any(static user => new KnownUser(user).Everywhere.HasFlag(GridPermissions.Administer))
