@@ -158,5 +158,7 @@ internal sealed class Callers
     private static IPAddress? AddressOf(ConnectionContext connection) => (connection.RemoteEndPoint as IPEndPoint)?.Address;
 
     private bool IsStillWelcome(ConnectionContext connection) =>
-        !_users.HasUsers || _logins.GetValueOrDefault(connection)?.IsValidIn(_users) == true;
+        _logins.TryGetValue(connection, out Login? login) && (_users.HasUsers || login.RequiresUsers)
+            ? login.IsValidIn(_users)
+            : !_users.HasUsers;
 }

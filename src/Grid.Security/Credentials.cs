@@ -11,6 +11,9 @@ internal sealed record Login(KnownUser User, string Means)
     /// <summary>The hash of the password that the client presented, or null if it used other means.</summary>
     public string? PasswordHash { get; init; }
 
+    /// <summary>Whether the client presented no certificate, so that it must lose its access with the cluster's last user.</summary>
+    public bool RequiresUsers { get; init; }
+
     /// <summary>Returns whether the user still exists and still has the presented password.</summary>
     public bool IsValidIn(UserTable users) =>
         users.Find(User.Name) is { } user && (PasswordHash is null || user.Passwords.Contains(PasswordHash));

@@ -57,13 +57,15 @@ internal sealed class EncryptedListeners(ClusterSecurity security) : IConfigurat
     }
 
     /// <summary>Runs an inbound connection with TLS if the peer uses it, and rejects a plaintext one if TLS is required.</summary>
-    public static async Task ReceiveAsync(ClusterSecurity security, ConnectionContext context, ConnectionDelegate next, bool forSilos)
+    public static async Task ReceiveAsync(
+        ClusterSecurity security, ConnectionContext context, ConnectionDelegate next, bool forSilos, bool requiresCertificate = true)
     {
         using CancellationTokenSource deadline = new(OpeningTime);
         bool? encrypted = await EncryptedTransport.IsEncryptedAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false);
         if (encrypted is true && security.IsOn)
         {
-            await EncryptedTransport.RunAsync(context, next, open => security.AcceptAsync(open, context.RemoteEndPoint, forSilos)).ConfigureAwait(false);
+            await EncryptedTransport.RunAsync(
+                context, next, open => security.AcceptAsync(open, context.RemoteEndPoint, forSilos, requiresCertificate)).ConfigureAwait(false);
         }
         else if (encrypted is not null && security.TakesOpen)
         {

@@ -18,6 +18,13 @@ public sealed partial class GridOptions : IRespSettings
     [Setting(FixedBecause = ReadAtStart)]
     public string RespAddress { get; set; } = "127.0.0.1";
 
+    /// <summary>
+    /// Whether a Redis client that uses TLS must present a certificate. If false, it can log in with a password alone, but is refused
+    /// while the cluster has no users.
+    /// </summary>
+    [Setting(FixedBecause = ReadAtStart)]
+    public bool RespRequireClientCertificate { get; set; } = true;
+
     /// <summary>The TCP port on which the silo answers as a node of a Redis Cluster, such as 7000. It requires RespPort. 0 = off.</summary>
     [Setting(Least = 1, Most = 65535, OrZero = true, FixedBecause = ReadAtStart)]
     public int RespClusterPort { get; set; }

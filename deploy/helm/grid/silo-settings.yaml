@@ -101,6 +101,7 @@ Grid:MaxProcedureBytes: reload
 Grid:SlowProcedureMs: reload
 Grid:RespPort: restart
 Grid:RespAddress: restart
+Grid:RespRequireClientCertificate: restart
 Grid:RespClusterPort: restart
 Grid:RespSentinelPort: restart
 Grid:RespSentinelName: restart

@@ -77,12 +77,13 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     /// <param name="open">The plaintext stream. The returned stream owns it.</param>
     /// <param name="from">The peer's address.</param>
     /// <param name="isSilo">Whether the peer must present a silo's certificate.</param>
+    /// <param name="requiresCertificate">Whether a client must present a certificate. A presented one is validated in any case.</param>
     /// <exception cref="IOException">The peer was rejected. The message gives the reason.</exception>
-    public Task<Stream> AcceptAsync(Stream open, EndPoint? from, bool isSilo)
+    public Task<Stream> AcceptAsync(Stream open, EndPoint? from, bool isSilo, bool requiresCertificate = true)
     {
         Peer peer = isSilo
             ? new Peer(NameOf(from), Certificates.Anchors, CertificateUse.Silo, _options.Name)
-            : new Peer(NameOf(from), Certificates.Anchors, CertificateUse.Client, "");
+            : new Peer(NameOf(from), Certificates.Anchors, CertificateUse.Client, "") { MayLackCertificate = !requiresCertificate };
         SslServerAuthenticationOptions wanted = ForBrowsers();
         wanted.ClientCertificateRequired = true;
         wanted.CertificateChainPolicy = peer.Anchors.Policy(peer.Use);
@@ -109,6 +110,7 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
 
         // SslStream's own verdict is ignored, because it rejects every chain that ends at an intermediate authority.
         SslStream encrypted = new(open, leaveInnerStreamOpen: false, (_, certificate, chain, _) =>
+            (certificate is null && peer.MayLackCertificate) ||
             (refusal = peer.Anchors.Refusal(certificate as X509Certificate2, chain?.ChainPolicy.ExtraStore ?? [], peer.Use, peer.Name)) is null);
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(HandshakeTime);
@@ -154,5 +156,8 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     private partial void LogRefused(string other, string why);
 
     /// <summary>The other end of a handshake, and the requirements for its certificate.</summary>
-    private sealed record Peer(string Address, TrustAnchors Anchors, CertificateUse Use, string Name);
+    private sealed record Peer(string Address, TrustAnchors Anchors, CertificateUse Use, string Name)
+    {
+        public bool MayLackCertificate { get; init; }
+    }
 }

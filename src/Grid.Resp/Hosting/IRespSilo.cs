@@ -27,6 +27,9 @@ internal interface IRespSilo
     /// <summary>The port that answers as a Sentinel, or 0.</summary>
     int SentinelPort { get; }
 
+    /// <summary>Whether a client that uses TLS must present a certificate.</summary>
+    bool RequiresClientCertificate { get; }
+
     /// <summary>The commands of the primaries.</summary>
     CommandTable Commands { get; }
 

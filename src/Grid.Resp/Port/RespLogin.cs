@@ -1,3 +1,4 @@
+using System.Net.Security;
 using Grid.Client.Security;
 using Grid.Commands.Transactions;
 using Grid.Resp.Sessions;
@@ -16,13 +17,20 @@ internal sealed class RespLogin(Credentials credentials, ServiceTokens tokens, C
 
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Returns whether a client uses TLS without a certificate. Only a login can give it access.</summary>
+    public static bool LacksCertificate(ConnectionContext context) => context.Features.Get<SslStream>() is { RemoteCertificate: null };
+
     /// <summary>Registers a new connection if it needs no login, and otherwise gives it a deadline for one.</summary>
     /// <returns>The user that its certificate names, or an empty string.</returns>
-    /// <exception cref="CommandException">The connection exceeds a limit.</exception>
+    /// <exception cref="CommandException">The connection exceeds a limit, or cannot be authenticated.</exception>
     public async Task<string> AdmitAsync(ConnectionContext context)
     {
         await callers.Known.WaitAsync(LoginTimeout).ConfigureAwait(false);
-        if (callers.TryAdd(context))
+        if (LacksCertificate(context))
+        {
+            DemandUsers(context);
+        }
+        else if (callers.TryAdd(context))
         {
             CheckLimit(context);
             pending.Remove(context);
@@ -38,6 +46,9 @@ internal sealed class RespLogin(Credentials credentials, ServiceTokens tokens, C
     /// <inheritdoc cref="IRespPeer.LogInAsync"/>
     public async Task<string> LogInAsync(ConnectionContext context, string? name, string secret)
     {
+        bool requiresUsers = LacksCertificate(context);
+        if (requiresUsers)
+            DemandUsers(context);
         if (!callers.Users.HasUsers)
         {
             return name == DefaultUser ? "" : throw new CommandException(name is not null
@@ -50,7 +61,7 @@ internal sealed class RespLogin(Credentials credentials, ServiceTokens tokens, C
         Verdict verdict = await credentials.VerifyAsync(context, isToken ? "" : name ?? DefaultUser, secret, deadline.Token).ConfigureAwait(false);
         return verdict.Answer switch
         {
-            LoginAnswer.Welcome => Register(context, verdict.Login!),
+            LoginAnswer.Welcome => Register(context, verdict.Login! with { RequiresUsers = requiresUsers }),
             LoginAnswer.Later => throw new CommandException($"TRYAGAIN Cannot log in now: {verdict.Reason}"),
             _ => throw new CommandException($"{WrongPassword} Reason: {verdict.Reason}."),
         };
@@ -79,6 +90,15 @@ internal sealed class RespLogin(Credentials credentials, ServiceTokens tokens, C
         pending.Remove(context);
         audit.LoggedIn(name, context.RemoteEndPoint, login.Means);
         return name;
+    }
+
+    private void DemandUsers(ConnectionContext context)
+    {
+        const string Reason = "the cluster has no users, so a client certificate is required despite Grid:RespRequireClientCertificate";
+        if (callers.Users.HasUsers)
+            return;
+        audit.Refused("", context.RemoteEndPoint, Reason);
+        throw new CommandException($"DENIED Cannot log in: {Reason}. Add a user with 'grid user add'.");
     }
 
     private void CheckLimit(ConnectionContext context)

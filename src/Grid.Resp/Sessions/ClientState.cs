@@ -19,6 +19,9 @@ internal sealed class ClientState(long id, string keyspace, long createdAt)
     /// <summary>The user, or an empty string before a login.</summary>
     public string User { get; set; } = "";
 
+    /// <summary>Whether the client needs a user even if the cluster has none, because it presented no certificate.</summary>
+    public bool RequiresLogin { get; set; }
+
     /// <summary>The user as Redis would name it.</summary>
     public string DisplayedUser => User.Length > 0 ? User : "default";
 

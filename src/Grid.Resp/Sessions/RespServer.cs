@@ -94,7 +94,7 @@ internal sealed partial class RespServer(
 
     public MonitorFeed Monitor { get; } = new(time);
 
-    public bool IsAuthenticated(ClientState state) => Users is { HasUsers: false } || Users.Find(state.User) is not null;
+    public bool IsAuthenticated(ClientState state) => (!Users.HasUsers && !state.RequiresLogin) || Users.Find(state.User) is not null;
 
     /// <summary>Returns the commands and bytes in flight from which a connection may start no further command.</summary>
     public (int Commands, long Bytes) PipelineLimits()

@@ -32,6 +32,8 @@ internal sealed class RespSilo(
 
     public int SentinelPort => settings.Current.RespSentinelPort;
 
+    public bool RequiresClientCertificate => settings.Current.RespRequireClientCertificate;
+
     public CommandTable Commands => commands.Table;
 
     public IRespDiscovery Cluster { get; } = ActivatorUtilities.CreateInstance<RespCluster>(services);
