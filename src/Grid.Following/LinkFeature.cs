@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Commands;
+using Grid.Client.Security;
 using Grid.Following.Links;
 using Grid.Following.Psync;
 using Microsoft.Extensions.DependencyInjection;
@@ -40,4 +41,11 @@ internal sealed class LinkFeature
     public FollowSetup Setup { get; }
 
     public LinkRunners Runners { get; }
+
+    /// <summary>Returns the lifetimes of the certificates that the links on this silo use.</summary>
+    public CertificateLifetime[] ReadCertificates(string credentialsDirectory) =>
+    [
+        .. Links.All.Where(Links.RunsHere)
+            .SelectMany(link => LinkCredentials.LifetimesOf(Encryption.DecryptLocally(link).Secrets, credentialsDirectory)),
+    ];
 }

@@ -59,6 +59,9 @@ internal sealed class RespFeature : IAsyncDisposable
     /// <summary>The number of operations that the port has sent to primaries since its statistics were reset.</summary>
     public long OperationCount => _server.IsValueCreated ? Server.Counters[PortCounter.Operations] : 0;
 
+    /// <summary>The number of connections to the port.</summary>
+    public int ConnectionCount => _server.IsValueCreated ? Server.Clients.Count : 0;
+
     public async ValueTask DisposeAsync()
     {
         if (_port.IsValueCreated)

@@ -134,6 +134,16 @@ internal sealed class Callers
         }
     }
 
+    /// <summary>Returns the highest number of connections of one user or, for anonymous clients, from one address.</summary>
+    public int CountOfBusiestClient()
+    {
+        lock (_lock)
+        {
+            return _connections.CountBy(static pair => pair.Value?.User ?? (object?)AddressOf(pair.Key) ?? "")
+                .Select(static client => client.Value).DefaultIfEmpty().Max();
+        }
+    }
+
     /// <summary>Returns the number of connections of a user.</summary>
     public int CountOf(string user)
     {

@@ -4,12 +4,13 @@ using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata.Consensus;
+using Grid.Silo.Resources;
 using Grid.Silo.Shards;
 
 namespace Grid.Silo;
 
 /// <summary>Reports a silo's liveness and readiness for health probes. Resolve it from the host's services.</summary>
-/// <remarks>Thread-safe. Uses only this silo's in-memory state.</remarks>
+/// <remarks>Thread-safe. Uses only this silo's own state.</remarks>
 public sealed class GridHealth
 {
     private const int ShardsNamedMax = 8;
@@ -20,10 +21,13 @@ public sealed class GridHealth
     private readonly SiloLiveness _liveness;
     private readonly InitialCopiesReadiness _fill;
     private readonly CopyDisk _disk;
+    private readonly SiloResources _resources;
     private readonly VoterStatus? _voters;
     private volatile bool _started;
 
-    internal GridHealth(SiloMembership membership, SiloRole role, ShardSupervisor supervisor, SiloLiveness liveness, InitialCopiesReadiness fill, CopyDisk disk, VoterStatus? voters)
+    internal GridHealth(
+        SiloMembership membership, SiloRole role, ShardSupervisor supervisor, SiloLiveness liveness, InitialCopiesReadiness fill,
+        CopyDisk disk, SiloResources resources, VoterStatus? voters)
     {
         _membership = membership;
         _role = role;
@@ -31,6 +35,7 @@ public sealed class GridHealth
         _liveness = liveness;
         _fill = fill;
         _disk = disk;
+        _resources = resources;
         _voters = voters;
     }
 
@@ -49,8 +54,8 @@ public sealed class GridHealth
 
     /// <summary>
     /// Returns the reasons why the silo is not ready, or an empty list if it is ready. A silo is not ready if it has not joined, is
-    /// draining or stopping, is loading its initial copies, has a problem with the cluster metadata or its voters, or supervises
-    /// unavailable shards.
+    /// draining or stopping, is loading its initial copies, has a problem with the cluster metadata or its voters, supervises
+    /// unavailable shards, or has a port that cannot accept clients.
     /// </summary>
     public IReadOnlyList<string> Obstacles()
     {
@@ -63,6 +68,8 @@ public sealed class GridHealth
             problems.Add($"the silo has not joined the cluster yet, or has left it{((_disk.Restoring ?? _voters?.Waiting) is { } why ? $": {why}" : "")}");
         else if (_fill.Obstacle() is { } missing)
             problems.Add(missing);
+        else
+            problems.AddRange(_resources.GetPortObstacles());
         if (_voters?.Obstacle() is { } voters)
             problems.Add(voters);
         if (_role.DrainsByHand)

@@ -26,6 +26,7 @@ using Grid.Silo.Operators;
 using Grid.Silo.Pairs;
 using Grid.Silo.Rebalancing;
 using Grid.Silo.Requests;
+using Grid.Silo.Resources;
 using Grid.Silo.Security;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Services;
@@ -101,6 +102,7 @@ public static class GridSiloExtensions
         services.AddOptions<GridZoneOptions>();
         services.AddOptions<GridGraceOptions>();
         services.AddSingleton<SiloExaminer>();
+        services.AddSingleton<SiloResources>();
         services.AddSingleton<IConfigurationValidator, ProfileValidator>();
         services.AddLoop<ProfileNotice>();
         services.AddSingleton<SiloRole>();
@@ -135,6 +137,7 @@ public static class GridSiloExtensions
             sp.GetRequiredService<SiloLiveness>(),
             sp.GetRequiredService<InitialCopiesReadiness>(),
             sp.GetRequiredService<CopyDisk>(),
+            sp.GetRequiredService<SiloResources>(),
             sp.GetService<VoterStatus>()));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<Drainer>());
         services.AddSingleton<SupersededSilo>();

@@ -76,6 +76,46 @@ groups:
           description: "The disk of {{ $labels.instance }} has been full, read-only, faulty or stalled for 1 minute. Its copies are in memory only, and their shards reject persisted writes. See /healthz/ready for the reason."
           runbook_url: deploy/README.md#griddiskfailing
 
+      - alert: GridCertificateExpiring
+        expr: grid_certificate_time_to_renewal_seconds < 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.grid_certificate_role }} certificate at silo {{ $labels.instance }} needs renewal"
+          description: "The certificate has less than 20% of its lifetime left. Run grid doctor for its name."
+          runbook_url: deploy/README.md#gridcertificateexpiring
+
+      - alert: GridCertificateExpiryImminent
+        expr: grid_certificate_time_to_expiry_seconds < 3 * 86400 and grid_certificate_time_to_renewal_seconds < 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The {{ $labels.grid_certificate_role }} certificate at silo {{ $labels.instance }} expires within 3 days"
+          description: "New connections fail when the certificate has expired. Run grid doctor for its name."
+          runbook_url: deploy/README.md#gridcertificateexpiryimminent
+
+      - alert: GridConnectionsNearLimit
+        expr: grid_silo_utilization > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Silo {{ $labels.instance }} uses over 80% of its {{ $labels.grid_resource }}"
+          description: "At the limit, the silo refuses new connections."
+          runbook_url: deploy/README.md#gridconnectionsnearlimit
+
+      - alert: GridKeyspaceNearlyFull
+        expr: sum by (job, grid_keyspace, grid_resource) (grid_keyspace_utilization) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Keyspace {{ $labels.grid_keyspace }} uses over 80% of its limit"
+          description: "The keyspace has no eviction policy, so it rejects writes at its limit."
+          runbook_url: deploy/README.md#gridkeyspacenearlyfull
+
       - alert: GridDiskNearlyFull
         expr: grid_disk_free_bytes < 0.2 * (grid_disk_free_bytes + grid_disk_usage_bytes)
         for: 10m

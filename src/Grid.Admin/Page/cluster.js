@@ -117,6 +117,7 @@ function siloCard(overview, silo, place, redraw) {
     h("p", { class: "faint small-text" }, last ? `process ${bytes(last.processBytes)}${known.limit ? ` of ${bytes(known.limit)}` : ""}` : "no samples yet"),
     h("div", { class: "shards" }, held.map(({ shard, copy }) => square(overview, shard, copy))),
     h("p", { class: "faint small-text" }, `${silo.primaries} primaries, ${silo.replicas} replicas`),
+    silo.certificateExpiresAt ? h("p", { class: "faint small-text" }, `certificate valid until ${silo.certificateExpiresAt.slice(0, 10)}`) : null,
     silo.disk ? h("p", { class: `small-text ${silo.disk.trouble ? "bad-text" : "faint"}`, "data-disk": silo.disk.trouble ? "fails" : "works" }, onDisk(silo.disk)) : null);
 }
 

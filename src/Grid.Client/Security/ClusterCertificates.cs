@@ -28,6 +28,9 @@ internal sealed class ClusterCertificates
     /// <summary>The trusted certificate authorities.</summary>
     public TrustAnchors Anchors { get; }
 
+    /// <summary>The lifetime of the certificate, followed by those of the authorities that it depends on.</summary>
+    public IReadOnlyList<CertificateLifetime> Lifetimes => _lifetimes;
+
     /// <summary>The time, in UTC, at which the certificate or an authority that it depends on expires.</summary>
     public DateTime Until => _lifetimes.Min(static lifetime => lifetime.Until);
 

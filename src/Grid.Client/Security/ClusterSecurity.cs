@@ -18,6 +18,7 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
     private readonly GridSecurityOptions _options = options.Value;
     private readonly CertificateReloader _certificates = new(options.Value, logger);
     private readonly HashSet<string> _reported = [];
+    private readonly OverdueCertificates _clients = new();
     private long _reportedSince;
 
     /// <summary>The TLS handshake timeout.</summary>
@@ -42,6 +43,12 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
 
     /// <summary>Names this process's certificate and its issuer, for messages.</summary>
     public string Description => Describe(Certificates.Own);
+
+    /// <inheritdoc cref="ClusterCertificates.Lifetimes"/>
+    public IReadOnlyList<CertificateLifetime> Lifetimes => IsOn ? Certificates.Lifetimes : [];
+
+    /// <summary>The certificates that clients have recently presented although their renewal is overdue.</summary>
+    public CertificateLifetime[] OverdueClients => _clients.Get(DateTime.UtcNow);
 
     /// <summary>Declares that this process is a silo, so that renewed certificates must pass <see cref="FaultAsSilo"/>.</summary>
     public void UseAsSilo() => _certificates.IsSilo = true;
@@ -117,6 +124,8 @@ internal sealed partial class ClusterSecurity(IOptions<GridSecurityOptions> opti
         try
         {
             await shakeHands(encrypted, deadline.Token).ConfigureAwait(false);
+            if (peer.Use == CertificateUse.Client && encrypted.RemoteCertificate is X509Certificate2 presented)
+                _clients.Add(CertificateLifetime.Of(presented), DateTime.UtcNow);
             return encrypted;
         }
         catch (Exception failure)

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
@@ -50,5 +52,34 @@ internal static class LinkCredentials
         foreach ((string secret, string file) in found)
             resolved.TryAdd(secret, SecretText.Normalize(File.ReadAllText(Path.Combine(folder, file))));
         return resolved;
+    }
+
+    /// <summary>Returns the lifetimes of a link's client certificates, and of the last of its authorities to expire.</summary>
+    public static CertificateLifetime[] LifetimesOf(Dictionary<string, string> secrets, string directory)
+    {
+        try
+        {
+            Dictionary<string, string> resolved = Resolve(secrets, directory);
+            return
+            [
+                .. ReadLifetimes(resolved.GetValueOrDefault(FollowSecrets.Certificate)),
+                .. ReadLifetimes(resolved.GetValueOrDefault(FollowSecrets.Authority)).OrderBy(static one => one.Until).TakeLast(1),
+            ];
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or CryptographicException or FollowException)
+        {
+            // The link reports unusable credentials when it connects.
+            return [];
+        }
+    }
+
+    private static CertificateLifetime[] ReadLifetimes(string? pem)
+    {
+        X509Certificate2Collection certificates = new();
+        certificates.ImportFromPem(pem);
+        CertificateLifetime[] lifetimes = [.. certificates.Select(CertificateLifetime.Of)];
+        foreach (X509Certificate2 certificate in certificates)
+            certificate.Dispose();
+        return lifetimes;
     }
 }

@@ -30,6 +30,9 @@ internal sealed partial class LinkEncryption(ILinkHost host, TimeProvider time, 
         return _keys.Encrypt(link);
     }
 
+    /// <summary>Like <see cref="DecryptAsync"/>, without fetching a missing key from other silos.</summary>
+    public FollowLink DecryptLocally(FollowLink link) => _keys.Decrypt(link);
+
     /// <inheritdoc cref="LinkKeys.Decrypt"/>
     public async Task<FollowLink> DecryptAsync(FollowLink link)
     {

@@ -16,6 +16,8 @@ internal sealed class RespClients
     /// <summary>A snapshot of the connections, oldest first.</summary>
     public RespSession[] All => [.. _sessions.Values.OrderBy(static session => session.State.Id)];
 
+    public int Count => _sessions.Count;
+
     public long NextId() => Interlocked.Increment(ref _lastId);
 
     public RespSession? Find(long id) => _sessions.GetValueOrDefault(id);

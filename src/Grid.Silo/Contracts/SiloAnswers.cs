@@ -102,6 +102,12 @@ internal sealed record SiloCopies
 
     /// <summary>The state of the backing stores on the silo's primaries, or null if there are none.</summary>
     [Id(9)] public IReadOnlyList<BackingStoreStatus>? BackingStores { get; init; }
+
+    /// <summary>The warnings about the silo's resources. Null from versions before 0.5.0.</summary>
+    [Id(10)] public ResourceWarning[]? ResourceWarnings { get; init; }
+
+    /// <summary>The time from which peers reject the silo's certificate, or null.</summary>
+    [Id(11)] public DateTimeOffset? CertificateExpiresAt { get; init; }
 }
 
 /// <summary>A primary's view of its shard, for the cluster status.</summary>

@@ -7,6 +7,7 @@ using Grid.Following.Links;
 using Grid.Regions;
 using Grid.Resp;
 using Grid.Silo.Contracts;
+using Grid.Silo.Resources;
 using Grid.Silo.Resp;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
@@ -38,6 +39,8 @@ internal static class OptionalFeatures
 
         services.AddSingleton<ICommandProvider, FeatureCommands>();
         services.TryAddSingleton<ITrafficMeter, TrafficMeter>();
+        services.AddSingleton<FeatureResources>();
+        services.AddSingleton<IFeatureResources>(static silo => silo.GetRequiredService<FeatureResources>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, RespLifetime>();
         services.AddGrainService<RespPeerService>();
         services.AddLoop<FollowRunners>();
@@ -90,7 +93,8 @@ internal static class OptionalFeatures
     }
 
     /// <summary>Keeps the Redis port open while the silo is active, if <see cref="GridOptions.RespPort"/> is set.</summary>
-    private sealed class RespLifetime(IServiceProvider silo, GridSettings settings) : ILifecycleParticipant<ISiloLifecycle>
+    private sealed class RespLifetime(IServiceProvider silo, GridSettings settings, FeatureResources resources)
+        : ILifecycleParticipant<ISiloLifecycle>
     {
         public void Participate(ISiloLifecycle observer)
         {
@@ -101,9 +105,14 @@ internal static class OptionalFeatures
         private Task StartAsync(CancellationToken cancellation)
         {
             Resp(silo).Port.Start();
+            resources.SetRespListening(true);
             return Task.CompletedTask;
         }
 
-        private Task StopAsync(CancellationToken cancellation) => Resp(silo).Port.StopAsync(cancellation);
+        private Task StopAsync(CancellationToken cancellation)
+        {
+            resources.SetRespListening(false);
+            return Resp(silo).Port.StopAsync(cancellation);
+        }
     }
 }

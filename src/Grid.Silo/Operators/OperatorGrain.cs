@@ -68,6 +68,7 @@ internal sealed partial class OperatorGrain(
             FormatLevel = bootstrap.Store.Format.Level,
             Limited = LimitCensus.Merge(answers.SelectMany(static answer => answer.Copies?.Limited ?? [])),
             BackingStores = BackingStoreReport.Merge(answers),
+            ResourceWarnings = StatusReport.ResourceWarnings(answers),
             Warnings = StatusReport.Warnings(settings.Current, [.. StatusReport.Suspensions(view), .. RegisterWarnings.Of(kept), .. StatusReport.Losses(bootstrap.Known, time.GetUtcNow()), .. await promise.WarningsAsync()], answers, shards),
         };
     }

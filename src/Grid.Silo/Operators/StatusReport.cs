@@ -1,9 +1,11 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Silo.Contracts;
+using Grid.Silo.Events;
 using Grid.Silo.Grains;
 using Grid.Silo.Membership;
 using Grid.Silo.Records;
+using Grid.Silo.Resources;
 using Grid.Storage;
 using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
 
@@ -66,6 +68,7 @@ internal static class StatusReport
             warnings.Add($"Silo {failing.Silo} cannot write to its disk: {failing.Copies!.Disk!.Trouble!.TrimEnd('.')}. Its copies continue in memory, and writes that require persistence are rejected. It recovers automatically when the disk works again.");
         foreach (SiloAnswer full in answers.Where(static answer => answer.Copies is { MemoryBytesMax: > 0 } copies && MemoryBudget.IsFull(copies.MemoryBytes, copies.MemoryBytesMax)).Take(NamedMax))
             warnings.Add($"The data of silo {full.Silo} uses {full.Copies!.MemoryBytes >> 20} MiB of the {full.Copies.MemoryBytesMax >> 20} MiB that are allowed (Grid:MemoryMax) or available. If there is nothing to evict, writes that need memory are rejected. Add silos, give them more memory, or delete entries.");
+        warnings.AddRange(ResourceWarnings(answers).Take(NamedMax).Select(static warning => $"{warning.Problem} {warning.Remedy}"));
         warnings.AddRange((BackingStoreReport.Merge(answers) ?? []).SelectMany(BackingStoreReport.Warnings).Take(NamedMax));
         Name(warnings, shards.Where(shard => shard.Copies.Any(copy => copy.Faulted)), "a replica that received three corrupt payloads in a row and now requests uncompressed ones; check that silo's log, memory and network");
         Name(warnings, shards.Where(shard => shard.Laggards.Count > 0), "a replica that cannot keep up with the writes and exceeded Grid:SyncPinBytesMax; raise that setting, or give its silo more bandwidth and CPU");
@@ -84,6 +87,15 @@ internal static class StatusReport
             warnings.Add(ProfileNotice.Text);
         return warnings;
     }
+
+    /// <summary>Returns the warnings about the resources of silos and keyspaces, errors first.</summary>
+    public static ResourceWarning[] ResourceWarnings(IReadOnlyCollection<SiloAnswer> answers) =>
+    [
+        .. answers.SelectMany(static answer => answer.Copies?.ResourceWarnings ?? [])
+            .Concat(LimitCensus.Merge(answers.SelectMany(static answer => answer.Copies?.Limited ?? [])).SelectMany(ResourceRules.Check))
+            .Distinct()
+            .OrderByDescending(static warning => warning.IsError),
+    ];
 
     /// <summary>Returns a warning if the metadata store lost data in the last day, because it may do so again.</summary>
     public static IEnumerable<string> Losses(ClusterState? state, DateTimeOffset now)
@@ -129,6 +141,7 @@ internal static class StatusReport
         Weight = copies?.Facts.Weight ?? 0,
         Draining = copies?.Facts.Draining ?? false,
         Disk = copies?.Disk,
+        CertificateExpiresAt = copies?.CertificateExpiresAt,
         MemoryBytes = copies?.MemoryBytes ?? 0,
         MemoryBytesMax = copies?.MemoryBytesMax ?? 0,
         UnsavedEntries = copies?.BackingStores?.Sum(static store => store.UnsavedEntries),

@@ -65,6 +65,130 @@ tests:
         alertname: GridDiskFailing
         exp_alerts: []
 
+  - name: GridCertificateExpiring fires
+    interval: 1m
+    input_series:
+      - series: 'grid_certificate_time_to_renewal_seconds{job="grid", instance="a:8080", grid_certificate_role="silo"}'
+        values: '-60+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridCertificateExpiring
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              instance: "a:8080"
+              grid_certificate_role: "silo"
+            exp_annotations:
+              summary: "The silo certificate at silo a:8080 needs renewal"
+              description: "The certificate has less than 20% of its lifetime left. Run grid doctor for its name."
+              runbook_url: "deploy/README.md#gridcertificateexpiring"
+
+  - name: GridCertificateExpiring is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_certificate_time_to_renewal_seconds{job="grid", instance="a:8080", grid_certificate_role="silo"}'
+        values: '60+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridCertificateExpiring
+        exp_alerts: []
+
+  - name: GridCertificateExpiryImminent fires
+    interval: 1m
+    input_series:
+      - series: 'grid_certificate_time_to_expiry_seconds{job="grid", instance="a:8080", grid_certificate_role="silo"}'
+        values: '3600+0x10'
+      - series: 'grid_certificate_time_to_renewal_seconds{job="grid", instance="a:8080", grid_certificate_role="silo"}'
+        values: '-60+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridCertificateExpiryImminent
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: "grid"
+              instance: "a:8080"
+              grid_certificate_role: "silo"
+            exp_annotations:
+              summary: "The silo certificate at silo a:8080 expires within 3 days"
+              description: "New connections fail when the certificate has expired. Run grid doctor for its name."
+              runbook_url: "deploy/README.md#gridcertificateexpiryimminent"
+
+  - name: GridCertificateExpiryImminent is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_certificate_time_to_expiry_seconds{job="grid", instance="a:8080", grid_certificate_role="silo"}'
+        values: '3600+0x10'
+      - series: 'grid_certificate_time_to_renewal_seconds{job="grid", instance="a:8080", grid_certificate_role="silo"}'
+        values: '60+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridCertificateExpiryImminent
+        exp_alerts: []
+
+  - name: GridConnectionsNearLimit fires
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_utilization{job="grid", instance="a:8080", grid_resource="descriptors"}'
+        values: '0.9+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridConnectionsNearLimit
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              instance: "a:8080"
+              grid_resource: "descriptors"
+            exp_annotations:
+              summary: "Silo a:8080 uses over 80% of its descriptors"
+              description: "At the limit, the silo refuses new connections."
+              runbook_url: "deploy/README.md#gridconnectionsnearlimit"
+
+  - name: GridConnectionsNearLimit is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_utilization{job="grid", instance="a:8080", grid_resource="descriptors"}'
+        values: '0.7+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridConnectionsNearLimit
+        exp_alerts: []
+
+  - name: GridKeyspaceNearlyFull fires
+    interval: 1m
+    input_series:
+      - series: 'grid_keyspace_utilization{job="grid", grid_keyspace="orders", grid_resource="keyspace_entries", instance="a:8080"}'
+        values: '0.45+0x10'
+      - series: 'grid_keyspace_utilization{job="grid", grid_keyspace="orders", grid_resource="keyspace_entries", instance="b:8080"}'
+        values: '0.45+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridKeyspaceNearlyFull
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_keyspace: "orders"
+              grid_resource: "keyspace_entries"
+            exp_annotations:
+              summary: "Keyspace orders uses over 80% of its limit"
+              description: "The keyspace has no eviction policy, so it rejects writes at its limit."
+              runbook_url: "deploy/README.md#gridkeyspacenearlyfull"
+
+  - name: GridKeyspaceNearlyFull is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_keyspace_utilization{job="grid", grid_keyspace="orders", grid_resource="keyspace_entries", instance="a:8080"}'
+        values: '0.35+0x10'
+      - series: 'grid_keyspace_utilization{job="grid", grid_keyspace="orders", grid_resource="keyspace_entries", instance="b:8080"}'
+        values: '0.35+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridKeyspaceNearlyFull
+        exp_alerts: []
+
   - name: GridDiskNearlyFull fires
     interval: 1m
     input_series:

@@ -33,6 +33,9 @@ public sealed record ClusterStatus
 
     /// <summary>The state of the keyspaces that have a backing store, ordered by name, or null if there are none.</summary>
     [Id(8)] public IReadOnlyList<BackingStoreStatus>? BackingStores { get; init; }
+
+    /// <summary>The warnings about resources, which <see cref="Warnings"/> has as text. Null from silos before version 0.5.0.</summary>
+    [Id(9)] internal ResourceWarning[]? ResourceWarnings { get; init; }
 }
 
 /// <summary>The progress of rebalancing.</summary>

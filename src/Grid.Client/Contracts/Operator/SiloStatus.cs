@@ -45,6 +45,9 @@ public sealed record SiloStatus
 
     /// <summary>The number of entries that the silo's primaries have yet to write to backing stores, or null if it has no store.</summary>
     [Id(12)] public long? UnsavedEntries { get; init; }
+
+    /// <summary>The time at which the silo's certificate or one of its authorities expires, or null if it reports none.</summary>
+    [Id(13)] public DateTimeOffset? CertificateExpiresAt { get; init; }
 }
 
 /// <summary>The status of a silo's data directory.</summary>

@@ -112,6 +112,7 @@ internal static class DoctorCommand
             string NameOf(string silo) => SiloNames.Of(status, silo);
             ClusterChecks.Check(status, findings);
             RecordChecks.Check(status, findings);
+            ResourceChecks.Check(status, findings);
             DiskChecks.Check(status, findings);
             BackingStoreChecks.Check(status, DateTimeOffset.UtcNow, findings);
             TransactionReport transactions =

@@ -1,0 +1,28 @@
+using Grid.Client.Contracts.Operator;
+using Grid.Server.Terminals;
+using Grid.Silo.Resources;
+using Grid.Storage;
+using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
+
+namespace Grid.Server.Commands.Doctor;
+
+/// <summary>Reports the certificates that expire and the resources that fill up in a running cluster.</summary>
+internal static class ResourceChecks
+{
+    public static void Check(ClusterStatus status, Findings findings)
+    {
+        // SiloChecks covers the file descriptors, also of silos before version 0.5.0.
+        string descriptors = $"{Resource.Descriptors.Name}.full";
+        foreach (ResourceWarning warning in (status.ResourceWarnings ?? []).Where(warning => warning.Check != descriptors))
+            findings.Add(warning.IsError ? Severity.Error : Severity.Warning, warning.Check, warning.Problem, warning.Remedy);
+        foreach (SiloStatus silo in status.Silos.Where(IsMemoryFull))
+        {
+            findings.Warn("memory.max",
+                $"The data of {silo.Name} has reached its limit of {Amounts.Bytes(silo.MemoryBytesMax)}. Writes that need memory are " +
+                "rejected if there is nothing to evict.",
+                "Start more silos, raise Grid:MemoryMax, or delete entries.");
+        }
+    }
+
+    private static bool IsMemoryFull(SiloStatus silo) => silo.MemoryBytesMax > 0 && MemoryBudget.IsFull(silo.MemoryBytes, silo.MemoryBytesMax);
+}
