@@ -8,10 +8,11 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Security;
 
 /// <summary>
-/// Logs logins, rejections, administrative calls and exports to the <see cref="Category"/> category. Keys and values are never logged.
+/// Logs logins, rejections, administrative calls, destructive operations and exports to the <see cref="Category"/> category. Keys and
+/// values are never logged.
 /// </summary>
 /// <remarks>Thread-safe. Events that an unauthenticated client can trigger at will are rate limited.</remarks>
-internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
+internal sealed partial class AuditLog(ILoggerFactory loggers, IAuditEvents? events = null) : IAuditLog
 {
     /// <summary>The log category, which operators use to route the audit log.</summary>
     public const string Category = "Grid.Audit";
@@ -50,6 +51,16 @@ internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
     {
         string line = Plain(what);
         LogAdministers(user, line);
+    }
+
+    /// <inheritdoc/>
+    public void Destroys(string user, EndPoint? from, string what)
+    {
+        string name = user.Length > 0 ? Plain(user) : "(anonymous)";
+        string address = from is not null ? AddressOf(from) : user == IAuditLog.SiloUser ? "this cluster" : "an unknown address";
+        string operation = Plain(what);
+        LogDestroys(name, address, operation);
+        events?.AddAudit($"user '{name}' from {address} requested to {operation}");
     }
 
     /// <summary>Logs an export.</summary>
@@ -115,6 +126,10 @@ internal sealed partial class AuditLog(ILoggerFactory loggers) : IAuditLog
     [LoggerMessage(EventId = 8, EventName = "Omitted", Level = LogLevel.Warning,
         Message = "Suppressed {Lines} similar entries because too many were logged at once")]
     private partial void LogOmitted(int lines);
+
+    [LoggerMessage(EventId = 9, EventName = "Destroys", Level = LogLevel.Information,
+        Message = "User '{User}' from {Address} requested to {What}")]
+    private partial void LogDestroys(string user, string address, string what);
 
     /// <summary>Tracks recent entries in order to suppress duplicates.</summary>
     private sealed class RecentEntries

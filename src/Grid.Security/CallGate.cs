@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts;
@@ -15,7 +16,8 @@ namespace Grid.Security;
 /// <see cref="FrameGuard"/> has written it.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbers numbers, ICallerDirectory directory, AuditLog audit)
+internal sealed class CallGate(
+    Callers callers, ClientLimits limits, ClientNumbers numbers, ICallerDirectory directory, AuditLog audit, BatchAudit batches)
 {
     private const int GuestsMax = 1000;
     private const string NotLoggedIn = "The cluster requires authentication, and this client has not logged in.";
@@ -26,7 +28,14 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
     public bool HasUsers => callers.Users.HasUsers || limits.IsOn;
 
     /// <summary>Authorizes a call to a silo's front.</summary>
-    public Task FrontAsync(IIncomingGrainCallContext call) => IsFree(call) ? limits.FrontAsync(call) : CheckFrontAsync(call);
+    public Task FrontAsync(IIncomingGrainCallContext call)
+    {
+        if (!IsFree(call))
+            return CheckFrontAsync(call);
+        if (IsOfClient(call) && call.Request.GetArgumentCount() == 1 && call.Request.GetArgument(0) is BatchBundle bundle)
+            Audit(caller: null, bundle);
+        return limits.FrontAsync(call);
+    }
 
     /// <summary>
     /// Authorizes a call to a grain whose methods each require a permission, on a keyspace or on the cluster. See
@@ -34,7 +43,8 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
     /// </summary>
     /// <param name="call">The call.</param>
     /// <param name="contract">The grain interface that clients use.</param>
-    public Task CheckAsync(IIncomingGrainCallContext call, Type contract) => IsFree(call) ? InvokeAsync(call, contract) : CheckRightAsync(call, contract);
+    public Task CheckAsync(IIncomingGrainCallContext call, Type contract) =>
+        IsFree(call) ? InvokeAsync(call, contract, caller: null) : CheckRightAsync(call, contract);
 
     /// <summary>Returns the user of a call to a grain that checks permissions itself, or null if the caller has all permissions.</summary>
     /// <param name="call">The call.</param>
@@ -49,15 +59,21 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
 
     /// <summary>Authorizes a batch from a direct connection, and marks the operations that the user has no permission for.</summary>
     /// <param name="caller">The client that owns the connection, or null if it has not logged in.</param>
+    /// <param name="from">The client's address.</param>
     /// <param name="batch">The batch.</param>
     /// <returns>The reason why the whole batch is rejected, or null if it is accepted.</returns>
-    public ValueTask<string?> AuthorizeAsync(Caller? caller, PooledBuffer batch)
+    public ValueTask<string?> AuthorizeAsync(Caller? caller, EndPoint? from, PooledBuffer batch)
     {
         if (!callers.Users.HasUsers)
+        {
+            batches.Record("", from, batch);
             return default;
+        }
+
         if (caller is null || callers.Users.Find(caller.User) is not { } user)
             return new ValueTask<string?>(NotLoggedIn);
         Mark(user, batch);
+        batches.Record(user.Name, from, batch);
         Task<bool> mayUse = numbers.MayUseAsync(caller, RequestHeader.ReadClient(batch.Span));
         return mayUse is { IsCompletedSuccessfully: true, Result: true } ? default : DenialAsync(user, mayUse);
 
@@ -74,7 +90,18 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
 
     private bool IsFree(IIncomingGrainCallContext call) => !callers.Users.HasUsers || !IsOfClient(call);
 
-    private Task InvokeAsync(IIncomingGrainCallContext call, Type contract) => contract == typeof(IKeyspaceGrain) ? limits.KeyspaceAsync(call) : call.Invoke();
+    private Task InvokeAsync(IIncomingGrainCallContext call, Type contract, Caller? caller)
+    {
+        if (call.Request.GetInterfaceType() == contract && DestructiveCalls.Describe(call) is { } what)
+            audit.Destroys(caller?.User ?? (IsOfClient(call) ? "" : IAuditLog.SiloUser), caller?.Address, what);
+        return contract == typeof(IKeyspaceGrain) ? limits.KeyspaceAsync(call) : call.Invoke();
+    }
+
+    private void Audit(Caller? caller, BatchBundle bundle)
+    {
+        for (int i = 0; i < bundle.Count; i++)
+            batches.Record(caller?.User ?? "", caller?.Address, bundle[i].Blob);
+    }
 
     private async Task CheckFrontAsync(IIncomingGrainCallContext call)
     {
@@ -87,6 +114,7 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
         {
             case BatchBundle bundle:
                 Mark(user, bundle);
+                Audit(caller, bundle);
                 break;
             case long ticket when !caller.Take(ticket):
                 throw new InvalidOperationException($"Ticket {ticket:x} is unknown to this silo.");
@@ -114,7 +142,7 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
     {
         bool isKnown = call.Request.GetInterfaceType() == contract;
         bool isNextPiece = isKnown && MethodPermissions.IsNextPiece(call);
-        (_, KnownUser user) = await FindAsync(call, isNextPiece);
+        (Caller caller, KnownUser user) = await FindAsync(call, isNextPiece);
         string? keyspace = isKnown ? MethodPermissions.KeyspaceOf(call) : null;
         GridPermissions has = keyspace is null ? user.Everywhere : user.EffectiveOn(Encoding.UTF8.GetBytes(keyspace));
 
@@ -132,7 +160,7 @@ internal sealed class CallGate(Callers callers, ClientLimits limits, ClientNumbe
             audit.Administers(user.Name, TextOf(call));
         else if (needed is GridPermissions.Export && !isNextPiece)
             audit.Exports(user.Name, TextOf(call));
-        await InvokeAsync(call, contract);
+        await InvokeAsync(call, contract, caller);
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 
 namespace Grid.Security;
@@ -31,6 +32,9 @@ internal sealed class Caller(string user, string client)
     /// Permissions follow the token, so a client gains nothing by using another client's ID.
     /// </summary>
     public string Sender { get; } = $"{client}{ObjectMark}{RandomNumberGenerator.GetHexString(32)}";
+
+    /// <summary>The client's address, or null if it is connected to another silo.</summary>
+    public EndPoint? Address { get; init; }
 
     /// <summary>The client numbers that this caller has sent.</summary>
     public ulong[] Numbers

@@ -73,7 +73,7 @@ internal sealed class Callers
         lock (_lock)
         {
             (Caller? known, int connections) = _clients.GetValueOrDefault(client);
-            caller = known ?? new Caller(login.User.Name, client);
+            caller = known ?? new Caller(login.User.Name, client) { Address = connection.RemoteEndPoint };
             if (caller.User != login.User.Name || !login.IsValidIn(_users))
                 return false;
             _clients[client] = (caller, connections + 1);

@@ -33,6 +33,8 @@ internal sealed class GatewayLogin(
         services.AddSingleton<IConfigurationValidator, OrleansLayout>();
         services.AddSingleton<ClientNumbers>();
         services.AddSingleton<AuditLog>();
+        services.AddSingleton<IAuditLog>(static sp => sp.GetRequiredService<AuditLog>());
+        services.AddSingleton<BatchAudit>();
         services.AddSingleton<TargetRules>();
         services.AddSingleton<PasswordChecks>();
         services.AddSingleton<ServiceTokens>();

@@ -41,6 +41,7 @@ internal static class MethodPermissions
         nameof(IGridOperatorGrain.GetMarksAsync) or nameof(IGridOperatorGrain.PauseTransactionsAsync) => GridPermissions.Export,
         nameof(IUserGrain.GetUsersAsync) or nameof(IUserGrain.SetUserAsync) or nameof(IUserGrain.RemoveUserAsync) => GridPermissions.Administer,
         nameof(IUserGrain.EditUserAsync) => GridPermissions.Administer,
+        nameof(IBulkWriteGrain.AnnounceBulkWriteAsync) => GridPermissions.None,
         _ when IsRegionRead(call) => GridPermissions.Export,
         nameof(IRegionGrain.FreezeAsync) or nameof(IRegionGrain.ThawAsync) or nameof(IRegionGrain.FenceAsync) => GridPermissions.Administer,
         nameof(IFollowGrain.GetLinksAsync) => GridPermissions.View,

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 
 namespace Grid.Server;
 
@@ -64,6 +65,14 @@ internal static class ChangingCommands
         };
         return isUnknown && Checks.TryGetValue(path, out string? check) ? $" The command may have taken effect. {check}." : "";
     }
+
+    /// <summary>Returns the kind of a command that must announce itself to the audit log, because the silos see only its writes.</summary>
+    public static BulkWrite? BulkWriteOf(Command command) => PathOf(command) switch
+    {
+        "import" => BulkWrite.Import,
+        "restore" => BulkWrite.Restore,
+        _ => null,
+    };
 
     /// <summary>Returns the words that select a command, without the program's name.</summary>
     public static string PathOf(Command command) =>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Grid.Client.Security;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Keyspaces;
@@ -20,6 +21,9 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
 
     /// <summary>The index definitions, or null if the client has no access to keyspace settings.</summary>
     public IIndexStore? Indexes { get; init; }
+
+    /// <summary>The audit log of the silo that hosts this client, or null. Silos audit an external client's batches.</summary>
+    public IAuditLog? Audit { get; init; }
 
     /// <summary>The serializer for the elements of collections.</summary>
     public IGridSerializer Serializer => serializer;
@@ -135,6 +139,7 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
 
     public async ValueTask<long> ClearAsync(CallOptions options, CancellationToken cancellationToken)
     {
+        Audit?.Destroys(IAuditLog.SiloUser, from: null, DestructiveOperations.DescribeClear(Name));
         long all = 0;
         foreach (long removed in await calls.OnAllShards(OperationKind.Clear, Readers.Number, options, cancellationToken).ConfigureAwait(false))
             all += removed;

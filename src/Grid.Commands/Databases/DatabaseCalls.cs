@@ -50,6 +50,15 @@ internal static class DatabaseCalls
         }
     }
 
+    /// <summary>Describes a valid command that removes or replaces whole databases, and returns null for any other.</summary>
+    /// <param name="arguments">The command of Redis.</param>
+    /// <param name="keyspace">The keyspace of the selected database.</param>
+    public static string? DescribeIfDestructive(CommandArguments arguments, string keyspace) =>
+        arguments.Is(0, "FLUSHDB"u8) ? $"FLUSHDB on keyspace '{keyspace}'"
+        : arguments.Is(0, "FLUSHALL"u8) ? "FLUSHALL"
+        : arguments.Is(0, "SWAPDB"u8) ? $"SWAPDB {arguments.Integer(1)} {arguments.Integer(2)}"
+        : null;
+
     /// <exception cref="CommandException">There is no such database.</exception>
     public static string KeyspaceOf(long database, IReadOnlyList<string> databases) =>
         database >= 0 && database < databases.Count ? databases[(int)database] : throw new CommandException("ERR DB index is out of range");

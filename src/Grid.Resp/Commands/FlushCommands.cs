@@ -33,7 +33,9 @@ internal static class FlushCommands
             AsyncHandler = async (session, request, reply) =>
             {
                 DatabaseCalls.CheckFlushOptions(request.Arguments);
-                await ClearAsync(session.Server, name, Authorize(session, session.State.Keyspace)).ConfigureAwait(false);
+                IReadOnlyList<string> keyspaces = Authorize(session, session.State.Keyspace);
+                session.Audit(DatabaseCalls.DescribeIfDestructive(request.Arguments, session.State.Keyspace)!);
+                await ClearAsync(session.Server, name, keyspaces).ConfigureAwait(false);
                 reply.Ok();
             },
         };

@@ -113,6 +113,8 @@ internal sealed class FunctionCommands(CommandTable engine)
         }
 
         FunctionLibrary library = await _store.DescribeAsync(session, request.Arguments[last].ToArray()).ConfigureAwait(false);
+        if (last > 2)
+            session.Audit($"FUNCTION LOAD REPLACE {library.Name}");
         await _store.ChangeAsync(session, old => old.With(FindNew(session, old, [library]), replaces: last > 2)).ConfigureAwait(false);
         reply.Bulk(library.Name);
     }
@@ -120,6 +122,7 @@ internal sealed class FunctionCommands(CommandTable engine)
     private async Task DeleteAsync(RespSession session, RespRequest request, RespWriter reply)
     {
         string name = Encoding.Latin1.GetString(request.Arguments[2]);
+        session.Audit($"FUNCTION DELETE {name}");
         await _store.ChangeAsync(session, old => old.Contains(name) || session.State.Role == PortRole.Cluster
             ? new FunctionCatalog(old.Libraries.Where(library => library.Name != name))
             : throw new CommandException("ERR Library not found")).ConfigureAwait(false);
@@ -131,6 +134,7 @@ internal sealed class FunctionCommands(CommandTable engine)
         CheckMaxArguments(request, 3);
         if (request.Arguments.Count == 3 && WordAt(request, 2) is not ("SYNC" or "ASYNC"))
             throw new CommandException("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+        session.Audit("FUNCTION FLUSH");
         await _store.ChangeAsync(session, static empty => empty, keepsOld: false).ConfigureAwait(false);
         reply.Ok();
     }
@@ -142,6 +146,8 @@ internal sealed class FunctionCommands(CommandTable engine)
         if (policy is not ("APPEND" or "REPLACE" or "FLUSH"))
             throw new CommandException("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
         FunctionCatalog restored = await _store.ParseAsync(session, request.Arguments[2].ToArray()).ConfigureAwait(false);
+        if (policy != "APPEND")
+            session.Audit($"FUNCTION RESTORE {policy}");
         await _store.ChangeAsync(session, Merge, keepsOld: policy != "FLUSH").ConfigureAwait(false);
         reply.Ok();
 

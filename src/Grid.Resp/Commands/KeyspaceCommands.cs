@@ -22,7 +22,7 @@ internal static class KeyspaceCommands
         OnAllShards(new("DBSIZE", 1) { AsyncHandler = CountAsync, Guard = CheckCount }),
         .. FlushCommands.All.Select(OnAllShards),
         new("CLUSTERSCAN", -2) { AsyncHandler = ScanClusterAsync, Traits = CommandTraits.NotInTransaction },
-        new("SWAPDB", 3) { Spec = DatabaseCalls.Find("SWAPDB"u8), Translator = Translate, Traits = CommandTraits.Barrier },
+        new("SWAPDB", 3) { Spec = DatabaseCalls.Find("SWAPDB"u8), Translator = TranslateSwap, Traits = CommandTraits.Barrier },
     ];
 
     /// <summary>Replaces the database number of MOVE with its keyspace.</summary>
@@ -52,6 +52,17 @@ internal static class KeyspaceCommands
 
     private static RespRequest Translate(RespSession session, RespRequest request) =>
         RespRequest.Build(command => DatabaseCalls.Translate(request.Arguments, () => session.Server.Databases, command));
+
+    private static RespRequest TranslateSwap(RespSession session, RespRequest request)
+    {
+        RespRequest translated = Translate(session, request);
+        if (IsPermitted(1) && IsPermitted(2))
+            session.Audit(DatabaseCalls.DescribeIfDestructive(request.Arguments, session.State.Keyspace)!);
+        return translated;
+
+        bool IsPermitted(int argument) =>
+            session.Server.Missing(session.State, GridPermissions.Data, Destination(session, request, argument)) == GridPermissions.None;
+    }
 
     private static string Destination(RespSession session, RespRequest request, int index) =>
         session.Server.Databases[ConnectionCommands.ParseDatabase(session.Server, request.Arguments, index)];

@@ -165,6 +165,7 @@ internal static class ScriptLoading
         CommandArguments arguments = request.Arguments;
         if (arguments.Count > 3 || (arguments.Count == 3 && !arguments.Is(2, "SYNC"u8) && !arguments.Is(2, "ASYNC"u8)))
             throw new CommandException("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+        session.Audit("SCRIPT FLUSH");
         byte[] flushed = await CallSharedAsync(session, isWrite: true, static flush => flush.Add("FLUSH")).ConfigureAwait(false);
         await PeerRequests.AskAllAsync(session.Server, static flush => flush.Add(FlushRequest)).ConfigureAwait(false);
 

@@ -78,6 +78,7 @@ internal static class SlowLogCommands
 
     private static async Task ClearAsync(RespSession session, RespRequest request, RespWriter reply)
     {
+        session.Server.Audit.Administers(session.State.User, "SLOWLOG RESET");
         await CollectAsync(session, clears: true).ConfigureAwait(false);
         reply.Ok();
     }

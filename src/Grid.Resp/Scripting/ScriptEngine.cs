@@ -62,7 +62,7 @@ internal sealed class ScriptEngine(ILogger logger, TimeProvider time, Func<IResp
                 : sandbox.Execute(script.Code, keyTable, others);
             if (isFunction)
                 call.Library.CheckCounters();
-            ScriptMessages.Write(context.Reply, call.Messages);
+            ScriptMessages.Write(context.Reply, call);
             ScriptReplies.Write(context.Reply, result, call.IsResp3);
         }
         catch (ScriptError error)

@@ -1,7 +1,6 @@
 using System.IO.Hashing;
 using Grid.Client.Operations;
 using Grid.Formats.Commands;
-using Grid.Resp.Scripting;
 
 namespace Grid.Resp.Sessions;
 
@@ -110,7 +109,7 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
         || (other._otherKeys is { } keys && (keys.Contains(KeyHash) || _otherKeys?.Overlaps(keys) == true));
 
     /// <summary>Delivers the reply, which may be an error. Call this once, on any thread, without holding a lock.</summary>
-    public virtual void Complete(ReadOnlySpan<byte> reply) => session.OnCompleted(this, ScriptMessages.Publish(reply, session.Server.Topics));
+    public virtual void Complete(ReadOnlySpan<byte> reply) => session.OnCompleted(this, session.DeliverScriptMessages(reply));
 
     /// <summary>Like <see cref="Complete"/>, for an error that is not the command's own reply.</summary>
     public virtual void Fail(ReadOnlySpan<byte> error) => Complete(error);

@@ -1,6 +1,8 @@
 using System.CommandLine;
+using Grid.Client.Contracts.Operator;
 using Grid.Server.Configuration;
 using Grid.Server.Terminals;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Clusters;
 
@@ -50,11 +52,28 @@ internal sealed class ConnectOptions
 
     /// <summary>Connects to the cluster.</summary>
     /// <exception cref="CommandException">The cluster is unreachable, or the options are invalid.</exception>
-    public Task<ClusterConnection> OpenAsync(ParseResult parsed, CancellationToken cancellation)
+    public async Task<ClusterConnection> OpenAsync(ParseResult parsed, CancellationToken cancellation)
     {
         ServerSettings settings = ServerSettings.Read(ServerConfiguration.Load(parsed.GetValue(_config), Overrides.ForCluster(parsed.GetValue(_cluster))));
         PasswordPrompt.Complete(settings.Security);
         ConnectPlan plan = ConnectPlan.Make(settings, parsed.GetValue(_gateway) ?? [], TimeSpan.FromSeconds(parsed.GetValue(_timeout)), parsed.GetValue(_verbose));
-        return ClusterConnection.OpenAsync(plan, cancellation);
+        ClusterConnection cluster = await ClusterConnection.OpenAsync(plan, cancellation);
+        if (ChangingCommands.BulkWriteOf(parsed.CommandResult.Command) is { } kind)
+            await AnnounceAsync(cluster, kind, cancellation);
+        return cluster;
+    }
+
+    private static async Task AnnounceAsync(ClusterConnection cluster, BulkWrite kind, CancellationToken cancellation)
+    {
+        try
+        {
+            IBulkWriteGrain audit = cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IBulkWriteGrain>(0);
+            await audit.AnnounceBulkWriteAsync(kind).WaitAsync(cluster.Plan.Timeout, cancellation);
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException)
+        {
+            // A restore must also work with earlier silos, for which Orleans throws several types of exceptions.
+            Terminal.Note("warning: the audit log may lack this command, because a silo did not respond or is older than version 0.5.0.");
+        }
     }
 }

@@ -1,18 +1,21 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Security;
 
 namespace Grid.Silo.Events;
 
 /// <summary>A ring buffer of this silo's recent events, which summarize its log for operators.</summary>
 /// <remarks>Thread-safe. The oldest events are discarded and long texts are truncated.</remarks>
-internal sealed class EventRing(string silo, TimeProvider time)
+internal sealed class EventRing(string silo, TimeProvider time) : IAuditEvents
 {
-    /// <summary>The number of events kept.</summary>
+    /// <summary>The number of events kept, and again the number of audit events.</summary>
     public const int EventsMax = 1024;
 
     private const int TextLengthMax = 400;
 
     private readonly Lock _lock = new();
-    private readonly ClusterEvent[] _ring = new ClusterEvent[EventsMax];
+
+    /// <summary>Separate queues, so that a rebalance cannot displace a clear, nor frequent clears a failover.</summary>
+    private readonly Queue<ClusterEvent> _audits = new(), _others = new();
     private long _count;
 
     public EventRing(ILocalSiloDetails silo, TimeProvider time)
@@ -29,23 +32,18 @@ internal sealed class EventRing(string silo, TimeProvider time)
     /// <summary>Adds a membership event.</summary>
     public void AddSilo(EventKind kind, EventSeverity severity, string text, string about, string name) => Add(kind, severity, null, 0, text, about, name);
 
+    public void AddAudit(string text) => Add(EventKind.Audit, EventSeverity.Info, text);
+
     /// <summary>Returns the events that match a query, oldest first.</summary>
     public List<ClusterEvent> Get(EventQuery query)
     {
-        List<ClusterEvent> found = [];
         int most = Math.Clamp(query.Most, 1, EventsMax * 4);
         lock (_lock)
-        {
-            for (long number = _count - 1; number >= Math.Max(0, _count - EventsMax) && found.Count < most; number--)
-            {
-                ClusterEvent happened = _ring[number % EventsMax];
-                if ((query.After is not { } after || happened.Time > after) && (query.Shard is not { } shard || happened.Shard == shard) && query.Kinds?.Contains(happened.Kind) != false)
-                    found.Add(happened);
-            }
-        }
+            return [.. _others.Concat(_audits).Where(Matches).OrderBy(static happened => happened.Number).TakeLast(most)];
 
-        found.Reverse();
-        return found;
+        bool Matches(ClusterEvent happened) => (query.After is not { } after || happened.Time > after)
+            && (query.Shard is not { } shard || happened.Shard == shard)
+            && query.Kinds?.Contains(happened.Kind) != false;
     }
 
     private void Add(EventKind kind, EventSeverity severity, int? shard, long epoch, string text, string about, string aboutName = "")
@@ -53,7 +51,10 @@ internal sealed class EventRing(string silo, TimeProvider time)
         string kept = text.Length <= TextLengthMax ? text : string.Concat(text.AsSpan(0, TextLengthMax), " ...");
         lock (_lock)
         {
-            _ring[_count % EventsMax] = new ClusterEvent
+            Queue<ClusterEvent> queue = kind == EventKind.Audit ? _audits : _others;
+            if (queue.Count == EventsMax)
+                queue.Dequeue();
+            queue.Enqueue(new ClusterEvent
             {
                 Time = time.GetUtcNow(),
                 Silo = silo,
@@ -65,7 +66,7 @@ internal sealed class EventRing(string silo, TimeProvider time)
                 About = about,
                 Text = kept,
                 AboutName = aboutName,
-            };
+            });
             _count++;
         }
     }

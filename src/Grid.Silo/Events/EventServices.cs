@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Security;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -10,6 +11,7 @@ internal static class EventServices
     public static void AddGridEvents(this IServiceCollection services)
     {
         services.AddSingleton(static sp => new EventRing(sp.GetRequiredService<ILocalSiloDetails>(), sp.GetRequiredService<TimeProvider>()));
+        services.AddSingleton<IAuditEvents>(static sp => sp.GetRequiredService<EventRing>());
         services.AddSingleton<FailureReporter>();
         services.AddSingleton<ILocalKeyspaces, LocalKeyspaces>();
         services.AddLoop<MembershipEvents>();

@@ -1,6 +1,7 @@
 using System.Reflection;
 using Grid.Client;
 using Grid.Client.Contracts;
+using Grid.Client.Contracts.Operator;
 using Grid.Client.Routes;
 using Grid.Formats.Operations;
 using Grid.Security;
@@ -11,10 +12,18 @@ namespace Grid.Silo.Grains;
 
 /// <summary>Returns the cluster information that clients need, from the silo that they are connected to.</summary>
 [StatelessWorker, Reentrant, GrainType("grid-management")]
-internal sealed class ManagementGrain(GridSettings settings, CallGate gate, ClusterFormat format) : Grain, IGridManagementGrain, IFormatLevelGrain
+internal sealed class ManagementGrain(GridSettings settings, CallGate gate, ClusterFormat format)
+    : Grain, IGridManagementGrain, IFormatLevelGrain, IBulkWriteGrain, IIncomingGrainCallFilter
 {
     private static readonly string Version =
         typeof(ManagementGrain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "unknown";
+
+    /// <summary>Every user may make all calls, but the audit log needs the user of an announcement.</summary>
+    public Task Invoke(IIncomingGrainCallContext context) =>
+        context.Request.GetInterfaceType() == typeof(IBulkWriteGrain) ? gate.CheckAsync(context, typeof(IBulkWriteGrain)) : context.Invoke();
+
+    /// <summary>The gate has already recorded the call.</summary>
+    public Task AnnounceBulkWriteAsync(BulkWrite kind) => Task.CompletedTask;
 
     public ValueTask<ClusterInfo> GetClusterInfo()
     {

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
+using Grid.Client.Security;
 using Grid.Consensus;
 using Grid.Replication.Consensus;
 using Grid.Silo.Metadata;
@@ -151,6 +152,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
     /// <returns>Null on success; otherwise, the reason for the failure.</returns>
     private async Task<string?> BeginAsync(VoterSet last, List<Register> left)
     {
+        services.GetRequiredService<IAuditLog>().Destroys(IAuditLog.SiloUser, from: null, "renew the cluster metadata");
         VoterSet next = last.Renewed(node.Self);
         Succession begun = Succession.Of(next, left);
 

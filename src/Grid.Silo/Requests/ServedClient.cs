@@ -1,3 +1,4 @@
+using System.Net;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
@@ -16,6 +17,7 @@ internal sealed class ServedClient(
     : ServedBatches(context, ThreadPoolWorkQueue.Instance, front.Batches, elsewhere)
 {
     private readonly Caller? _caller = context.Features.Get<Caller>();
+    private readonly EndPoint? _address = context.RemoteEndPoint;
     private readonly IdSpan _client = IdSpan.Create(context.Features.Get<Caller>()?.Client ?? context.ConnectionId);
     private ReadExecutor.MayRead? _mayRead;
     private ReadExecutor.MayRead? _mayQuery;
@@ -44,7 +46,7 @@ internal sealed class ServedClient(
 
     protected override void Admit(PendingBatch pending, PooledBuffer batch)
     {
-        ValueTask<string?> denial = gate.AuthorizeAsync(_caller, batch);
+        ValueTask<string?> denial = gate.AuthorizeAsync(_caller, _address, batch);
         if (denial.IsCompletedSuccessfully)
             Admit(pending, batch, denial.Result);
         else

@@ -4,7 +4,6 @@ using Grid.Client.Contracts;
 using Grid.Security;
 using Grid.Silo;
 using Grid.Silo.Contracts;
-using Grid.Silo.Grains;
 using Xunit;
 
 namespace Grid.Tests.Security;
@@ -25,10 +24,9 @@ public sealed class ClientGrainTests
         GrainClasses.Where(static grain => grain.GetInterfaces().Except(SiloContracts).Any(IsOfClient)),
         GrainClasses.Where(IsReachable));
 
-    /// <summary>Every user may call the management grain.</summary>
     [Fact]
     public void Every_reachable_grain_filters_its_calls() => Assert.All(
-        GrainClasses.Where(IsReachable).Except([typeof(ManagementGrain)]),
+        GrainClasses.Where(IsReachable),
         static grain => Assert.True(grain.IsAssignableTo(typeof(IIncomingGrainCallFilter))));
 
     private static bool IsOfClient(Type contract) => contract.Assembly == typeof(IGrid).Assembly;

@@ -79,6 +79,9 @@ public enum EventKind
 
     /// <summary>A suspended silo responded again and resumed its work.</summary>
     SiloResumed,
+
+    /// <summary>A caller requested a destructive operation, such as clearing a keyspace.</summary>
+    Audit,
 }
 
 /// <summary>An entry in the cluster's event log.</summary>

@@ -56,7 +56,12 @@ internal static class ScriptedCommands
         // The flushes have other arguments after their translation.
         if (!spec.Accepts(arguments.Count) && (spec.Access & KeyAccess.Delete) == 0)
             return WrongArity;
-        return RunTranslated(run, spec, arguments, reply);
+        int replyStart = reply.Buffer.Length;
+        string? refusal = RunTranslated(run, spec, arguments, reply);
+        bool hasSucceeded = refusal is null && reply.Buffer.Span[replyStart] != (byte)RespType.Error;
+        if (hasSucceeded && DatabaseCalls.DescribeIfDestructive(arguments, run.Keyspace) is { } command)
+            (run.Audited ??= []).Add(command);
+        return refusal;
     }
 
     /// <summary>Runs a command that the engine has under another name, or with keyspaces in place of database numbers.</summary>

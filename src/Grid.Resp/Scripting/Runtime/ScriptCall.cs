@@ -37,6 +37,9 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
     /// <summary>The messages to publish after the commit.</summary>
     public List<(byte[] Channel, byte[] Payload, bool IsSharded)> Messages { get; } = [];
 
+    /// <summary>The destructive commands to audit after the commit, or null if there are none.</summary>
+    public HashSet<string>? Audited { get; set; }
+
     /// <summary>Whether the script receives the replies of commands in RESP3.</summary>
     public bool IsResp3 { get; set; }
 

@@ -21,6 +21,7 @@ internal static class EventsCommand
     {
         Option<bool> follow = new("--follow", "-f") { Description = "Keep printing new events until Ctrl-C." };
         Option<bool> json = new("--json") { Description = "Print one JSON object per line." };
+        Option<bool> audit = new("--audit") { Description = "Show only who requested destructive operations, such as a clear." };
         Option<int?> shard = new("--shard") { Description = "Show only the events of this shard.", HelpName = "N" };
         Option<TimeSpan?> since = new("--since")
         {
@@ -43,7 +44,7 @@ internal static class EventsCommand
         Command events = new("events",
             "Show recent events: failovers, handovers, syncs, in-sync set changes, silos joining and leaving, and errors. Each silo keeps " +
             "its last 1024 events in memory.")
-        { follow, json, shard, since, most };
+        { follow, json, audit, shard, since, most };
         connect.AddTo(events);
         events.SetAction(async (parsed, cancellation) =>
         {
@@ -52,6 +53,7 @@ internal static class EventsCommand
             {
                 After = parsed.GetValue(since) is { } age ? DateTimeOffset.UtcNow - age : null,
                 Shard = parsed.GetValue(shard),
+                Kinds = parsed.GetValue(audit) ? new[] { EventKind.Audit } : null,
                 Most = parsed.GetValue(most),
             };
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);

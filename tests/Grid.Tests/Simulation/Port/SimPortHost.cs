@@ -43,6 +43,10 @@ internal sealed class SimPortHost(SimSilo silo, SimPortSettings settings) : IRes
 
     public void Administers(string user, string what) => throw new NotSupportedException();
 
+    public void Destroys(string user, EndPoint? from, string what)
+    {
+    }
+
     public void Exports(string user, string what) => throw new NotSupportedException();
 }
 
