@@ -68,7 +68,7 @@ public sealed class GridHealth
             problems.Add($"the silo has not joined the cluster yet, or has left it{((_disk.Restoring ?? _voters?.Waiting) is { } why ? $": {why}" : "")}");
         else if (_fill.Obstacle() is { } missing)
             problems.Add(missing);
-        else
+        if (HasJoined && !_role.Leaves)
             problems.AddRange(_resources.GetPortObstacles());
         if (_voters?.Obstacle() is { } voters)
             problems.Add(voters);

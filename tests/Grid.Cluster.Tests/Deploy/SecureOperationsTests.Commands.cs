@@ -1,0 +1,183 @@
+using System.CommandLine;
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Cluster.Tests.Server;
+using Grid.Cluster.Tests.WorkQueues;
+using Grid.Server;
+using Grid.WorkQueues;
+using Microsoft.Extensions.DependencyInjection;
+using Xunit;
+
+namespace Grid.Cluster.Tests.Deploy;
+
+/// <content>Runs every <c>grid</c> command. Add a new command to <see cref="Scripts"/>.</content>
+public sealed partial class SecureOperationsTests
+{
+    /// <summary>The fixture runs the first two, and the others have their own tests in this class.</summary>
+    private static readonly string[] CoveredElsewhere = ["init", "serve", "watch", "doctor", "user password"];
+
+    /// <summary>These commands start their own silos, and cannot connect to a cluster.</summary>
+    private static readonly string[] SelfContained =
+    [
+        "bench storage", "bench streams", "bench sync", "bench restart", "bench local", "bench peers", "bench memory", "bench queries",
+        "bench transactions", "bench database", "chaos", "chaos measure",
+    ];
+
+    private static readonly Dictionary<string, Step[]> Scripts = new()
+    {
+        ["files"] =
+        [
+            new("config show"),
+            new("config check --config ../silos/127.0.0.1/silo.json"),
+            new("config reference"),
+            new("config schema"),
+            new("certificate init other"),
+            new("certificate issue ../certificates shop"),
+            new("user hash") { Prints = "pbkdf2" },
+        ],
+        ["entries"] =
+        [
+            new("set a 41 -k cli"),
+            new("incr a -k cli") { Prints = "42" },
+            new("keyspace set cli --entries-max 1000") { Audits = "change the settings of keyspace 'cli'" },
+            new("keyspace route cli --add jobs:{}:") { Audits = "change the prefix rules of keyspace 'cli'" },
+            new("keyspace list") { Prints = "jobs:{}:" },
+            new("keyspace reset cli") { Audits = "reset the settings of keyspace 'cli'" },
+            new("index create total --unique -k cli"),
+            new("index list -k cli") { Prints = "total" },
+            new("query total>1 -k cli --count") { Prints = "0" },
+            new("index drop total -k cli") { Audits = "drop index 'total' of keyspace 'cli'" },
+            new("export cli.rdb -k cli"),
+            new("backup backups"),
+            new("del a -k cli"),
+            new("import cli.rdb") { Audits = "import a file" },
+            new("get a -k cli") { Prints = "42" },
+            new("restore backups -k cli --map cli=restored") { Audits = "restore a backup" },
+            new("scan -k restored") { Prints = "42" },
+            new("bench --keys 10 --outstanding 1 --seconds 1 --warm-up 0"),
+        ],
+        ["users"] =
+        [
+            new("user add clerk orders=data") { Audits = "add user 'clerk'" },
+            new("user grant clerk --password") { Audits = "change user 'clerk'" },
+            new("user grant clerk stock=read --add"),
+            new("user revoke clerk orders=delete,scan"),
+            new("user list") { Prints = "orders=read,write stock=read" },
+            new("user remove clerk") { Audits = "remove user 'clerk'" },
+            new("events --audit") { Prints = "requested to remove user 'clerk'" },
+        ],
+        ["cluster"] =
+        [
+            new("status") { Prints = "127.0.0.3" },
+            new("top --once"),
+            new("transactions"),
+            new("digest --wait 60"),
+            new("records move --look", ExitCode.Failed) { Prints = "Clustering:Next" },
+            new("records renew --yes --config ../silos/127.0.0.1/silo.json", ExitCode.Failed) { Prints = "nothing is lost" },
+            new("shard accept-loss all --yes"),
+            new("shard move 0 127.0.0.2"),
+            new("drop 0 127.0.0.3") { Audits = "drop the replica of shard 0" },
+            new("shard release 0"),
+            new("drain 127.0.0.3 --cancel"),
+        ],
+        ["queues"] =
+        [
+            new("queue list") { Prints = "mail" },
+            new("queue dead-letters mail") { Prints = "undeliverable" },
+            new("queue discard mail --all") { Audits = "discard or replay dead letters of keyspace 'grid-queue:mail'" },
+            new("queue replay post --all") { Prints = "Replayed 1" },
+        ],
+
+        // Only an application can register a store, so these commands end after they have asked the cluster for its stores.
+        ["stores"] =
+        [
+            new("store list"),
+            new("store flush"),
+            new("store set-aside rows", ExitCode.No) { Prints = "has no backing store" },
+            new("store retry rows", ExitCode.No) { Prints = "has no backing store" },
+            new("store discard rows a", ExitCode.No) { Prints = "has no backing store" },
+            new("store evict rows a", ExitCode.No) { Prints = "has no backing store" },
+            new("store remove rows", ExitCode.No) { Prints = "has no backing store" },
+        ],
+        ["links"] =
+        [
+            new("follow SOURCE -k db9") { Then = UntilStreamingAsync },
+            new("follow status"),
+            new("follow verify"),
+            new("follow stop") { Audits = "stop link 'default'" },
+            new("follow SOURCE -k db9 --replace") { Then = UntilStreamingAsync, Audits = "replace the keyspaces of link 'default'" },
+            new("follow promote --force") { Audits = "promote link 'default' by force" },
+        ],
+    };
+
+    public static TheoryData<string> ScriptNames => [.. Scripts.Keys];
+
+    [Fact]
+    public void Every_command_has_a_test_on_this_cluster()
+    {
+        RootCommand root = GridCommand.Create();
+        IEnumerable<string> scripted = Scripts.Values.SelectMany(static steps => steps)
+            .Select(step => ChangingCommands.PathOf(root.Parse(step.Line).CommandResult.Command));
+        IEnumerable<string> all = DescendantsOf(root).Where(static command => command.Action is not null).Select(ChangingCommands.PathOf);
+        string missing = string.Join(", ", all.Except([.. scripted, .. CoveredElsewhere, .. SelfContained]));
+        Assert.True(missing.Length == 0, $"Add these commands to {nameof(Scripts)}: {missing}.");
+
+        static IEnumerable<Command> DescendantsOf(Command command) =>
+            command.Subcommands.SelectMany(static inner => DescendantsOf(inner).Prepend(inner));
+    }
+
+    [Theory]
+    [MemberData(nameof(ScriptNames))]
+    public async Task The_administrator_can_run_the_commands(string script)
+    {
+        using TemporaryDirectory home = new();
+        await using RedisServer? source = script == "links" && RedisServer.IsInstalled ? await RedisServer.StartAsync(home.Sub("redis")) : null;
+        source?.Call("CONFIG", "SET", "repl-diskless-sync-delay", "0");
+        if (script == "queues")
+        {
+            await QueueOperationsTests.AddDeadLettersAsync(Secure.Admin.Grid.GetWorkQueue<string>("mail"), "undeliverable");
+            await QueueOperationsTests.AddDeadLettersAsync(Secure.Admin.Grid.GetWorkQueue<string>("post"), "late");
+        }
+
+        await Assert.AllAsync(Scripts[script], async step =>
+        {
+            string line = step.Line.Replace("SOURCE", $"redis://127.0.0.1:{source?.Port}", StringComparison.Ordinal);
+            CommandOutcome outcome = (await Secure.RunWithInputAsync(Password, line.Split(' '))).Expect(step.Code);
+            Assert.Contains(step.Prints, outcome.Output + outcome.Errors, StringComparison.Ordinal);
+            if (step.Audits is { } operation)
+                await UntilAuditedAsync("admin", operation);
+            if (step.Then is { } then)
+                await then(Secure);
+        });
+        await Secure.WaitUntilReadyAsync();
+    }
+
+    [Fact]
+    public async Task The_administrator_can_watch_a_keyspace()
+    {
+        ChildProcess watch = Secure.Start("watch", "watched");
+        IKeyspace<string, string> watched = Secure.Admin.Grid.GetKeyspace<string, string>("watched");
+        await Until.AnswersAsync("the change is printed", async () =>
+        {
+            await watched.SetAsync("key", "changed", cancellationToken: Token);
+            return watch.Output.Contains("changed", StringComparison.Ordinal);
+        }, () => watch.Errors);
+        watch.Kill();
+    }
+
+    private static Task UntilStreamingAsync(SecureCluster cluster)
+    {
+        IFollowGrain links = cluster.Admin.Services.GetRequiredService<IGrainFactory>().GetGrain<IFollowGrain>(0);
+        return Until.AnswersAsync("the link streams", async () => await links.GetLinksAsync() is [{ State: FollowState.Streaming }]);
+    }
+
+    /// <summary>A command line with its expected exit code, output and audit event.</summary>
+    private sealed record Step(string Line, int Code = ExitCode.Done)
+    {
+        public string Prints { get; init; } = "";
+
+        public string? Audits { get; init; }
+
+        public Func<SecureCluster, Task>? Then { get; init; }
+    }
+}
