@@ -7,7 +7,7 @@ namespace Grid.Examples;
 public sealed class LocalReads(RunningGrid running)
 {
     [Fact]
-    public async Task A_silo_reads_its_own_copies()
+    public async Task A_client_reads_from_its_own_memory()
     {
         IGrid grid = running.Grid;
         await grid.GetKeyspace<string, decimal>("prices").SetAsync("tea", 4.20m);

@@ -9,7 +9,7 @@ using Xunit;
 namespace Grid.Examples;
 
 /// <summary>An application that has its own Orleans client.</summary>
-public sealed class OrleansClient(RunningGrid running)
+public sealed class OrleansClient(ExampleGrid running) : IClassFixture<ExampleGrid>
 {
     [Fact]
     public async Task A_plain_Orleans_client_uses_collections_and_procedures()

@@ -1,8 +1,8 @@
 using System.Text;
+using Grid.Commands.Databases;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
-using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
 
 namespace Grid.Resp.Commands;
@@ -66,7 +66,7 @@ internal sealed class TransactionRun
     private int CopyValue(ReadOnlySpan<byte> values, RespWriter reply)
     {
         ReadOnlySpan<byte> value = new RespReader(values).ReadEncoded();
-        reply.Raw(ScriptMessages.Publish(value, _session.Server.Topics));
+        reply.Raw(_session.DeliverScriptMessages(value));
         return value.Length;
     }
 
@@ -87,6 +87,9 @@ internal sealed class TransactionRun
     {
         try
         {
+            // In the batch, a flush bypasses the handler that audits it.
+            if (command.Name is "FLUSHDB" or "FLUSHALL")
+                _session.Audit(DatabaseCalls.DescribeIfDestructive(request.Arguments, keyspace)!);
             return command.Name is "EVALSHA" or "EVALSHA_RO"
                 ? new Step(command, request, keyspace) { Script = ScriptLoading.Find(_session, request.Arguments), IsAtShard = true }
                 : new Step(command, command.Translator?.Invoke(_session, request) ?? request, keyspace) { IsAtShard = true };

@@ -134,7 +134,9 @@ internal sealed partial class RespPort(IRespSilo silo, RespServer server, RespDa
     {
         (ClusterSecurity security, PendingConnections pending) = (services.GetRequiredService<ClusterSecurity>(), services.GetRequiredService<PendingConnections>());
         ConnectionDelegate serve = context => ServeAsync(context, role);
-        ConnectionDelegate decrypt = security.IsOn ? context => EncryptedListeners.ReceiveAsync(security, context, serve, forSilos: false) : serve;
+        ConnectionDelegate decrypt = security.IsOn
+            ? context => EncryptedListeners.ReceiveAsync(security, context, serve, forSilos: false, silo.RequiresClientCertificate)
+            : serve;
         while (await listener.AcceptAsync().ConfigureAwait(false) is { } context)
             _ = RunAsync(context, open => pending.RunAsync(decrypt, open));
     }

@@ -27,6 +27,7 @@ using Grid.Silo.Operators;
 using Grid.Silo.Pairs;
 using Grid.Silo.Rebalancing;
 using Grid.Silo.Requests;
+using Grid.Silo.Resources;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Shards;
 using Grid.Silo.Stores;
@@ -57,6 +58,7 @@ internal sealed class GridSiloService(
     Drainer drainer,
     Rebalancer rebalancer,
     SiloExaminer examiner,
+    SiloResources resources,
     TimeProvider time,
     DevelopmentTable development,
     EventRing events,
@@ -135,6 +137,7 @@ internal sealed class GridSiloService(
                 primaries.Add(hosted.Use(_ => ViewOf(hosted.Shard, primary, hosted.IsPinned)));
         }
 
+        DiskStatus? diskStatus = disk.ToStatus();
         return new SiloCopies
         {
             Copies = copies,
@@ -142,11 +145,13 @@ internal sealed class GridSiloService(
             Facts = siloFacts.Own,
             Rebalance = rebalancer.Status,
             RecordsProblem = supervisor.RecordsProblem,
-            Disk = disk.ToStatus(),
+            Disk = diskStatus,
             MemoryBytes = pages.Memory.UsedBytes,
             MemoryBytesMax = pages.Memory.LimitBytes,
             Limited = LimitCensus.Of(host, operations, settings.Current),
             BackingStores = stores.Read() is { Length: > 0 } backing ? backing : null,
+            ResourceWarnings = resources.GetWarnings(diskStatus),
+            CertificateExpiresAt = resources.CertificateExpiresAt,
         };
     });
 

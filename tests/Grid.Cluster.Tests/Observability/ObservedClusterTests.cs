@@ -41,6 +41,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
             .SelectMany(static line => Metric().Matches(line))
             .Select(static match => match.Value)
             .Where(static metric => !metric.StartsWith("grid_follow_", StringComparison.Ordinal)) // This cluster has no link.
+            .Except(Deploy.SecureOperationsTests.RuledMetrics)
             .Where(static metric => !metric.StartsWith(StorePrefix, StringComparison.Ordinal))
             .Distinct()
             .Order(StringComparer.Ordinal)];

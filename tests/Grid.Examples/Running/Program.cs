@@ -14,7 +14,7 @@ namespace Grid.Examples.Running;
 internal static class Program
 {
     /// <summary>Arguments that make a silo listen on fresh, free loopback ports and delay the end of startup until it is serving.</summary>
-    public static string[] FreePorts
+    public static string[] InsecureFreePorts
     {
         get
         {
@@ -22,6 +22,9 @@ internal static class Program
             return [$"--Silo:SiloPort={ports[0]}", $"--Silo:GatewayPort={ports[1]}", "--Silo:StartWaitSeconds=300", "--urls=http://127.0.0.1:0", "--Grid:ShardCount=8"];
         }
     }
+
+    /// <summary>Like <see cref="InsecureFreePorts"/>, with the TLS and the users of <c>grid init</c>.</summary>
+    public static string[] FreePorts => [.. InsecureFreePorts, .. InitFiles.SiloArguments];
 
     /// <summary>The wait limit. It is long because examples run at a lower priority than concurrent tests.</summary>
     public static TimeSpan WaitLimit { get; } = TimeSpan.FromMinutes(5);
@@ -42,6 +45,7 @@ internal static class Program
             throw await EndOf(running);
         try
         {
+            await RaiseFormatLevelAsync(host.Services.GetRequiredService<IGrid>());
             await use(host);
         }
         finally
@@ -51,6 +55,9 @@ internal static class Program
 
         await running;
     }
+
+    /// <summary>Uses a feature of the newest format level.</summary>
+    public static async Task RaiseFormatLevelAsync(IGrid grid) => await grid.GetKeyspace<int, decimal>("format-level").IncrementAsync(0, 1m);
 
     /// <summary>Runs a program that exits by itself.</summary>
     public static async Task RunToEndAsync(Func<string[], Task> program, string[] args)
