@@ -16,7 +16,8 @@ internal static class MethodPermissions
     public static string? KeyspaceOf(IIncomingGrainCallContext call) => call.MethodName switch
     {
         _ when call.Request.GetInterfaceType() == typeof(IKeyspaceGrain) => call.TargetId.Key.ToString(),
-        nameof(IIndexGrain.GetIndexesAsync) => call.Request.GetArgument(0) as string,
+        nameof(IIndexGrain.GetIndexesAsync) or nameof(IKeyspaceSettingsGrain.GetKeyspaceSettingsAsync) =>
+            call.Request.GetArgument(0) as string,
         _ => null,
     };
 
