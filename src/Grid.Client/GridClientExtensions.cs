@@ -203,6 +203,7 @@ public static partial class GridClientExtensions
         KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch);
         return new GridClient(dispatcher, options.Serializer ?? new OrleansGridSerializer(() => serializer), transport, settings)
         {
+            Audit = local is null ? null : provider.GetService<IAuditLog>(),
             NearCache = dispatcher.LocalCopies is null && options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null,
             Topics = provider.GetService<ITopicBus>()
                 ?? new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch),

@@ -3,6 +3,7 @@ using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 using Grid.Client.Near;
 using Grid.Client.Pipelines;
+using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Client.Transactions;
 using Grid.Formats.Operations;
@@ -21,6 +22,9 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     /// <summary>Serves local reads, or null if they use the silo's copies or the primaries.</summary>
     public NearCache? NearCache { get; init; }
 
+    /// <inheritdoc cref="Keyspace.Audit"/>
+    public IAuditLog? Audit { private get; init; }
+
     public TimeProvider TimeProvider => dispatcher.Clock.Time;
 
     public Durability DefaultDurability => dispatcher.Options.Durability;
@@ -28,7 +32,11 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     private IKeyspaceSettingsStore Settings => keyspaces ?? throw new NotSupportedException("This client does not support keyspace settings.");
 
     public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) =>
-        new Keyspace(new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache), options?.Serializer ?? serializer) { Indexes = keyspaces };
+        new Keyspace(new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache), options?.Serializer ?? serializer)
+        {
+            Indexes = keyspaces,
+            Audit = Audit,
+        };
 
     public IKeyspace<TKey, TValue> GetKeyspace<TKey, TValue>(string name, KeyspaceOptions? options = null)
         where TKey : notnull

@@ -98,7 +98,7 @@ internal static class ResultErrors
                 { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.Invalid when result.HasValue => new GridAccessDeniedException(
                 $"This client's user lacks permission for {operation.Kind} on keyspace '{operation.Keyspace}'{unchanged}. " +
-                "An administrator can grant it with `grid user grant`.")
+                "An administrator can grant it with `grid user grant --add`.")
             { Shard = shard, Keyspace = operation.Keyspace },
             _ => new GridException(
                 $"Shard {shard} rejected {operation.Kind} on {where} as invalid{unchanged}. " +

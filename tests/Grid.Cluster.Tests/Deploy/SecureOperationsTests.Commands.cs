@@ -101,11 +101,11 @@ public sealed partial class SecureOperationsTests
         ],
         ["links"] =
         [
-            new("follow SOURCE -k db9") { Then = UntilStreamingAsync },
+            new("follow SOURCE -k 0=copy") { Then = UntilStreamingAsync },
             new("follow status"),
             new("follow verify"),
             new("follow stop") { Audits = "stop link 'default'" },
-            new("follow SOURCE -k db9 --replace") { Then = UntilStreamingAsync, Audits = "replace the keyspaces of link 'default'" },
+            new("follow SOURCE -k 0=copy --replace") { Then = UntilStreamingAsync, Audits = "replace the keyspaces of link 'default'" },
             new("follow promote --force") { Audits = "promote link 'default' by force" },
         ],
     };
