@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Grid.Transport.Sockets;
 
 namespace Grid.Consensus;
 
@@ -25,7 +26,8 @@ internal static class ClosedPorts
     /// <summary>Creates a TCP socket that reports a closed port at once. On Windows it does not repeat a lost SYN, so callers retry.</summary>
     public static Socket CreateSocket()
     {
-        Socket socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        Socket socket = new(SocketType.Stream, ProtocolType.Tcp);
+        SocketTuning.TrySetNoDelay(socket);
         if (!OperatingSystem.IsWindows())
             return socket;
         try

@@ -10,6 +10,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
 using Grid.Formats.Binary;
 using Grid.Formats.Commands;
+using Grid.Transport.Sockets;
 
 namespace Grid.Following.Psync;
 
@@ -170,7 +171,8 @@ internal sealed class SourceConnection : IDisposable
         SslClientAuthenticationOptions? tls = settings.UsesTls ? TlsOptionsOf(settings.Secrets, address.Host) : null;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(ConnectTimeout);
-        Socket socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        Socket socket = new(SocketType.Stream, ProtocolType.Tcp);
+        SocketTuning.TrySetNoDelay(socket);
         bool isHandshake = false;
         try
         {

@@ -94,9 +94,6 @@ internal sealed partial class RespPort(IRespSilo silo, RespServer server, RespDa
         AcceptGuard guard = services.GetRequiredService<PortGuards>().ForClients(address, isEncrypted ? null : refusal);
         try
         {
-            // The listener reuses addresses, so on Linux it would share the port with another silo.
-            using (TcpListener probe = new(address))
-                probe.Start();
             return SocketListener.Bind(address, Sockets, guard, services.GetRequiredService<SocketLoops>());
         }
         catch (Exception fault) when (fault is AddressInUseException or SocketException)

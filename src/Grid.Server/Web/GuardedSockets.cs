@@ -43,7 +43,7 @@ internal sealed class GuardedSockets(PortGuards guards, ILogger<GuardedSockets> 
             {
                 try
                 {
-                    accepted.NoDelay = true;
+                    SocketTuning.TrySetNoDelay(accepted);
                     return connections.Create(accepted);
                 }
                 catch (SocketException)

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Grid.Client;
 using Grid.Node.Requests;
@@ -19,9 +20,12 @@ namespace Grid.Silo.Requests;
 /// Only Orleans' default socket transport is replaced, unless <see cref="GridTransportOptions.KeepOrleansTransport"/> is set. Any other
 /// transport that the application has registered stays.
 /// </remarks>
-internal sealed partial class DirectSockets(SocketConnectionOptions options, SocketLoops loops, PortGuards guards, EndpointOptions ports)
-    : IConnectionListenerFactory, IConnectionFactory
+internal sealed partial class DirectSockets(
+    SocketConnectionOptions options, SocketLoops loops, PortGuards guards, EndpointOptions ports, ILogger<DirectSockets> logger)
+    : IConnectionListenerFactory, IConnectionFactory, IDisposable
 {
+    private readonly ConcurrentQueue<SocketListener> _listeners = new();
+
     private SocketSettings Settings => new(
         options.NoDelay, options.KeepAlive, options.KeepAliveTimeSeconds, options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount);
 
@@ -52,7 +56,19 @@ internal sealed partial class DirectSockets(SocketConnectionOptions options, Soc
     {
         IPEndPoint address = (IPEndPoint)endpoint;
         bool isForSilos = address.Port == (ports.SiloListeningEndpoint?.Port ?? ports.SiloPort);
-        return new(SocketListener.Bind(address, Settings, isForSilos ? guards.ForSilos(address) : guards.ForClients(address), loops));
+        if (isForSilos && Settings.FindRejected(address.AddressFamily) is { Count: > 0 } rejected)
+            LogOptionsRejected(logger, rejected);
+        AcceptGuard guard = isForSilos ? guards.ForSilos(address) : guards.ForClients(address);
+        SocketListener listener = SocketListener.Bind(address, Settings, guard, loops);
+        _listeners.Enqueue(listener);
+        return new(listener);
+    }
+
+    /// <summary>Releases the ports for the next silo in this process. Orleans keeps them open after a failed start.</summary>
+    public void Dispose()
+    {
+        foreach (SocketListener listener in _listeners)
+            listener.DisposeAsync().AsTask().GetAwaiter().GetResult();
     }
 
     public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
@@ -67,15 +83,23 @@ internal sealed partial class DirectSockets(SocketConnectionOptions options, Soc
     public Task<SocketConnection> ConnectDirectAsync(IPEndPoint address, CancellationToken cancellation) =>
         SocketConnection.ConnectAsync(address, Settings, loops, cancellation);
 
-    private static object Replace(object factory, IServiceProvider provider) =>
-        factory.GetType().Assembly == typeof(SocketConnectionOptions).Assembly
-        && !provider.GetRequiredService<IOptions<GridTransportOptions>>().Value.KeepOrleansTransport
-            ? new DirectSockets(
-                provider.GetRequiredService<IOptions<SocketConnectionOptions>>().Value,
-                provider.GetRequiredService<SocketLoops>(),
-                provider.GetRequiredService<PortGuards>(),
-                provider.GetRequiredService<IOptions<EndpointOptions>>().Value)
-            : factory;
+    private static object Replace(object factory, IServiceProvider provider)
+    {
+        if (factory.GetType().Assembly != typeof(SocketConnectionOptions).Assembly)
+            return factory;
+        if (provider.GetRequiredService<IOptions<GridTransportOptions>>().Value.KeepOrleansTransport)
+            return factory is IConnectionListenerFactory listeners ? new ExclusiveListenerFactory(listeners) : factory;
+        return new DirectSockets(
+            provider.GetRequiredService<IOptions<SocketConnectionOptions>>().Value,
+            provider.GetRequiredService<SocketLoops>(),
+            provider.GetRequiredService<PortGuards>(),
+            provider.GetRequiredService<IOptions<EndpointOptions>>().Value,
+            provider.GetRequiredService<ILogger<DirectSockets>>());
+    }
+
+    [LoggerMessage(EventId = 2615, Level = LogLevel.Warning,
+        Message = "The operating system rejects the socket options {Options}; connections use its defaults instead")]
+    private static partial void LogOptionsRejected(ILogger logger, IReadOnlyList<string> options);
 
     [LoggerMessage(EventId = 2604, Level = LogLevel.Error, Message = "An internal error occurred while sending replies or replication items")]
     private static partial void LogFlushFailed(ILogger logger, Exception fault);

@@ -80,7 +80,7 @@ public sealed partial class AcceptGuard(int reserveDivisor, Action<string> onSho
         {
             if (Refusal.Length == 0)
                 return;
-            accepted.LingerState = new LingerOption(enable: false, 0);
+            SocketTuning.TrySetLinger(accepted, resetsOnClose: false);
             accepted.Send(Refusal, SocketFlags.None, out _);
         }
     }

@@ -36,7 +36,10 @@ internal sealed partial class Epoll : IDisposable
             throw new Win32Exception(Marshal.GetLastPInvokeError());
     }
 
-    public static bool IsSupported => OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.Arm64;
+    /// <summary>Whether sockets use Linux's own calls. <c>GRID_PORTABLE_SOCKETS=1</c> selects the code for Windows and macOS.</summary>
+    public static bool IsSupported { get; } = OperatingSystem.IsLinux()
+        && RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.Arm64
+        && Environment.GetEnvironmentVariable("GRID_PORTABLE_SOCKETS") != "1";
 
     /// <summary>Returns the socket of an event from the last wait, and whether that socket has failed or was closed by its peer.</summary>
     public (long Id, bool HasEnded) this[int index]

@@ -125,7 +125,7 @@ public sealed class SocketConnection : DefaultConnectionContext
         const int TcpCork = 3;
         try
         {
-            if (OperatingSystem.IsLinux())
+            if (Epoll.IsSupported)
                 _socket.SetRawSocketOption((int)ProtocolType.Tcp, TcpCork, BitConverter.GetBytes(1));
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)

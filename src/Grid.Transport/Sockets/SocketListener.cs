@@ -22,7 +22,7 @@ public sealed class SocketListener : IConnectionListener
 
     public EndPoint EndPoint { get; }
 
-    /// <summary>Starts listening. The port can be bound again immediately after a restart.</summary>
+    /// <summary>Starts listening exclusively. The port can be bound again immediately after a restart.</summary>
     /// <param name="address">The address to listen on.</param>
     /// <param name="settings">The TCP options of accepted connections.</param>
     /// <param name="guard">Decides which connections the process can afford.</param>
@@ -30,10 +30,12 @@ public sealed class SocketListener : IConnectionListener
     /// <exception cref="AddressInUseException">Another process is listening on the port.</exception>
     public static SocketListener Bind(IPEndPoint address, SocketSettings settings, AcceptGuard guard, SocketLoops? loops = null)
     {
-        Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
+        Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            // Never set ReuseAddress: it lets a second process listen on the port, on Unix through SO_REUSEPORT. A restart needs
+            // only SO_REUSEADDR, which .NET sets by itself there.
+            SocketTuning.TrySetLinger(socket, resetsOnClose: true);
             if (address.Address.Equals(IPAddress.IPv6Any))
                 socket.DualMode = true;
             socket.Bind(address);
@@ -44,7 +46,7 @@ public sealed class SocketListener : IConnectionListener
         {
             socket.Dispose();
             if (fault.SocketErrorCode == SocketError.AddressAlreadyInUse)
-                throw new AddressInUseException(fault.Message, fault);
+                throw new AddressInUseException($"{address} is already in use", fault);
             throw;
         }
     }

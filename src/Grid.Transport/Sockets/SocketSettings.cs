@@ -16,16 +16,34 @@ public sealed record SocketSettings(bool NoDelay, bool KeepAlive, int KeepAliveS
     /// <summary>Whether the system still sends the unsent bytes of a closed connection, instead of resetting it.</summary>
     public bool ClosesGracefully { get; init; }
 
-    public void Apply(Socket socket)
+    /// <summary>Sets the options that the system accepts.</summary>
+    public void Apply(Socket socket) => Apply(socket, rejected: null);
+
+    /// <summary>Returns the names of the options that the system lacks, or whose values it rejects.</summary>
+    public IReadOnlyList<string> FindRejected(AddressFamily family)
     {
-        if (ClosesGracefully)
-            socket.LingerState = new LingerOption(enable: false, 0);
-        socket.NoDelay = NoDelay;
+        using Socket probe = new(family, SocketType.Stream, ProtocolType.Tcp);
+        List<string> rejected = [];
+        Apply(probe, rejected);
+        return rejected;
+    }
+
+    private void Apply(Socket socket, List<string>? rejected)
+    {
+        if (ClosesGracefully && !SocketTuning.TrySetLinger(socket, resetsOnClose: false))
+            rejected?.Add("SO_LINGER");
+        Set("TCP_NODELAY", SocketOptionLevel.Tcp, SocketOptionName.NoDelay, NoDelay ? 1 : 0);
         if (!KeepAlive)
             return;
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveRetries);
+        Set("SO_KEEPALIVE", SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1);
+        Set("TCP_KEEPIDLE", SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+        Set("TCP_KEEPINTVL", SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds);
+        Set("TCP_KEEPCNT", SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveRetries);
+
+        void Set(string name, SocketOptionLevel level, SocketOptionName option, int value)
+        {
+            if (!SocketTuning.TrySet(socket, level, option, value))
+                rejected?.Add(name);
+        }
     }
 }
