@@ -171,28 +171,38 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     /// <summary>Resolves the other configured silos and determines whether this silo is the first in the list.</summary>
     private async Task<(List<IPEndPoint> Others, bool IsFirst, int Silos)> ResolveAsync(CancellationToken cancellation)
     {
+        List<(HostPort Silo, IPAddress[] Addresses)> seeds = [];
+        foreach (HostPort silo in settings.Silos)
+            seeds.Add((silo, await TryResolveAsync(silo.Host, cancellation).ConfigureAwait(false)));
+
+        // If a seed has exactly this silo's endpoint, the machine's name may denote another silo on this machine.
+        IPAddress own = settings.Address.Address;
+        bool isListed = seeds.Exists(seed => seed.Silo.Port == settings.Address.Port && seed.Addresses is [var only] && only.Equals(own));
         List<IPEndPoint> others = [];
         bool isFirst = settings.Silos.Count == 0;
-        int unknown = 0;
-        foreach (HostPort silo in settings.Silos)
+        int unknown = seeds.Count(static seed => seed.Addresses.Length == 0);
+        foreach ((HostPort silo, IPAddress[] resolved) in seeds)
         {
-            IPAddress[] addresses = [];
-            try
-            {
-                addresses = await HostNames.ResolveAsync(silo.Host).WaitAsync(cancellation).ConfigureAwait(false);
-            }
-            catch (SocketException)
-            {
-                unknown++;
-            }
-
-            bool isOwn = silo.Port == settings.Address.Port && (addresses.Contains(settings.Address.Address) || IsNamedLikeThis(silo.Host, addresses));
+            IPAddress[] addresses = isListed ? resolved : OwnHostName.OfSeed(silo.Host, resolved, own);
+            bool isOwn = silo.Port == settings.Address.Port && (addresses.Contains(own) || IsNamedLikeThis(silo.Host, addresses));
             if (silo == settings.Silos[0])
                 isFirst = isOwn && addresses.Length <= 1;
             others.AddRange(addresses.Select(address => new IPEndPoint(address, silo.Port)).Where(at => !at.Equals(settings.Address) && !others.Contains(at)));
         }
 
         return (others, isFirst, 1 + others.Count + unknown);
+    }
+
+    private static async Task<IPAddress[]> TryResolveAsync(string host, CancellationToken cancellation)
+    {
+        try
+        {
+            return await HostNames.ResolveAsync(host).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (SocketException)
+        {
+            return [];
+        }
     }
 
     /// <summary>Matches by machine name, because some platforms publish a host's DNS name only after the host is ready.</summary>

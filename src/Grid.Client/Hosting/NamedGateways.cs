@@ -21,7 +21,10 @@ internal sealed class NamedGateways(IReadOnlyList<HostPort> gateways, TimeSpan p
         {
             try
             {
-                found.AddRange((await HostNames.ResolveAsync(gateway.Host).ConfigureAwait(false)).Select(address => new IPEndPoint(address, gateway.Port).ToGatewayUri()));
+                IPAddress[] addresses = await HostNames.ResolveAsync(gateway.Host).ConfigureAwait(false);
+                found.AddRange(addresses
+                    .Select(address => OwnHostName.OfListener(gateway.Host, new IPEndPoint(address, gateway.Port)).ToGatewayUri())
+                    .Distinct());
             }
             catch (SocketException failure)
             {

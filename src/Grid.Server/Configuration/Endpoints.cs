@@ -13,6 +13,7 @@ internal static class Endpoints
         int colon = text.LastIndexOf(':');
         if (colon < 1 || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port) || port is < 1 or > 65535)
             return null;
-        return HostNames.Resolve(text[..colon].Trim('[', ']')) is { } address ? new IPEndPoint(address, port) : null;
+        string host = text[..colon].Trim('[', ']');
+        return HostNames.Resolve(host) is { } address ? OwnHostName.OfListener(host, new IPEndPoint(address, port)) : null;
     }
 }

@@ -153,10 +153,11 @@ internal sealed class ServerSettings
             silo.HttpPort = 0;
         CheckPorts(errors, silo, grid);
         errors.AddRange(RespSettingRules.Check(grid));
-        IPAddress? address = CheckAddress(errors, silo);
+        IPAddress? address = CheckAddress(errors, silo, SeedsOf(clustering));
 
         // A port that is not configured explicitly must not expose the admin page to other machines.
-        IPAddress? http = silo.HttpAddress.Length > 0 ? HostNames.Resolve(silo.HttpAddress) : isHttpOptional ? IPAddress.Loopback : address;
+        IPAddress? http = silo.HttpAddress.Length > 0 ? OwnHostName.ResolveAmong(silo.HttpAddress, SeedsOf(clustering))
+            : isHttpOptional ? IPAddress.Loopback : address;
         if (http is null && silo.HttpAddress.Length > 0)
             errors.Add($"Silo:HttpAddress is '{silo.HttpAddress}', which is not an IP address or a known host name. Omit it to listen on " +
                 $"Silo:Address.");
@@ -260,14 +261,11 @@ internal sealed class ServerSettings
         GridOptions grid, GridSecurityOptions security, ClusteringSettings clustering, IPAddress? address)
     {
         bool isEmbedded = clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Embedded);
-        IEnumerable<HostPort> seeds = SilosOf(clustering)
-            .Select(static seed => HostPort.Parse(seed, ConnectionText.SiloPort))
-            .OfType<HostPort>();
         return new ProductionRequirements
         {
             Grid = grid,
             Security = security,
-            Seeds = isEmbedded ? [.. seeds] : null,
+            Seeds = isEmbedded ? [.. SeedsOf(clustering)] : null,
             SeedsKey = clustering.FirstSilo.Length > 0 ? "Clustering:FirstSilo (--first), which overrides Clustering:Silos" : ServerSilosKey,
             Address = address,
             UsesDevelopmentClustering = clustering.Provider == ClusteringProvider.Development,
@@ -285,9 +283,12 @@ internal sealed class ServerSettings
             errors.Add($"Silo:HttpPort is {silo.HttpPort}, the same as another port of the silo; they must differ.");
     }
 
-    private static IPAddress? CheckAddress(List<string> errors, SiloSettings silo)
+    private static IEnumerable<HostPort> SeedsOf(ClusteringSettings clustering) =>
+        SilosOf(clustering).Select(static seed => HostPort.Parse(seed, ConnectionText.SiloPort)).OfType<HostPort>();
+
+    private static IPAddress? CheckAddress(List<string> errors, SiloSettings silo, IEnumerable<HostPort> seeds)
     {
-        IPAddress? address = HostNames.Resolve(silo.Address);
+        IPAddress? address = OwnHostName.ResolveAmong(silo.Address, seeds);
         if (address is null)
             errors.Add($"Silo:Address is '{silo.Address}', which is not an IP address or a known host name. Set it to the address that " +
                 $"other silos and clients use to reach this silo.");

@@ -146,7 +146,7 @@ internal sealed class HostSettings
     {
         foreach (HostPort silo in silos)
         {
-            if (HostNames.Resolve(silo.Host) is { } address)
+            if (OwnHostName.ResolveAmong(silo.Host, silos) is { } address)
                 return new IPEndPoint(address, silo.Port);
         }
 
@@ -157,7 +157,7 @@ internal sealed class HostSettings
 
     private IPAddress? Own(string host)
     {
-        IPAddress? address = HostNames.Resolve(host);
+        IPAddress? address = OwnHostName.ResolveAmong(host, Silos);
         if (address is null)
             Errors.Add($"Silo:Address is '{host}', which is not an IP address or a resolvable host name. Set it to the address at which other silos and clients reach this silo.");
         else if (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
@@ -165,22 +165,13 @@ internal sealed class HostSettings
         return address;
     }
 
-    /// <summary>
-    /// Returns the local address that routes to an endpoint. Connecting a UDP socket only looks up the route and sends nothing.
-    /// </summary>
     private IPAddress? Towards(IPEndPoint other)
     {
-        try
-        {
-            using Socket route = new(other.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-            route.Connect(other);
-            return ((IPEndPoint)route.LocalEndPoint!).Address;
-        }
-        catch (SocketException)
-        {
-            Errors.Add($"This machine has no route to the first silo, {other} (ConnectionStrings:{_connection}). Set Silo:Address to the address at which other silos and clients reach this silo.");
-            return null;
-        }
+        if (OwnHostName.Towards(other) is { } local)
+            return local;
+        Errors.Add($"This machine has no route to the first silo, {other} (ConnectionStrings:{_connection}). Set Silo:Address to the " +
+            "address at which other silos and clients reach this silo.");
+        return null;
     }
 
     /// <summary>

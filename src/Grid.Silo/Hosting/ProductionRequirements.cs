@@ -71,15 +71,16 @@ internal sealed record ProductionRequirements
                 $"host1:11111,host2:11111,host3:11111. It has {listed}.";
     }
 
-    /// <summary>Some Linux distributions resolve a machine's own name to 127.0.1.1.</summary>
+    /// <summary>A silo keeps the address 127.0.1.1 of its machine's name while it can't resolve or route to any other seed.</summary>
     private string? CheckAddress()
     {
         if (Seeds is null || Address is null || !IPAddress.IsLoopback(Address))
             return null;
-        string? remote = Seeds.Select(static seed => seed.Host).FirstOrDefault(host => Resolve(host) is { } at && !IPAddress.IsLoopback(at));
+        string? remote = Seeds.Select(static seed => seed.Host)
+            .FirstOrDefault(host => Resolve(host) is { } at ? !IPAddress.IsLoopback(at) : Address.Equals(OwnHostName.DebianAlias));
         return remote is null
             ? null
-            : $"An address that {remote} can reach: this silo's is {Address}. Set Silo:Address, and check that /etc/hosts does not map " +
-                "this machine's name to a loopback address.";
+            : $"An address that {remote} can reach: this silo's is {Address}. Set Silo:Address to this machine's network address, or " +
+                $"check that {remote} resolves and has a route.";
     }
 }

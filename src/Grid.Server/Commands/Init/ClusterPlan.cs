@@ -121,7 +121,7 @@ internal sealed record ClusterPlan(
         string[] local = [.. hosts.Where(host => addresses.TryGetValue(host, out IPAddress? address) && IPAddress.IsLoopback(address))];
         if (local.Length == hosts.Length)
             return true;
-        foreach (string host in local)
+        foreach (string host in local.Where(host => !OwnHostName.IsLoopbackAlias(host, addresses[host])))
         {
             if (host == "localhost" || IPAddress.TryParse(host, out _))
                 throw Invalid($"the other hosts cannot reach {host}, which is a loopback address. Specify this machine's network address.");
