@@ -56,9 +56,18 @@ internal static class ServeCommand
 
     private static async Task<int> RunAsync(ServerSettings settings, string? chaosConsumers, string? harnessDatabase)
     {
+        using ServiceSignals signals = new();
         Action<ISiloBuilder>? extend = (chaosConsumers ?? harnessDatabase) is null ? null : HarnessExtension(chaosConsumers, harnessDatabase);
         await new DefaultClustering(settings).ResolveAsync();
-        return await SiloProcess.RunAsync(settings, extend);
+        try
+        {
+            return await SiloProcess.RunAsync(settings, extend, signals);
+        }
+        catch (OperationCanceledException) when (signals.IsStopRequested)
+        {
+            // A service that is stopped while it starts has not failed.
+            return ExitCode.Done;
+        }
     }
 
     /// <summary>This is a separate method so that an ordinary silo does not load Grid.Harness.</summary>

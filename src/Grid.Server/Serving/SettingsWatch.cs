@@ -14,11 +14,16 @@ internal sealed partial class SettingsWatch(ServerSettings settings, GridSetting
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>The state of the file when it was last applied or rejected.</summary>
-    private FileState _known;
+    /// <summary>The state of the file when it was last applied or rejected, or null if it must be read again.</summary>
+    private FileState? _known;
 
     /// <summary>The state of the file when it first failed to load.</summary>
     private FileState? _suspect;
+
+    private bool _isReloadRequested;
+
+    /// <summary>Makes the next poll apply the file even if it appears unchanged. Thread-safe.</summary>
+    public void RequestReload() => Volatile.Write(ref _isReloadRequested, true);
 
     /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -34,6 +39,8 @@ internal sealed partial class SettingsWatch(ServerSettings settings, GridSetting
     /// <summary>Checks the file for changes. Never throws: an exception would stop the host and lose the silo's data.</summary>
     private void Poll(string file)
     {
+        if (Interlocked.Exchange(ref _isReloadRequested, false))
+            _known = null;
         FileState now = FileState.Of(file);
         if (now == _known)
             return;

@@ -45,6 +45,8 @@ internal static class SiloHost
 
         // Registered before the silo so that HTTP is available from before the silo joins until after it leaves.
         builder.Services.AddHostedService<WebHost>();
+        if (SystemdNotifier.SocketPath.Length > 0)
+            builder.Services.AddHostedService<SystemdNotifier>();
         LoadOrleansParts(settings, hasHarness: extend is not null);
         builder.UseOrleans(silo =>
         {
@@ -56,7 +58,8 @@ internal static class SiloHost
         if (extend is null && settings.Clustering.Stores is [{ Provider: ClusteringProvider.Embedded }])
             builder.Services.AddSingleton<IGrainStorageSerializer>(CreateMetadataSerializer);
         builder.Services.AddSingleton(settings);
-        builder.Services.AddHostedService<SettingsWatch>();
+        builder.Services.AddSingleton<SettingsWatch>();
+        builder.Services.AddHostedService(static services => services.GetRequiredService<SettingsWatch>());
         return builder.Build();
     }
 

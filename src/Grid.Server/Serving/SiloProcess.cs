@@ -22,17 +22,20 @@ internal static partial class SiloProcess
     /// <summary>Runs until SIGTERM or Ctrl-C.</summary>
     /// <param name="settings">The silo's settings.</param>
     /// <param name="extend">Adds further services to the silo, or null.</param>
+    /// <param name="signals">The signal handlers of the process.</param>
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The silo cannot start.</exception>
-    public static async Task<int> RunAsync(ServerSettings settings, Action<ISiloBuilder>? extend)
+    public static async Task<int> RunAsync(ServerSettings settings, Action<ISiloBuilder>? extend, ServiceSignals signals)
     {
         StartupFailure.CheckMemory(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
         SiloPorts.Check(settings);
         IHost host = await BuildAsync(settings, extend);
         ILogger logger = host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Grid.Server");
-        DrainSignals started = await StartOrFlushLogsAsync(host, settings, logger);
+        await StartOrFlushLogsAsync(host, settings, signals, logger);
         using IHost running = host;
-        using DrainSignals signals = started;
+
+        // The handlers use the services of the host, so they are disposed of first.
+        using ServiceSignals attached = signals;
         ClusterBootstrap bootstrap = host.Services.GetRequiredService<ClusterBootstrap>();
         SupersededSilo superseded = host.Services.GetRequiredService<SupersededSilo>();
         Task reported = new ReadyReport(host, settings, Console.Out).RunAsync();
@@ -62,11 +65,11 @@ internal static partial class SiloProcess
     /// Orleans does not stop a silo that never became active. Its background loops would spin on the disposed services, and allocate until
     /// the runtime aborts for lack of memory.
     /// </remarks>
-    private static async Task<DrainSignals> StartOrFlushLogsAsync(IHost host, ServerSettings settings, ILogger logger)
+    private static async Task StartOrFlushLogsAsync(IHost host, ServerSettings settings, ServiceSignals signals, ILogger logger)
     {
         try
         {
-            return await StartAsync(host, settings, logger);
+            await StartAsync(host, settings, signals, logger);
         }
         catch
         {
@@ -77,11 +80,9 @@ internal static partial class SiloProcess
         }
     }
 
-    /// <returns>The signal handlers of the started silo.</returns>
-    private static async Task<DrainSignals> StartAsync(IHost host, ServerSettings settings, ILogger logger)
+    private static async Task StartAsync(IHost host, ServerSettings settings, ServiceSignals signals, ILogger logger)
     {
         CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        DrainSignals? signals = null;
         try
         {
             foreach (string warning in settings.Warnings)
@@ -89,21 +90,23 @@ internal static partial class SiloProcess
             await SiloGeneration.RaiseAsync(settings, logger);
             if (settings.Clustering.Provider == ClusteringProvider.Development && !settings.IsFirst)
                 await WaitForFirstSiloAsync(settings.FirstSilo, logger, stopping);
-            signals = new DrainSignals(host.Services.GetRequiredService<GridDrain>(), logger);
+            signals.Attach(host.Services, logger);
 
             // Validate before the host does, because the host would log the failure with a stack trace.
             _ = host.Services.GetRequiredService<IOptions<GridOptions>>().Value;
             await StartOrStopAsync(host);
-            return signals;
         }
         catch (Exception failure)
         {
-            signals?.Dispose();
             if (failure is OperationCanceledException && host.Services.GetRequiredService<SupersededSilo>().Reason is { } reason)
                 throw new CommandException(ExitCode.Failed, reason, failure);
             if (failure is CommandException or OperationCanceledException)
                 throw;
             LogStartDetails(logger, failure);
+
+            // Orleans reports a canceled start with various exceptions.
+            if (signals.IsStopRequested)
+                throw new OperationCanceledException("The silo was stopped while it started.", failure);
             LogStartFailed(host.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ConsoleLog.BannerCategory), failure);
             throw StartupFailure.Explain(failure, settings);
         }

@@ -32,6 +32,8 @@ public sealed class InitClusterTests : IDisposable
         ["chown"] = "",
         ["systemctl"] = """
             [ "$1" = enable ] || exit 0
+            grep -q '^Type=notify$' "$DESTDIR/etc/systemd/system/grid.service" || { echo 'The unit reports no readiness.'; exit 1; }
+            [ "$3" = --no-block ] || { echo 'The first host would wait for the others forever.'; exit 1; }
             command=$(sed -n "/^ExecStart=/ { s/ExecStart=//; s| /| $DESTDIR/|g; p; }" "$DESTDIR/etc/systemd/system/grid.service")
             cd /
             GRID__Grid__DataDirectory="$DESTDIR/var/lib/grid" $command >>"$DESTDIR/log" 2>&1 </dev/null &

@@ -91,7 +91,8 @@ internal sealed class ChildProcess : IAsyncDisposable
         _process.Dispose();
     }
 
-    private void Signal(string name)
+    /// <summary>Sends a signal, such as HUP.</summary>
+    public void Signal(string name)
     {
         using Process kill = Process.Start("kill", [$"-{name}", Id.ToString()]);
         kill.WaitForExit();

@@ -16,8 +16,12 @@ internal static partial class ServiceFiles
         StartLimitIntervalSec=0
 
         [Service]
+        # The service has started when the silo is ready, which can require loading its data and waiting for other silos.
+        Type=notify
+        TimeoutStartSec=infinity
         User=grid
         ExecStart=/usr/bin/env dotnet /opt/grid/grid.dll serve --config /etc/grid/silo.json
+        ExecReload=/bin/sh -c 'kill -HUP $$MAINPID'
         # A silo exits when the others have declared it dead, and joins again when it restarts.
         Restart=always
         RestartSec=2

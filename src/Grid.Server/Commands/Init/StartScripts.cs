@@ -20,8 +20,8 @@ internal static class StartScripts
         fail() { echo "$*" >&2; exit 1; }
         is_new() { [ ! -e "$1" ] || { echo "Keeping the existing $1."; false; }; }
 
-        dotnet --list-runtimes 2>/dev/null | grep -q '^Microsoft.AspNetCore.App 10\.' ||
-          fail "Install the ASP.NET Core 10 runtime on this host, for example the package aspnetcore-runtime-10.0."
+        dotnet --list-runtimes 2>/dev/null | grep -q '^Microsoft.AspNetCore.App [1-9][0-9]\.' ||
+          fail "Install the ASP.NET Core runtime 10 or later on this host, for example the package aspnetcore-runtime-10.0."
         [ ! -e "$settings" ] || cmp -s ca.crt "$settings/ca.crt" ||
           fail "$settings belongs to another cluster, so nothing was installed."
         dotnet program/grid.dll config check --config silo.json >/dev/null || [ $? = 4 ]
@@ -44,7 +44,8 @@ internal static class StartScripts
           install -m 644 grid.service "$unit"
         fi
         systemctl daemon-reload
-        systemctl enable --now grid
+        # The service becomes ready only when the other hosts run too.
+        systemctl enable --now --no-block grid
         """;
 
     private const string Dockerfile = "deploy/docker/Dockerfile";
