@@ -220,9 +220,12 @@ internal sealed class StatusView(bool all)
 
     private static string Summary(ClusterStatus status)
     {
-        int well = status.Shards.Count(shard => IsWell(shard, status.Replicas));
+        int served = status.Shards.Count(static shard => shard.Primary is not null);
+        int underReplicated = served - status.Shards.Count(shard => IsWell(shard, status.Replicas));
         long entries = status.Shards.Sum(shard => shard.Copies.Where(copy => copy.IsPrimary).Sum(copy => copy.Entries));
-        string online = well == status.Shards.Count ? "all online" : string.Create(CultureInfo.InvariantCulture, $"{well} online");
+        string online = served == status.Shards.Count ? "all online" : string.Create(CultureInfo.InvariantCulture, $"{served} online");
+        if (underReplicated > 0)
+            online += string.Create(CultureInfo.InvariantCulture, $", {underReplicated} under-replicated");
         string level = status.FormatLevel > 0 ? string.Create(CultureInfo.InvariantCulture, $" Format level {status.FormatLevel}.") : "";
         return string.Create(CultureInfo.InvariantCulture,
             $"{status.Shards.Count} shards, {online} ({status.Replicas + 1} copies per shard); {entries:N0} entries.{level}");

@@ -15,6 +15,16 @@ public sealed class StatusViewTests
     private const string C = "127.0.0.1:11113@7";
 
     [Fact]
+    public void A_shard_with_a_primary_is_online_even_if_it_lacks_a_replica()
+    {
+        ShardStatus healthy = Shard(0, null);
+        ShardStatus alone = Shard(1, null) with { InSync = ["a"] };
+        ShardStatus offline = Shard(2, null) with { Primary = null };
+        Assert.Contains("2 shards, all online, 1 under-replicated (", Render(healthy, alone));
+        Assert.Contains("2 shards, 1 online (", Render(healthy, offline));
+    }
+
+    [Fact]
     public void The_decisions_of_the_last_windows_are_shown_after_the_syncs()
     {
         string text = Render(
