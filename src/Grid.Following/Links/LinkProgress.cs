@@ -16,7 +16,9 @@ internal sealed class LinkProgress(TimeProvider time)
         {
             _last = progress;
             _lag = progress.Lag is { } lag ? (lag, time.GetTimestamp()) : _lag;
-            _error = progress.State == FollowState.Connecting ? _error : null;
+
+            // A sync that fails repeatedly would otherwise look like one that is slow.
+            _error = progress.State is FollowState.Connecting or FollowState.Syncing ? _error : null;
         }
     }
 

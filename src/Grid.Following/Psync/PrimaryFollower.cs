@@ -112,7 +112,7 @@ internal sealed class PrimaryFollower(IFollowTarget target, SourceLayout layout,
         while (!snapshot.IsDone)
         {
             if (!snapshot.Read(ref input) && !snapshot.IsDone)
-                input = await _link!.ReadAsync(cancellation).ConfigureAwait(false);
+                input = await _link!.ReadSnapshotAsync(cancellation).ConfigureAwait(false);
             await loader.SendAsync(cancellation).ConfigureAwait(false);
             if (loader.Entries > LoadedEntries && loader.HasMostlyStrings)
                 target.NoteLoading();

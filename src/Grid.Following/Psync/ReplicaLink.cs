@@ -19,9 +19,6 @@ internal sealed class ReplicaLink : IDisposable
     private const int SegmentBytes = 64 << 10;
     private const int MinReceiveBytes = 4 << 10;
 
-    /// <summary>Valkey sends a snapshot in the newest format that the replica's version can read. Redis rejects the option.</summary>
-    private const string ValkeyVersion = "9.0.0";
-
     /// <summary>In <c>CLUSTER SETSLOT</c>, Valkey waits for the acknowledgements of all replicas that are newer than this.</summary>
     private const string UnawaitedVersion = "7.2.0";
 
@@ -44,6 +41,8 @@ internal sealed class ReplicaLink : IDisposable
     private long _applied = -1;
     private SequencePosition? _returned;
     private IOException? _failure;
+    private IOException? _receiveFailure;
+    private string? _versionGap;
 
     private ReplicaLink(SourceConnection connection) => _connection = connection;
 
@@ -90,6 +89,7 @@ internal sealed class ReplicaLink : IDisposable
         }
         catch (IOException failure)
         {
+            _receiveFailure = failure;
             Close(failure);
             await _spool.Writer.CompleteAsync().ConfigureAwait(false);
         }
@@ -111,6 +111,20 @@ internal sealed class ReplicaLink : IDisposable
         Release();
         ReadResult result = await _spool.Reader.ReadAsync(cancellation).ConfigureAwait(false);
         return result is { IsCompleted: true, Buffer.IsEmpty: true } ? throw _failure! : Take(result.Buffer);
+    }
+
+    /// <summary>Like <see cref="ReadAsync"/>, but explains a lost connection, because a source aborts a snapshot without a message.</summary>
+    public async ValueTask<ReadOnlyMemory<byte>> ReadSnapshotAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await ReadAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (IOException failure) when (failure == _receiveFailure)
+        {
+            string advice = _versionGap ?? "Common causes are client-output-buffer-limit, a lack of memory, and a key in a newer format.";
+            throw new IOException($"The snapshot ended early: {failure.Message.TrimEnd('.')}. Check the source's log. {advice}", failure);
+        }
     }
 
     /// <summary>Like <see cref="ReadAsync"/>, but returns nothing instead of waiting.</summary>
@@ -144,7 +158,11 @@ internal sealed class ReplicaLink : IDisposable
             throw new IOException(obstacle);
 
         await _connection.TryCallAsync(["REPLCONF", "capa", "eof", "capa", "psync2", "capa", "lz4"], cancellation).ConfigureAwait(false);
-        RespReply version = await _connection.TryCallAsync(["REPLCONF", "version", ValkeyVersion], cancellation).ConfigureAwait(false);
+
+        // Redis rejects this option.
+        RespReply version = await _connection.TryCallAsync(["REPLCONF", "version", ValkeyRelease.Announced.ToString()], cancellation)
+            .ConfigureAwait(false);
+        _versionGap = ValkeyRelease.DescribeGap(info);
 
         // The format of the snapshot is settled by the first heartbeat. An option gets no reply if an acknowledgement follows it.
         if (!version.IsError && primary.IsInCluster)

@@ -112,6 +112,8 @@ internal sealed class SourceCheck(SourceLayout layout, string? requestedMode)
         bool hasPsync = psync.Text.Contains("wrong number of arguments", StringComparison.Ordinal);
         if (hasPsync && !replconf.IsError)
         {
+            if (ValkeyRelease.DescribeGap(info) is { } gap)
+                _warnings.Add(gap);
             if (info.Number("repl_backlog_size") < AdvisedBacklogBytes)
             {
                 _warnings.Add($"The source's repl-backlog-size is {info.Number("repl_backlog_size") / (double)(1 << 20):0.#} MiB. If more is " +

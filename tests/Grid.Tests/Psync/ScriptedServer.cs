@@ -26,6 +26,9 @@ internal sealed class ScriptedServer : IDisposable
     /// <summary>The commands that it has received, with spaces between their words.</summary>
     public ConcurrentQueue<string> Commands { get; } = new();
 
+    /// <summary>The command after whose reply it closes the connection, or null.</summary>
+    public string? ClosesAfter { get; init; }
+
     public static string Bulk(string text) => $"${text.Length}\r\n{text}\r\n";
 
     public static string Words(params string[] words) => $"*{words.Length}\r\n{string.Concat(words.Select(Bulk))}";
@@ -59,6 +62,8 @@ internal sealed class ScriptedServer : IDisposable
                 Commands.Enqueue(string.Join(' ', words));
                 if (words is not ["REPLCONF", "ACK", _])
                     stream.Write(Encoding.ASCII.GetBytes(_replies.GetValueOrDefault(words[0], "+OK\r\n")));
+                if (words[0] == ClosesAfter)
+                    return;
             }
         }
         catch (IOException)
