@@ -67,6 +67,7 @@ public static class GridHostingExtensions
     }
 
     /// <summary>Opens a port for Redis clients on every silo, and adds a resource with their connection string.</summary>
+    /// <remarks>With several silos, clients connect through a load balancer, which is the resource <c>NAME-balancer</c>.</remarks>
     /// <param name="grid">The grid.</param>
     /// <param name="name">The name of the resource and the connection string, as for <c>AddRedis</c>.</param>
     /// <param name="port">The port of the first silo. The other silos use the following ports, and containers the same one.</param>
@@ -96,7 +97,8 @@ public static class GridHostingExtensions
                 .WithArgs("--resp-port", Text(port + index));
         }
 
-        return builder.AddResource(new GridRespResource(name, grid.Resource, port));
+        EndpointReference endpoint = RespBalancer.AddEndpoint(builder, grid.Resource, $"{name}-balancer", port);
+        return builder.AddResource(new GridRespResource(name, grid.Resource, endpoint));
     }
 
     /// <summary>Makes a published application use an existing image for the silos, instead of building one from this package.</summary>

@@ -5,15 +5,35 @@ namespace Grid.Aspire.Hosting;
 /// <summary>The ports of a grid for Redis clients. A service references it in place of a Redis resource.</summary>
 public sealed class GridRespResource : Resource, IResourceWithConnectionString, IResourceWithParent<GridResource>
 {
-    private readonly int _port;
+    private readonly EndpointReference _endpoint;
 
-    internal GridRespResource(string name, GridResource grid, int port)
-        : base(name) => (Parent, _port) = (grid, port);
+    internal GridRespResource(string name, GridResource grid, EndpointReference endpoint)
+        : base(name)
+    {
+        Parent = grid;
+        _endpoint = endpoint;
+    }
 
     /// <summary>Gets the grid.</summary>
     public GridResource Parent { get; }
 
-    /// <summary>Gets the connection string for StackExchange.Redis, which lists every silo: <c>HOST:PORT,HOST:PORT,...</c>.</summary>
-    public ReferenceExpression ConnectionStringExpression => Parent.AddressesOf(
-        GridResource.RespEndpoint, Enumerable.Range(_port, Parent.Silos.Count).Select(static port => $"127.0.0.1:{port}"));
+    /// <summary>Gets the host name at which clients reach the grid.</summary>
+    public EndpointReferenceExpression Host => _endpoint.Property(EndpointProperty.Host);
+
+    /// <summary>Gets the port at which clients reach the grid.</summary>
+    public EndpointReferenceExpression Port => _endpoint.Property(EndpointProperty.Port);
+
+    /// <summary>Gets the URI for the clients of other languages: <c>redis://HOST:PORT</c>.</summary>
+    public ReferenceExpression UriExpression => ReferenceExpression.Create($"redis://{Host}:{Port}");
+
+    /// <summary>Gets the connection string for StackExchange.Redis: <c>HOST:PORT</c>. The address works while any silo serves.</summary>
+    public ReferenceExpression ConnectionStringExpression =>
+        ReferenceExpression.Create($"{_endpoint.Property(EndpointProperty.HostAndPort)}");
+
+    IEnumerable<KeyValuePair<string, ReferenceExpression>> IResourceWithConnectionString.GetConnectionProperties() =>
+    [
+        new("Host", ReferenceExpression.Create($"{Host}")),
+        new("Port", ReferenceExpression.Create($"{Port}")),
+        new("Uri", UriExpression),
+    ];
 }

@@ -32,11 +32,7 @@ internal static class PublishedSilos
         for (int number = 1; number <= grid.Silos.Count; number++)
         {
             string name = $"{grid.Name}-{number}";
-
-            // Without the package's server, the image is the one that deploy/docker/Dockerfile builds.
-            IResourceBuilder<ContainerResource> silo = program.Directory is null
-                ? builder.ApplicationBuilder.AddContainer(name, image: "grid")
-                : builder.ApplicationBuilder.AddDockerfileFactory(name, program.Directory, static _ => Dockerfile);
+            IResourceBuilder<ContainerResource> silo = AddServer(builder.ApplicationBuilder, name, program);
             silo.WithEndpoint(targetPort: GatewayPort, scheme: "tcp", name: GridResource.GatewayEndpoint)
                 .WithEndpoint(targetPort: SiloPort, scheme: "tcp", name: GridResource.SiloEndpoint)
                 .WithHttpEndpoint(targetPort: HttpPort, name: GridResource.HttpEndpoint)
@@ -50,6 +46,12 @@ internal static class PublishedSilos
 
         return builder.WithManifestPublishingCallback(context => WriteValue(context, grid));
     }
+
+    /// <summary>Adds a container of the server. Without the package's server, its image is that of deploy/docker/Dockerfile.</summary>
+    public static IResourceBuilder<ContainerResource> AddServer(IDistributedApplicationBuilder builder, string name, ServerProgram program) =>
+        program.Directory is null
+            ? builder.AddContainer(name, image: "grid")
+            : builder.AddDockerfileFactory(name, program.Directory, static _ => Dockerfile);
 
     /// <summary>Returns the addresses of one endpoint of all silos, separated by commas.</summary>
     public static ReferenceExpression AddressesOf(GridResource grid, string endpointName)

@@ -1,5 +1,6 @@
 using Grid.Server;
+using Grid.Server.Balancing;
 using Grid.Server.Serving;
 
 SiloRuntime.Configure(args);
-return await GridCommand.RunAsync(args);
+return await (args is [BalancerProcess.Argument, .. var rest] ? BalancerProcess.RunAsync(rest) : GridCommand.RunAsync(args));

@@ -63,8 +63,9 @@ public sealed class AspireTests
     {
         IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder([]);
         IResourceBuilder<GridRespResource> cache = builder.AddGrid("grid", silos: 2).AddRespPort("cache", port: 7000);
-        Assert.Equal("127.0.0.1:7000,127.0.0.1:7001", cache.Resource.ConnectionStringExpression.ValueExpression);
-        Assert.Equal([7000, 7001], builder.Resources.OfType<ExecutableResource>()
+        Assert.Equal(
+            "{cache-balancer.bindings.resp.host}:{cache-balancer.bindings.resp.port}", cache.Resource.ConnectionStringExpression.ValueExpression);
+        Assert.Equal([7000, 7001, null], builder.Resources.OfType<ExecutableResource>()
             .Select(static silo => silo.Annotations.OfType<EndpointAnnotation>().Single(static endpoint => endpoint.Name == "resp").Port));
     }
 

@@ -34,7 +34,11 @@ public sealed partial class PublishingTests : IDisposable
         Assert.Equal(
             "gateways=grid-1:30000,grid-2:30000,grid-3:30000;silos=grid-1:11111,grid-2:11111,grid-3:11111;cluster=grid;service=grid",
             Resolve(resources, resources["grid"]!["connectionString"]));
-        Assert.Equal("grid-1:6379,grid-2:6379,grid-3:6379", Resolve(resources, resources["cache"]!["connectionString"]));
+        Assert.Equal("cache-balancer:6379", Resolve(resources, resources["cache"]!["connectionString"]));
+        Assert.Equal("redis://cache-balancer:6379", Resolve(resources, resources["shop"]!["env"]!["CACHE_URI"]));
+        Assert.Equal(
+            ["resp-balancer", "0.0.0.0:6379", "grid-1:6379,grid-2:6379,grid-3:6379"],
+            resources["cache-balancer"]!["args"]!.AsArray().Select(argument => Resolve(resources, argument)));
         Assert.DoesNotContain(resources.AsObject(), static resource => (string?)resource.Value!["type"] == "executable.v0");
 
         JsonNode silo = resources["grid-2"]!;
@@ -64,6 +68,20 @@ public sealed partial class PublishingTests : IDisposable
         Assert.Equal(Image, (string?)resources["grid-1"]!["image"]);
         Assert.Null(resources["grid-1"]!["build"]);
         Assert.Equal("0", (string?)resources["grid-1"]!["env"]!["GRID__Grid__Replicas"]);
+    }
+
+    [Fact]
+    public async Task Without_the_server_of_the_package_the_balancer_has_the_image_of_the_silos()
+    {
+        const string Image = "registry.example.com/grid:0.5.0";
+        JsonNode resources = await PublishAsync(static builder =>
+        {
+            builder.Configuration["Grid:ServerDirectory"] = "";
+            IResourceBuilder<GridResource> grid = builder.AddGrid("grid", silos: 2);
+            grid.AddRespPort("cache");
+            grid.PublishWithImage(Image);
+        });
+        Assert.Equal(Image, (string?)resources["cache-balancer"]!["image"]);
     }
 
     /// <summary>Replaces the placeholders of endpoints, as a deployment does in which a container's name is its host name.</summary>
