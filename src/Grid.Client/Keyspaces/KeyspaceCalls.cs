@@ -4,6 +4,7 @@ using Grid.Client.Near;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Operations;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Keyspaces;
 
@@ -338,7 +339,8 @@ internal sealed class KeyspaceCalls
         CallSettings settings = Settings(options) with { FormatLevel = formatLevel };
         if (token.IsCancellationRequested)
             return ValueTask.FromCanceled<T>(token);
-        var call = SingleOperation<T>.Rent(Dispatcher.Calls, Name, data.Kind, settings.ForPrimary, reader, state, token, recipient);
+        var call = SingleOperation<T>.Rent(
+            Dispatcher.Calls, Name, data.Kind, settings.ForPrimary, reader, state, token, recipient, GridSpans.CommandOf(data));
         if (keys is not null)
             call.Keys = keys;
         ValueTask<T> task = call.Task;

@@ -82,9 +82,16 @@ internal abstract class PendingOperation
     /// <summary>Completes the caller's task. The completing thread must not use this object afterwards.</summary>
     public abstract void Signal();
 
-    /// <summary>Initializes the call and registers for cancellation.</summary>
+    /// <summary>Initializes the call and registers for cancellation. Its span is named after the command, or else the kind.</summary>
     public void Begin(
-        ClientCalls calls, string keyspace, OperationKind kind, in CallSettings settings, object? state, CancellationToken token, int count = 1)
+        ClientCalls calls,
+        string keyspace,
+        OperationKind kind,
+        in CallSettings settings,
+        object? state,
+        CancellationToken token,
+        int count = 1,
+        string? command = null)
     {
         _calls = calls;
         _phase = Pending;
@@ -96,7 +103,7 @@ internal abstract class PendingOperation
         State = state;
         _began = calls.Meter.Now();
         IsOfManyKeys = count > 1 && kind is not (OperationKind.Clear or OperationKind.Scan or OperationKind.Statistics);
-        Span = GridSpans.StartCall(keyspace, calls.Meter.NameOf(kind, IsOfManyKeys), count);
+        Span = GridSpans.StartCall(keyspace, command ?? calls.Meter.NameOf(kind, IsOfManyKeys), count);
         if (!token.CanBeCanceled)
             return;
         _token = token;
@@ -126,7 +133,12 @@ internal abstract class PendingOperation
     {
         if (Span is null)
             return;
-        GridSpans.Stop(Span, error is null ? null : ClientMeter.ErrorTypeOf(error));
+
+        // Waits, watches and queries cancel the reads that they no longer need.
+        if (error is OperationCanceledException && !IsWrite)
+            GridSpans.StopWithOutcome(Span, ClientMeter.ErrorTypeOf(error));
+        else
+            GridSpans.Stop(Span, error is null ? null : ClientMeter.ErrorTypeOf(error));
         Span = null;
     }
 

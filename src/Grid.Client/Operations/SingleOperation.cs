@@ -45,7 +45,8 @@ internal sealed class SingleOperation<T> : PendingOperation, IValueTaskSource<T>
         ResultReader<T> reader,
         object? state,
         CancellationToken token,
-        IRecipient? recipient = null)
+        IRecipient? recipient = null,
+        string? command = null)
     {
         Stack<SingleOperation<T>> local = _local ??= new(LocalMax);
         if (!local.TryPop(out SingleOperation<T>? operation) && !Shared.TryDequeue(out operation))
@@ -53,7 +54,7 @@ internal sealed class SingleOperation<T> : PendingOperation, IValueTaskSource<T>
         operation._reader = reader;
         if (recipient is not null)
             operation._recipient = recipient;
-        operation.Begin(calls, keyspace, kind, settings, state, token);
+        operation.Begin(calls, keyspace, kind, settings, state, token, command: command);
         return operation;
     }
 

@@ -74,10 +74,10 @@ internal sealed class Attempt : IReplyReceiver
     public void OnFault(Exception fault, bool wasSent) => _pipeline.OnFault(this, fault, wasSent);
 
     /// <summary>Ends the span and clears all references.</summary>
-    /// <param name="error">The span's error type, or null on success.</param>
-    public void Clear(string? error)
+    /// <param name="outcome">The reason why the attempt had no results, or null on success.</param>
+    public void Clear(string? outcome)
     {
-        GridSpans.Stop(Span, error);
+        GridSpans.StopWithOutcome(Span, outcome);
         _pipeline = null!;
         Span = null;
         Batch = null!;

@@ -61,7 +61,7 @@ internal sealed class DirectQuery
             return silos;
         OperationDispatcher dispatcher = _calls.Dispatcher;
         ManyOperation<SiloResult?> call = new(silos.Length, ReadResult);
-        call.Begin(dispatcher.Calls, _calls.Name, OperationKind.ReadCommand, settings.ForPrimary, null, token);
+        call.Begin(dispatcher.Calls, _calls.Name, OperationKind.ReadCommand, settings.ForPrimary, null, token, command: "GRID.QUERY");
         Task<SiloResult?[]> replies = call.UnwrapAsync().AsTask();
         for (int i = 0; i < silos.Length; i++)
         {

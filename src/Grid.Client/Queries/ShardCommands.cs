@@ -2,6 +2,7 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Operations;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Queries;
 
@@ -13,9 +14,11 @@ internal static class ShardCommands
     {
         if (token.IsCancellationRequested)
             return ValueTask.FromCanceled<T>(token);
-        SingleOperation<T> call = SingleOperation<T>.Rent(calls.Dispatcher.Calls, calls.Name, OperationKind.ReadCommand, settings.ForPrimary, reader, null, token);
+        Operation read = new() { Kind = OperationKind.ReadCommand, Value = command, Scope = OperationScope.Keyspace };
+        SingleOperation<T> call = SingleOperation<T>.Rent(
+            calls.Dispatcher.Calls, calls.Name, read.Kind, settings.ForPrimary, reader, null, token, command: GridSpans.CommandOf(read));
         ValueTask<T> task = call.Task;
-        calls.Dispatcher.StartOn(shard, call, new Operation { Kind = OperationKind.ReadCommand, Value = command, Scope = OperationScope.Keyspace });
+        calls.Dispatcher.StartOn(shard, call, read);
         return task;
     }
 
@@ -26,8 +29,9 @@ internal static class ShardCommands
         if (token.IsCancellationRequested)
             return ValueTask.FromCanceled<T[]>(token);
         ManyOperation<T> call = new(Math.Max(1, calls.Dispatcher.ShardCount), reader);
-        call.Begin(calls.Dispatcher.Calls, calls.Name, OperationKind.ReadCommand, settings.ForPrimary, null, token);
-        calls.Dispatcher.StartOnAll(call, new Operation { Kind = OperationKind.ReadCommand, Value = command, Scope = OperationScope.Keyspace });
+        Operation read = new() { Kind = OperationKind.ReadCommand, Value = command, Scope = OperationScope.Keyspace };
+        call.Begin(calls.Dispatcher.Calls, calls.Name, read.Kind, settings.ForPrimary, null, token, command: GridSpans.CommandOf(read));
+        calls.Dispatcher.StartOnAll(call, read);
         return call.UnwrapAsync();
     }
 

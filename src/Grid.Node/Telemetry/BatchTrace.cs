@@ -66,8 +66,8 @@ internal sealed class BatchTrace
     /// <summary>Ends the spans when the reply is sent.</summary>
     public void End(BatchStatus status)
     {
-        string? error = status == BatchStatus.Ok ? null : GridAttributes.NameOf(status);
-        GridSpans.Stop(Interlocked.Exchange(ref _shard, null), error);
-        GridSpans.Stop(Interlocked.Exchange(ref _front, null), error);
+        string? outcome = status == BatchStatus.Ok ? null : GridAttributes.NameOf(status);
+        GridSpans.StopWithOutcome(Interlocked.Exchange(ref _shard, null), outcome);
+        GridSpans.StopWithOutcome(Interlocked.Exchange(ref _front, null), outcome);
     }
 }

@@ -129,7 +129,12 @@ internal sealed class TransactionRun
 
         (RespRequest request, int level) = batch.Encode(_session.Server.FormatLevel);
         level = _steps.Select(static step => step.IsAtShard ? step.Command.Spec!.FormatLevel : 0).Append(level).Max();
-        ShardCall call = new(_session, keyspace, _session.Server.Data.ShardOf(keyspace, key), key, isWrite) { IsBarrier = true, FormatLevel = level };
+        ShardCall call = new(_session, keyspace, _session.Server.Data.ShardOf(keyspace, key), key, isWrite)
+        {
+            Command = "EXEC",
+            IsBarrier = true,
+            FormatLevel = level,
+        };
         return ShardCommands.CallAsync(_session, call, key, request);
     }
 

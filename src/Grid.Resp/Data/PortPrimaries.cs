@@ -6,7 +6,6 @@ using Grid.Node.Telemetry;
 using Grid.Replication.Time;
 using Grid.Resp.Sessions;
 using Grid.Silo.Telemetry;
-using Grid.Transport.Telemetry;
 
 namespace Grid.Resp.Data;
 
@@ -43,9 +42,8 @@ internal sealed class PortPrimaries(
         }
     }
 
-    /// <summary>Spans belong to batches, so a silo with tracing executes no command directly.</summary>
     public bool CanExecute(int shard, bool isWrite) =>
-        shards.Find(shard) is { } host && (!isWrite || (!isPersisted && host.Primary.CommitsAlone)) && !GridSpans.Source.HasListeners();
+        shards.Find(shard) is { } host && (!isWrite || (!isPersisted && host.Primary.CommitsAlone));
 
     public int Execute(DirectWindow window, RespWriter replies)
     {

@@ -10,6 +10,7 @@ using Grid.Client.Routing;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Resp.Data;
 
@@ -80,7 +81,8 @@ internal sealed class RespCalls(
         // A script must have time to finish, or to report that it could not.
         int timeoutMs = call.IsBarrier ? (int)Math.Min((long)_call.TimeoutMs + maxScriptMs(), int.MaxValue) : _call.TimeoutMs;
         CallSettings settings = _call with { FormatLevel = call.FormatLevel, TimeoutMs = timeoutMs };
-        pending.Begin(dispatcher.Calls, call.Keyspace, operation.Kind, settings, null, CancellationToken.None);
+        string? command = call.Command.Length > 0 ? call.Command : GridSpans.CommandOf(operation);
+        pending.Begin(dispatcher.Calls, call.Keyspace, operation.Kind, settings, null, CancellationToken.None, command: command);
         if (!CallMemoryPool.OfProcess.HasRoomFor(RequestCopies * (long)operation.Value.Length))
         {
             pending.Fail(0, new GridOverloadedException("The silo has no memory left for a command of this size. Nothing was changed."));

@@ -2,6 +2,7 @@ using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
 using Grid.Storage;
+using Grid.Transport.Telemetry;
 
 namespace Grid.Resp.Sessions;
 
@@ -147,8 +148,11 @@ internal sealed class DirectCommands(RespSession session)
         _window = null;
         try
         {
+            DateTime? tracedFrom = GridSpans.Source.HasListeners() ? session.Server.Time.GetUtcNow().UtcDateTime : null;
             int executed = session.Server.Local.Execute(window, new RespWriter(window.Replies, session.State.IsResp3));
             Count(window.Commands[..executed], window.Replies.Span);
+            if (tracedFrom is { } began)
+                Trace(window, executed, began);
             Deliver(window, executed);
         }
         catch (OutOfMemoryException)
@@ -186,6 +190,20 @@ internal sealed class DirectCommands(RespSession session)
     {
         if (!replies.IsEmpty)
             session.Replies.Append(replies);
+    }
+
+    /// <summary>Records a span, with the duration of the window, for each sampled command that was answered. Calls have their own.</summary>
+    private void Trace(DirectWindow window, int executed, DateTime began)
+    {
+        DateTime ended = session.Server.Time.GetUtcNow().UtcDateTime;
+        foreach (ref readonly DirectCommand command in window.Commands[..executed])
+        {
+            string name = session.Server.Commands.Indexed[command.Index].Name;
+            if (command.IsCall || GridSpans.StartCall(window.Keyspace, name, count: 1) is not { } span)
+                continue;
+            span.SetStartTime(began).SetEndTime(ended).SetTag(GridAttributes.Shard, command.Shard);
+            GridSpans.Stop(span, RespErrors.IsIndeterminate(window.Replies.Span[command.ReplyStart..]) ? "indeterminate" : null);
+        }
     }
 
     /// <summary>Updates the statistics, once for each run of equal commands. Calls update them when they complete.</summary>

@@ -140,7 +140,7 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
             foreach (Member member in members)
                 batch.Add(line.Name.Keyspace).Add(0).Add(member.Arguments);
         });
-        data.Send(new GroupCall(this, line, members) { IsBarrier = true }, new Operation
+        data.Send(new GroupCall(this, line, members) { Command = members[0].Call.Command, IsBarrier = true }, new Operation
         {
             Kind = OperationKind.WriteCommand,
             Flags = line.Name.IsResp3 ? OperationFlags.None : OperationFlags.Resp2,

@@ -16,6 +16,7 @@ internal sealed class TrackedScriptCall : ShardCall
     private TrackedScriptCall(ShardCall call, ReadOnlySpan<byte> key)
         : base(call.Session, call.Keyspace, call.Shard, key, call.IsWrite)
     {
+        Command = call.Command;
         _call = call;
         _tracker = call.Session.State.Tracker;
         _began = call.Session.Server.Tracking.BeginScript();

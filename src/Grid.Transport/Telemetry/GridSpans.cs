@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Text;
+using Grid.Formats.Binary;
 using Grid.Formats.Operations;
 
 namespace Grid.Transport.Telemetry;
@@ -35,6 +37,10 @@ public static class GridSpans
         Activity.Current = caller;
         return span;
     }
+
+    /// <summary>Returns the name of an operation's command for its span, or null if it is no command or there is no listener.</summary>
+    public static string? CommandOf(in Operation operation) =>
+        operation.IsCommand && Source.HasListeners() ? Encoding.ASCII.GetString(new SpanReader(operation.Value).ReadBytes()) : null;
 
     /// <summary>Starts the span of an interactive transaction, and makes it the parent of the calls of the current async method.</summary>
     public static Activity? StartTransaction()
@@ -94,6 +100,11 @@ public static class GridSpans
         span.Stop();
         Activity.Current = current;
     }
+
+    /// <summary>Ends the span of a step that its caller retries or has canceled. Only the caller's own span can report an error.</summary>
+    /// <param name="span">The span, or null to do nothing.</param>
+    /// <param name="outcome">The reason why the step had no result, or null if it had one.</param>
+    public static void StopWithOutcome(Activity? span, string? outcome) => Stop(span?.SetTag(GridAttributes.Outcome, outcome));
 
     /// <summary>Converts a span's context to its wire format.</summary>
     public static TraceContext ToWire(Activity span)

@@ -236,7 +236,7 @@ public sealed class TransactionTests : InProcessTest
         Activity transaction = Assert.Single(spans, span => span.ParentSpanId == caller.SpanId);
         Assert.Equal(("transaction", 1), (transaction.DisplayName, transaction.GetTagItem("grid.transaction.attempts")));
         Assert.Equal(
-            ["get numbers", "write_command numbers"],
+            ["get numbers", "GRID.BATCH numbers"],
             spans.Where(span => span.ParentSpanId == transaction.SpanId).Select(static span => span.DisplayName));
         Assert.Same(caller, Activity.Current);
     }

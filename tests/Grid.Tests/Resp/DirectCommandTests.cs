@@ -11,12 +11,14 @@ using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Silo;
+using Grid.Tests.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace Grid.Tests.Resp;
 
 /// <summary>Tests which commands the port executes on real shard hosts without a call. The shard of d has a replica.</summary>
+[Collection(Exclusive.Name)]
 public sealed class DirectCommandTests : IDisposable
 {
     private const int Shards = 4;
@@ -43,6 +45,18 @@ public sealed class DirectCommandTests : IDisposable
         _rig.Dispose();
         Array.ForEach(_hosts, static host => host.Dispose());
         _services.Dispose();
+    }
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(true, "SET default,GET default,GET default,HSET default")]
+    public void A_trace_listener_keeps_commands_direct_and_gets_the_spans_that_it_samples(bool isSampled, string expected)
+    {
+        using RecordedTrace trace = new(isSampled);
+        _client.Send("SET a 1", "GET a", "GET b", "hset c f v");
+        Assert.Empty(_rig.InFlight);
+        Assert.Equal("+OK $1 1 $-1 :1", _client.Read());
+        Assert.Equal(expected, string.Join(',', trace.Spans.Select(static span => span.DisplayName)));
     }
 
     [Fact]
