@@ -3,7 +3,8 @@ using Aspire.Hosting.ApplicationModel;
 namespace Grid.Aspire.Hosting;
 
 /// <summary>The ports of a grid for Redis clients. A service references it in place of a Redis resource.</summary>
-public sealed class GridRespResource : Resource, IResourceWithConnectionString, IResourceWithParent<GridResource>
+/// <remarks>It has no state of its own, so <c>WaitFor</c> waits for the grid.</remarks>
+public sealed class GridRespResource : Resource, IResourceWithConnectionString, IResourceWithParent<GridResource>, IResourceWithoutLifetime
 {
     private readonly EndpointReference _endpoint;
 

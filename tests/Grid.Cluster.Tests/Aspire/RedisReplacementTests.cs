@@ -31,6 +31,18 @@ public sealed class RedisReplacementTests
         Assert.Equal("redis://translated:7000", variables["CACHE_URI"]);
     }
 
+    /// <summary>Aspire passes on only the state of a container to its children, so a wait for the child itself would never end.</summary>
+    [Fact]
+    public void A_service_that_waits_for_the_port_waits_only_for_the_grid()
+    {
+        IResourceBuilder<GridRespResource> cache = _builder.AddGrid("grid").AddRespPort("cache");
+        ExecutableResource service = _builder.AddExecutable("service", "service", ".").WaitFor(cache).Resource;
+        Assert.Equal(["grid"], service.Annotations.OfType<WaitAnnotation>()
+            .Where(static wait => wait.Resource is not IResourceWithoutLifetime)
+            .Select(static wait => wait.Resource.Name)
+            .Distinct());
+    }
+
     /// <summary>The silos use the socket code of Windows and macOS, where most app hosts run.</summary>
     [Fact]
     public async Task A_client_is_healthy_after_its_silo_has_stopped()
