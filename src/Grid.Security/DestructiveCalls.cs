@@ -32,10 +32,24 @@ internal static class DestructiveCalls
                 $"promote link '{Argument(0)}'{(Argument(1) is PromoteRequest { Force: true } ? " by force" : "")}",
             nameof(IFollowGrain.StopLinkAsync) => $"stop link '{Argument(0)}'",
             nameof(IRegionGrain.FenceAsync) => "hand over keyspaces to another cluster",
-            nameof(IBulkWriteGrain.AnnounceBulkWriteAsync) => Argument(0) is BulkWrite.Restore ? "restore a backup" : "import a file",
+            nameof(IBulkWriteGrain.AnnounceBulkWriteAsync) => DescribeAnnounced(Argument(0)),
             _ => null,
         };
 
         object? Argument(int index) => call.Request.GetArgument(index);
     }
+
+    private static string DescribeAnnounced(object? kind) => kind switch
+    {
+        BulkWrite.Import => "import a file",
+        BulkWrite.Restore => "restore a backup",
+        BulkWrite.SkipEvent => "skip an event of a subscription",
+        BulkWrite.RewindSubscription => "rewind a subscription",
+        BulkWrite.RemoveSubscription => "remove a subscription",
+        BulkWrite.RetireGrainType => "remove the subscriptions of a grain type",
+        BulkWrite.CancelJob => "cancel a job",
+        BulkWrite.RemoveRecurringJob => "delete a recurring job",
+        BulkWrite.PauseQueue => "pause a work queue",
+        _ => "run a command of a newer version",
+    };
 }

@@ -71,6 +71,13 @@ internal static class ChangingCommands
     {
         "import" => BulkWrite.Import,
         "restore" => BulkWrite.Restore,
+        "queue skip" => BulkWrite.SkipEvent,
+        "queue rewind" => BulkWrite.RewindSubscription,
+        "queue unsubscribe" => BulkWrite.RemoveSubscription,
+        "queue retire" => BulkWrite.RetireGrainType,
+        "queue cancel" => BulkWrite.CancelJob,
+        "queue unschedule" => BulkWrite.RemoveRecurringJob,
+        "queue pause" => BulkWrite.PauseQueue,
         _ => null,
     };
 

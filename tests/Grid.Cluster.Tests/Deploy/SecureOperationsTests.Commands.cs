@@ -86,6 +86,17 @@ public sealed partial class SecureOperationsTests
             new("queue dead-letters mail") { Prints = "undeliverable" },
             new("queue discard mail --all") { Audits = "discard or replay dead letters of keyspace 'grid-queue:mail'" },
             new("queue replay post --all") { Prints = "Replayed 1" },
+            new("queue pause post") { Audits = "pause a work queue" },
+            new("queue jobs post") { Prints = "Ready" },
+            new("queue cancel post order-1") { Audits = "cancel a job" },
+            new("queue schedules post") { Prints = "@daily" },
+            new("queue unschedule post report") { Audits = "delete a recurring job" },
+            new("queue resume post"),
+            new("queue subscriptions scans") { Prints = "scans/p1" },
+            new($"queue skip scans {StuckSubscription.Id}") { Audits = "skip an event of a subscription" },
+            new($"queue rewind scans {StuckSubscription.Id} --to 2020-01-01") { Audits = "rewind a subscription" },
+            new($"queue unsubscribe scans {StuckSubscription.Id}") { Audits = "remove a subscription" },
+            new("queue retire scans deleted") { Audits = "remove the subscriptions of a grain type" },
         ],
 
         // Only an application can register a store, so these commands end after they have asked the cluster for its stores.
@@ -137,6 +148,10 @@ public sealed partial class SecureOperationsTests
         {
             await QueueOperationsTests.AddDeadLettersAsync(Secure.Admin.Grid.GetWorkQueue<string>("mail"), "undeliverable");
             await QueueOperationsTests.AddDeadLettersAsync(Secure.Admin.Grid.GetWorkQueue<string>("post"), "late");
+            WorkQueue<string> post = Secure.Admin.Grid.GetWorkQueue<string>("post");
+            await post.TryEnqueueAsync("order-1", "parcel", cancellationToken: Token);
+            await post.SetRecurringJobAsync("report", "daily", new JobSchedule("@daily"), Token);
+            await StuckSubscription.StoreAsync(Secure.Admin.Grid, "scans", "Failed.");
         }
 
         await Assert.AllAsync(Scripts[script], async step =>

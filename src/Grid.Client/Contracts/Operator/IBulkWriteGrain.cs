@@ -1,10 +1,17 @@
 namespace Grid.Client.Contracts.Operator;
 
-/// <summary>A command that can overwrite many entries with ordinary writes.</summary>
+/// <summary>A command that can overwrite many entries, or discard or hold back queued work, with ordinary writes.</summary>
 internal enum BulkWrite
 {
     Import,
     Restore,
+    SkipEvent,
+    RewindSubscription,
+    RemoveSubscription,
+    RetireGrainType,
+    CancelJob,
+    RemoveRecurringJob,
+    PauseQueue,
 }
 
 /// <summary>Records bulk writes in the audit log. The grain key is 0. Silos before version 0.5.0 lack this interface.</summary>
