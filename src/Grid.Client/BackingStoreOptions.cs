@@ -6,7 +6,7 @@ public enum BackingStoreMode
     /// <summary>A write is acknowledged like any other, and stored later.</summary>
     WriteBehind = 0,
 
-    /// <summary>A write takes effect and is acknowledged only after it is stored. If storing fails, the write has no effect.</summary>
+    /// <summary>A write takes effect and is acknowledged only after it is stored. If the database rejects it, it has no effect.</summary>
     WriteThrough = 1,
 
     /// <summary>Writes and deletes change only the entries in memory, and are never stored.</summary>
@@ -37,6 +37,12 @@ public sealed class BackingStoreOptions
     /// is 8.
     /// </summary>
     public int MaxConcurrency { get; set; } = 8;
+
+    /// <summary>
+    /// Gets or sets how many connections all Entity Framework Core stores of a silo use at a time for one connection string, from 1 to
+    /// 1,024. The default is 16, and the lowest value among those stores applies. A running preload uses one more.
+    /// </summary>
+    public int MaxConnections { get; set; } = 16;
 
     /// <summary>
     /// Gets or sets the number of unsaved keys at which a shard accepts no writes to further keys. The default is 10,000. Such a write
@@ -84,6 +90,7 @@ public sealed class BackingStoreOptions
         { WriteDelay.TotalHours: < 0 or > 1 } => $"{nameof(WriteDelay)} must be 0 to 1 hour",
         { MaxBatchSize: < 1 or > 100_000 } => $"{nameof(MaxBatchSize)} must be 1 to 100,000",
         { MaxConcurrency: < 1 or > 1024 } => $"{nameof(MaxConcurrency)} must be 1 to 1,024",
+        { MaxConnections: < 1 or > 1024 } => $"{nameof(MaxConnections)} must be 1 to 1,024",
         { MaxUnsavedEntriesPerShard: < 1 } => $"{nameof(MaxUnsavedEntriesPerShard)} must be 1 or more",
         { Timeout.TotalMilliseconds: < 1 or > 600_000 } => $"{nameof(Timeout)} must be 1 ms to 10 minutes",
         { AbsenceTimeToLive.TotalMilliseconds: < 250 or > 86_400_000 } => $"{nameof(AbsenceTimeToLive)} must be 250 ms to 1 day",

@@ -1,110 +1,159 @@
 using System.Data;
+using System.Runtime.CompilerServices;
 using Grid.Client;
+using Grid.EntityFrameworkCore.Databases;
+using Grid.EntityFrameworkCore.Mapping;
+using Grid.EntityFrameworkCore.Values;
+using Grid.EntityFrameworkCore.Writing;
+using Grid.Formats.Operations;
+using Grid.Node.Stores;
+using Grid.Replication.Stores;
+using Grid.Silo.Stores;
 using Microsoft.EntityFrameworkCore;
-using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.EntityFrameworkCore;
 
-/// <summary>The backing store of one call, which has the context to itself.</summary>
-internal sealed class EntityStore<TKey, TEntity>(
-    DbContext context, EntityTable<TKey, TEntity> table, Func<IQueryable<TEntity>, IQueryable<TEntity>>? preload)
-    : IBackingStore<TKey, TEntity>
+/// <summary>The tracking store of one keyspace. Each call has a context to itself. Thread-safe.</summary>
+internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     where TKey : notnull
     where TEntity : class
 {
-    /// <summary>Whether an attempt has sent its commit, which may have succeeded although the attempt failed.</summary>
-    private bool _mayHaveCommitted;
+    private readonly EntityRegistration<TKey, TEntity> _registration;
+    private readonly ContextSource _contexts;
+    private readonly EntityCatalog _catalog;
+    private readonly StoreControl _control;
+    private readonly EntityTable<TKey, TEntity> _table;
+    private readonly EntityCodec<TKey, TEntity> _codec;
+    private readonly RowWriter<TKey, TEntity> _rows;
+    private readonly SqlDialect _dialect;
+    private readonly string _database;
 
-    /// <summary>Translates the queries without running them. This finds errors early, and keeps compilation out of the first load.</summary>
-    public void Prepare()
+    /// <exception cref="InvalidOperationException">The model is not supported.</exception>
+    public EntityStore(
+        EntityRegistration<TKey, TEntity> registration, DbContext sample, ContextSource contexts, EntityCatalog catalog,
+        Func<IGridSerializer> serializer, StoreControl control)
     {
-        _ = table.WithKeys(context, []).AsNoTracking().ToQueryString();
-        if (preload is not null)
-            _ = PreloadKeys().ToQueryString();
+        _registration = registration;
+        _contexts = contexts;
+        _catalog = catalog;
+        _control = control;
+        _table = new EntityTable<TKey, TEntity>(sample, registration.Keyspace, registration.Options.Mode);
+        _codec = new EntityCodec<TKey, TEntity>(_table.Key, serializer);
+        _dialect = new SqlDialect(sample);
+        _rows = new RowWriter<TKey, TEntity>(_table, _codec, _dialect, SaveHooks.AreSynchronous(sample));
+        _database = sample.Database.GetConnectionString() ?? "";
+        Rules = new EntityRules<TKey, TEntity>(_table, _codec);
+        EntityKeyspace keyspace = new(registration.Keyspace, _database, _table.Type, registration.Options.Mode, _codec.WriteKey);
+        catalog.Add(keyspace, _dialect, registration.Options);
     }
 
-    public async Task<IReadOnlyDictionary<TKey, TEntity>> LoadAsync(IReadOnlyList<TKey> keys, CancellationToken cancellationToken)
+    public IRowRules Rules { get; }
+
+    private FenceTable Fences =>
+        field ??= new FenceTable(_table.Type.Model.FindEntityType(typeof(GridFence))!, _dialect, _registration.Keyspace);
+
+    public async Task<LoadedRow[]> LoadAsync(byte[][] keys, CancellationToken cancellation)
     {
         try
         {
-            return await table.WithKeys(context, keys).AsNoTracking().ToDictionaryAsync(table.KeyOf, cancellationToken);
+            return await _catalog.LimitOf(_database)
+                .ReadAsync(() => UseContextAsync(context => LoadAsync(context, keys, cancellation)), cancellation);
         }
-        catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+        catch (Exception failure) when (!cancellation.IsCancellationRequested)
         {
-            string message = $"Failed to load {typeof(TEntity).Name}: {DatabaseErrors.Describe(failure)}";
-            throw DatabaseErrors.IsCausedByData(failure)
-                ? new BackingStoreRejectedException(message, failure)
-                : new DataException(message, failure);
+            throw new DataException($"Failed to load {typeof(TEntity).Name}: {DatabaseErrors.Describe(failure)}", failure);
         }
     }
 
-    public async Task StoreAsync(BackingStoreBatch<TKey, TEntity> batch, CancellationToken cancellationToken)
+    /// <remarks>If the affected entries cannot be evicted, the outcome counts as unknown, so that the seal evicts them.</remarks>
+    public async Task<SaveResult[]> SaveAsync(StoreBatch[] batches, CancellationToken cancellation)
     {
-        foreach ((TKey key, TEntity value) in batch.Writes)
-            table.Check(key, value);
-        if (table.WriteLock is not null)
-            await table.WriteLock.WaitAsync(cancellationToken);
-        try
+        AffectedRows affected = new(_catalog.Keyspaces, _control);
+        SaveResult[] results = await _catalog.LimitOf(_database).WriteAsync(() => UseContextAsync(RunAsync), cancellation);
+        if (Array.Exists(results, static result => result.Outcome is SaveOutcome.Stored or SaveOutcome.Unknown or SaveOutcome.Failed))
+            await affected.EvictAsync(cancellation);
+        return results;
+
+        async Task<SaveResult[]> RunAsync(DbContext context)
         {
-            _mayHaveCommitted = false;
-            await context.Database.CreateExecutionStrategy().ExecuteAsync(batch, AttemptAsync, cancellationToken);
+            if (batches is [{ IsSeal: true } seal])
+                return [await SealAsync(context, seal, affected, cancellation)];
+            BatchTransaction transaction = new(context, _dialect, Fences, _registration.Options.Timeout, async changes =>
+            {
+                await _rows.WriteAsync(context, changes, affected, cancellation);
+
+                // Triggers and the precision of columns can change values without EF Core's knowledge.
+                return await _rows.ReadAsync(context, changes.Select(static change => change.Key), cancellation);
+            });
+            return await transaction.RunAsync(batches, typeof(TEntity).Name, cancellation);
         }
-        catch (Exception failure) when (NeedsDescription(failure) && !cancellationToken.IsCancellationRequested)
-        {
-            throw new DataException($"Failed to store {typeof(TEntity).Name}: {DatabaseErrors.Describe(failure)}", failure);
-        }
-        finally
-        {
-            table.WriteLock?.Release();
-        }
+    }
+
+    /// <remarks>The database can have constraints that the model lacks, so all of its keyspaces count as related.</remarks>
+    public async Task<long> AwaitAsync(BarrierKind kind, CancellationToken cancellation)
+    {
+        HashSet<IEntityType> dependents = _table.Type.Dependents();
+        IEnumerable<string> names =
+            from keyspace in _catalog.Keyspaces
+            where keyspace.Mode == BackingStoreMode.WriteBehind
+            where dependents.Any(keyspace.Type.SharesTableWith) || (kind != BarrierKind.Dependents && keyspace.Database == _database)
+            select keyspace.Name;
+        if (kind == BarrierKind.Attempts)
+            return (await Task.WhenAll(names.Select(name => _control.AttemptAsync(name, cancellation)))).Sum();
+        await Task.WhenAll(names.Select(name => _control.FlushAsync(name, cancellation)));
+        return 0;
     }
 
     /// <remarks>With a retrying execution strategy, EF Core reads all keys before it returns the first.</remarks>
-    public IAsyncEnumerable<TKey> GetPreloadKeysAsync(CancellationToken cancellationToken) => PreloadKeys().AsAsyncEnumerable();
-
-    private static bool NeedsDescription(Exception failure) => failure is not (BackingStoreFencedException or BackingStoreRejectedException);
-
-    private IQueryable<TKey> PreloadKeys() => table.KeysOf(preload is null ? context.Set<TEntity>() : preload(context.Set<TEntity>()));
-
-    /// <summary>Runs the transaction once. The execution strategy repeats it after a transient failure, even one of the commit.</summary>
-    private async Task AttemptAsync(BackingStoreBatch<TKey, TEntity> batch, CancellationToken cancellationToken)
+    public async IAsyncEnumerable<byte[]> GetPreloadKeysAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        context.ChangeTracker.Clear();
-        await using IDbContextTransaction transaction = await context.Database.BeginTransactionAsync(cancellationToken);
-        if (await FenceTable.AdvanceAsync(context, batch.Fence, table.Timeout, cancellationToken) is { } stored)
-        {
-            if (!_mayHaveCommitted)
-                throw new BackingStoreFencedException(stored.Epoch);
-            if (stored.Epoch == batch.Fence.Epoch && stored.Batch == batch.Fence.Batch)
-                return;
-            throw new DataException("The response to a commit was lost, and a later batch has been stored since.");
-        }
-
-        // The earlier attempts held the fence's lock, and the fence has not moved, so they were rolled back.
-        _mayHaveCommitted = false;
-        try
-        {
-            await WriteAsync(batch, cancellationToken);
-            _mayHaveCommitted = true;
-            await transaction.CommitAsync(cancellationToken);
-        }
-        catch (Exception failure) when (_mayHaveCommitted ? DatabaseErrors.IsRefusal(failure) : DatabaseErrors.IsCausedByData(failure))
-        {
-            throw new BackingStoreRejectedException($"Cannot store {typeof(TEntity).Name}: {DatabaseErrors.Describe(failure)}", failure);
-        }
+        await using AsyncServiceScope scope = _contexts.CreateScope();
+        IQueryable<object?[]> keys = _registration.PreloadKeys(_contexts.Resolve(scope), _table);
+        await foreach (object?[] key in keys.AsAsyncEnumerable().WithCancellation(cancellation))
+            yield return _codec.WriteKey(key);
     }
 
-    private async Task WriteAsync(BackingStoreBatch<TKey, TEntity> batch, CancellationToken cancellationToken)
+    private async Task<T> UseContextAsync<T>(Func<DbContext, Task<T>> use)
     {
-        if (table.Upsert is not { } upsert)
+        await using AsyncServiceScope scope = _contexts.CreateScope();
+        return await use(_contexts.Resolve(scope));
+    }
+
+    /// <summary>A failure that a row has caused splits the keys, so that the others are loaded.</summary>
+    private async Task<LoadedRow[]> LoadAsync(DbContext context, byte[][] keys, CancellationToken cancellation)
+    {
+        // A connection that cannot be opened is an outage, whatever the exception.
+        await context.Database.OpenConnectionAsync(cancellation);
+        try
         {
-            await TrackingWriter.WriteAsync(context, table, batch, cancellationToken);
-            return;
+            return Array.ConvertAll(await _rows.ReadAsync(context, keys, cancellation), static row => new LoadedRow(row));
+        }
+        catch (Exception failure) when (DatabaseErrors.Classify(failure) == SaveOutcome.Rejected)
+        {
+            if (keys.Length == 1)
+                return [new LoadedRow(null, DatabaseErrors.Describe(failure))];
+        }
+        finally
+        {
+            await context.Database.CloseConnectionAsync();
         }
 
-        // Delete first, so that a written row can take over a unique value of a deleted one.
-        if (batch.Deletes.Count > 0)
-            await table.WithKeys(context, batch.Deletes).ExecuteDeleteAsync(cancellationToken);
-        await upsert.WriteAsync(context, batch.Writes.Select(static write => write.Value), cancellationToken);
+        int half = keys.Length / 2;
+        return [.. await LoadAsync(context, keys[..half], cancellation), .. await LoadAsync(context, keys[half..], cancellation)];
+    }
+
+    private async Task<SaveResult> SealAsync(DbContext context, StoreBatch batch, AffectedRows affected, CancellationToken cancellation)
+    {
+        SaveResult result = await Fences.SealAsync(context, batch, cancellation);
+
+        // The rows that a committed delete has cascaded to can no longer be found.
+        if (Rules.DeletesCascade && batch.Changes.Exists(static change => change.Value is null))
+            affected.AddAll(_table.Type.Dependents());
+        if (result.Outcome != SaveOutcome.Stored)
+            return result;
+        LoadedRow[] rows = await LoadAsync(context, [.. batch.Changes.Select(static change => change.Key)], cancellation);
+        return result with { Rows = Array.ConvertAll(rows, static row => row.Value) };
     }
 }

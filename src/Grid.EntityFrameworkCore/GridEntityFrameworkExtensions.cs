@@ -1,7 +1,9 @@
 using Grid.Client;
-using Grid.Silo;
+using Grid.Client.Serialization;
+using Grid.EntityFrameworkCore.Values;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 
 namespace Grid.EntityFrameworkCore;
@@ -15,7 +17,7 @@ public static class GridEntityFrameworkExtensions
     /// start with an <see cref="InvalidOperationException"/> if the model is not supported. It starts even if the database is down.
     /// </remarks>
     /// <typeparam name="TContext">The context, which must be a service. Each load and each batch resolves it from a new scope.</typeparam>
-    /// <typeparam name="TKey">The type of the entity's primary key, and of the keyspace's keys.</typeparam>
+    /// <typeparam name="TKey">The type of the primary key. For a composite key, it is a tuple or a record of the parts, in order.</typeparam>
     /// <typeparam name="TEntity">The entity type, and the type of the keyspace's values.</typeparam>
     /// <param name="services">The services of the silo's host, or of an in-process grid.</param>
     /// <param name="keyspace">The keyspace's name.</param>
@@ -32,25 +34,32 @@ public static class GridEntityFrameworkExtensions
         where TEntity : class
     {
         ArgumentNullException.ThrowIfNull(services);
-        EntityTable<TKey, TEntity>? table = null;
-        BackingStoreOptions options = new();
-        services.AddGridBackingStore(keyspace, CreateStore, registered =>
-        {
-            configure?.Invoke(registered);
-            if (preload is not null && !registered.Preload)
-                throw new ArgumentException($"Keyspace '{keyspace}' has a preload query, so set Preload to true.", nameof(preload));
-            options = registered;
-        });
-        return services.AddSingleton<IHostedService>(root => new ModelCheck(root, scope => CreateStore(scope).Prepare()));
+        EntityRegistration<TKey, TEntity> registration = new(typeof(TContext), keyspace, configure, preload);
+        if (preload is not null && !registration.Options.Preload)
+            throw new ArgumentException($"Keyspace '{keyspace}' has a preload query, so set Preload to true.", nameof(preload));
+        registration.AddTo(services).TryAddSingleton<EntityCatalog>();
+        services.AddGridEntityClient<TContext, TKey, TEntity>(keyspace);
+        return services.AddSingleton<IHostedService>(root => new ModelCheck(root, registration.Check));
+    }
 
-        EntityStore<TKey, TEntity> CreateStore(IServiceProvider scope)
-        {
-            DbContext context = scope.GetService<TContext>() ?? throw new InvalidOperationException(
-                $"Keyspace '{keyspace}' needs {typeof(TContext).Name} as a service. Call AddDbContext<{typeof(TContext).Name}>().");
-            EntityTable<TKey, TEntity> known =
-                LazyInitializer.EnsureInitialized(ref table, () => new EntityTable<TKey, TEntity>(context, keyspace, options));
-            return new EntityStore<TKey, TEntity>(context, known, preload);
-        }
+    /// <summary>Makes a client outside the silos read and write every mapped member of a keyspace's entities.</summary>
+    /// <remarks>
+    /// That includes private setters, fields and properties with <c>[JsonIgnore]</c>. The client uses only the context's model, and needs no
+    /// connection string. It has no effect on a type with an Orleans codec, or with a custom serializer.
+    /// </remarks>
+    /// <typeparam name="TContext">The context, which must be a service.</typeparam>
+    /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
+    /// <typeparam name="TEntity">The entity type, and the type of the keyspace's values.</typeparam>
+    /// <param name="services">The services of the client's host.</param>
+    /// <param name="keyspace">The keyspace's name.</param>
+    public static IServiceCollection AddGridEntityClient<TContext, TKey, TEntity>(this IServiceCollection services, string keyspace)
+        where TContext : DbContext
+        where TKey : notnull
+        where TEntity : class
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrEmpty(keyspace);
+        return services.AddSingleton<KeyspaceContract>(root => new EntityContract<TContext, TKey, TEntity>(root, keyspace));
     }
 
     /// <summary>Adds the table with which the database refuses the batches of a replaced primary. Add a migration afterwards.</summary>

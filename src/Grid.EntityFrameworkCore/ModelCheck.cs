@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Grid.EntityFrameworkCore;
@@ -6,10 +5,10 @@ namespace Grid.EntityFrameworkCore;
 /// <summary>Checks a store's model before any service starts, so that a silo with an unsupported model never joins the cluster.</summary>
 internal sealed class ModelCheck(IServiceProvider services, Action<IServiceProvider> check) : IHostedLifecycleService
 {
-    public async Task StartingAsync(CancellationToken cancellationToken)
+    public Task StartingAsync(CancellationToken cancellationToken)
     {
-        await using AsyncServiceScope scope = services.CreateAsyncScope();
-        check(scope.ServiceProvider);
+        check(services);
+        return Task.CompletedTask;
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

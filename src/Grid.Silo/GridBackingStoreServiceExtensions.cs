@@ -49,10 +49,7 @@ public static class GridBackingStoreServiceExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(factory);
-        StoreRegistration<TKey, TValue> registration = new(keyspace, factory, configure);
-        if (services.Any(service => !service.IsKeyedService && (service.ImplementationInstance as StoreRegistration)?.Keyspace == keyspace))
-            throw StoreRegistration.Duplicate(keyspace);
-        return services.AddSingleton<StoreRegistration>(registration);
+        return new StoreRegistration<TKey, TValue>(keyspace, factory, configure).AddTo(services);
     }
 
     /// <summary>Puts a database behind a keyspace, like the method for the host's services.</summary>

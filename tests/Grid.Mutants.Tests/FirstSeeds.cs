@@ -95,7 +95,6 @@ internal static class FirstSeeds
         [nameof(Mutant.ShrinksBeforeGrown)] = 6,
         [nameof(Mutant.ShrinksWithoutMajority)] = 2,
         [nameof(Mutant.SilentWhileLoading)] = 2,
-        [nameof(Mutant.SkipsUndo)] = 2,
         [nameof(Mutant.SnapshotsWithoutMembers)] = 23,
         [nameof(Mutant.StampsOwnEpoch)] = 2,
         [nameof(Mutant.SuspendedSilosVote)] = 49,

@@ -1,3 +1,5 @@
+using Grid.Client.Serialization;
+
 namespace Grid.Client.Commands;
 
 /// <summary>One running call of a procedure, which the silo implements on the shard's transaction.</summary>
@@ -11,11 +13,12 @@ internal interface IProcedureCall
 }
 
 /// <summary>Runs the commands of a procedure synchronously on its shard.</summary>
-internal sealed class ShardChannel(IProcedureCall call, string keyspace, IGridSerializer serializer) : CommandChannel(keyspace, serializer)
+internal sealed class ShardChannel(IProcedureCall call, string keyspace, IGridSerializer serializer)
+    : CommandChannel(keyspace, OrleansGridSerializer.ForKeyspace(serializer, keyspace))
 {
     public override DateTimeOffset UtcNow => call.UtcNow;
 
-    public ShardChannel WithKeyspace(string name) => new(call, name, Serializer);
+    public ShardChannel WithKeyspace(string name) => new(call, name, serializer);
 
     public override ValueTask<T> SendAsync<T>(
         CommandEffect effect,

@@ -4,6 +4,7 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Near;
 using Grid.Client.Pipelines;
 using Grid.Client.Security;
+using Grid.Client.Serialization;
 using Grid.Client.Topics;
 using Grid.Client.Transactions;
 using Grid.Formats.Operations;
@@ -32,7 +33,9 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     private IKeyspaceSettingsStore Settings => keyspaces ?? throw new NotSupportedException("This client does not support keyspace settings.");
 
     public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) =>
-        new Keyspace(new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache), options?.Serializer ?? serializer)
+        new Keyspace(
+            new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache),
+            options?.Serializer ?? OrleansGridSerializer.ForKeyspace(serializer, name))
         {
             Indexes = keyspaces,
             Audit = Audit,

@@ -55,6 +55,10 @@ internal static class ResultErrors
                 $"{operation.Kind} on {where} was not executed, because the shard's silo does not have the format level for commands yet. " +
                 "Retry the operation.")
             { Shard = shard, Keyspace = operation.Keyspace },
+            OperationStatus.Indeterminate when result.HasValue => new GridIndeterminateException(
+                $"{operation.Kind} on {where} may have taken effect, because {Encoding.UTF8.GetString(result.Value)}. " +
+                "Flush the keyspace and read the entry before retrying.")
+            { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.Indeterminate => new GridIndeterminateException(
                 $"A write to {where} was applied, but its replication cannot be confirmed, so it may be lost. Read the entry before retrying.")
             { Shard = shard, Keyspace = operation.Keyspace },

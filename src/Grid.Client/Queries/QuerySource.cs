@@ -99,6 +99,7 @@ internal sealed class QuerySource<TKey, TValue> : QuerySource
                 "record without [GenerateSerializer], which is written as JSON, and rewrite the existing entries."),
             SerializedForm<TValue> when _own is null => throw new NotSupportedException(
                 $"Keyspace '{Calls.Name}' has a custom serializer. If it writes JSON, pass its {nameof(JsonSerializerOptions)} to the query."),
+            JsonForm<TValue> form => form.Options,
             _ => JsonSettings.Options,
         };
         StoredType stored = json is null && _own is not null ? _own.Describe(typeof(TValue)) : SystemTextJsonType.Of(typeof(TValue), _json);

@@ -8,16 +8,27 @@ namespace Grid.Client.Serialization;
 
 /// <summary>Encodes types without an Orleans codec as UTF-8 JSON, with camel-case names that are read case-insensitively.</summary>
 /// <remarks>This format is persisted. Every later release must be able to read it, and must produce the same bytes for a key.</remarks>
-internal sealed class JsonForm<T> : Form<T>
+/// <param name="contract">A contract that is known to round-trip, or null for the default one.</param>
+internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
 {
     private static ReadOnlySpan<byte> ByteOrderMark => [0xEF, 0xBB, 0xBF];
 
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
 
-    private JsonTypeInfo<T>? _type;
+    private JsonTypeInfo<T>? _type = contract;
+
+    public JsonForm()
+        : this(contract: null)
+    {
+    }
 
     public static JsonForm<T> Shared { get; } = new();
+
+    /// <summary>Whether values begin with <see cref="JsonSettings.EntityPrefix"/>.</summary>
+    public bool NeedsContract { get; init; }
+
+    public JsonSerializerOptions Options => _type?.Options ?? JsonSettings.Options;
 
     public override void Write(T value, IBufferWriter<byte> destination)
     {
@@ -32,6 +43,8 @@ internal sealed class JsonForm<T> : Form<T>
 
         if (type.Kind == JsonTypeInfoKind.None)
             destination.Write("\n"u8);
+        else if (NeedsContract)
+            destination.Write(JsonSettings.EntityPrefix[..1]);
         Utf8JsonWriter writer = _writer ?? new Utf8JsonWriter(destination, JsonSettings.Writer);
         _writer = null;
         writer.Reset(destination);
@@ -54,7 +67,7 @@ internal sealed class JsonForm<T> : Form<T>
             source = source[ByteOrderMark.Length..];
         try
         {
-            return JsonSerializer.Deserialize(source, _type ?? (JsonTypeInfo<T>)JsonSettings.Options.GetTypeInfo(typeof(T)))!;
+            return JsonSerializer.Deserialize(source, _type ?? ExamineForReading(source))!;
         }
         catch (JsonException) when (OrleansGridSerializer.IsOrleans(source))
         {
@@ -62,6 +75,15 @@ internal sealed class JsonForm<T> : Form<T>
                 $"the data ({source.Length} bytes) was written by the Orleans serializer or is not a {typeof(T).Name}, and {typeof(T).Name} " +
                 "has no Orleans codec now. Restore its [GenerateSerializer] and [Id(n)] attributes.");
         }
+    }
+
+    /// <summary>Refuses an entity that was written by its model's contract, if this one would silently skip some of its members.</summary>
+    private static JsonTypeInfo<T> ExamineForReading(ReadOnlySpan<byte> source)
+    {
+        JsonTypeInfo<T> type = (JsonTypeInfo<T>)JsonSettings.Options.GetTypeInfo(typeof(T));
+        if (source.StartsWith(JsonSettings.EntityPrefix) && JsonLosses.Find(type) is { } loss)
+            throw new NotSupportedException($"{loss} For an entity of EF Core, call AddGridEntityClient in this client instead.");
+        return type;
     }
 
     /// <summary>Verifies that the type round-trips, before the first value is written.</summary>
@@ -80,6 +102,9 @@ internal static class JsonSettings
 {
     /// <summary>Includes fields, and writes NaN and infinity as strings.</summary>
     public static JsonSerializerOptions Options { get; } = Make();
+
+    /// <summary>Begins an object that the default contract of its type cannot restore. Other JSON readers see only white space.</summary>
+    public static ReadOnlySpan<byte> EntityPrefix => "\t{"u8;
 
     /// <summary>The placeholder destination of an idle writer. Nothing is written to it.</summary>
     public static IBufferWriter<byte> Nowhere { get; } = new ArrayBufferWriter<byte>();

@@ -18,11 +18,32 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : IGrid
 {
     private readonly ConcurrentDictionary<Type, object> _forms = new();
 
+    /// <summary>The contracts of the keyspaces that have one.</summary>
+    public KeyspaceContract[] Contracts { get; init; } = [];
+
+    /// <summary>Returns the serializer for a keyspace that has none of its own, given that of the client.</summary>
+    public static IGridSerializer ForKeyspace(IGridSerializer client, string keyspace)
+    {
+        if (client is not OrleansGridSerializer own)
+            return client;
+        foreach (KeyspaceContract contract in own.Contracts)
+        {
+            if (contract.Keyspace == keyspace)
+                return contract.Adapt(own);
+        }
+
+        return client;
+    }
+
     /// <summary>Returns whether the bytes start like Orleans serializer output.</summary>
     public static bool IsOrleans(ReadOnlySpan<byte> source) => !source.IsEmpty && (source[0] & 0b111) == 0;
 
     /// <summary>Returns the cached encoding for a type.</summary>
     public Form<T> FormOf<T>() => (Form<T>)_forms.GetOrAdd(typeof(T), static (_, all) => MakeForm<T>(all()), serializer);
+
+    /// <summary>Returns a serializer that has other encodings for two types.</summary>
+    public OrleansGridSerializer With<TKey, TValue>(Form<TKey> keys, Form<TValue> values) =>
+        new(serializer) { _forms = { [typeof(TKey)] = keys, [typeof(TValue)] = values } };
 
     public void Serialize<T>(T value, IBufferWriter<byte> destination) => FormOf<T>().Write(value, destination);
 

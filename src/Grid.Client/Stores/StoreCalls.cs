@@ -22,7 +22,10 @@ internal sealed class StoreCalls(IKeyspace keyspace)
     {
         RespReader reader = Open(operation, result);
         reader.Read();
-        return new FlushState(Target: reader.Read().Number, IsPending: reader.Read().Number != 0, SetAsideError: TextOf(reader.Read()));
+        long target = reader.Read().Number;
+        bool isPending = reader.Read().Number != 0;
+        RespValue last = reader.Read();
+        return last.Type == RespType.Integer ? new FlushState(target, isPending, null, last.Number) : new(target, isPending, TextOf(last), 0);
     };
 
     private static readonly ResultReader<BackingStoreStatus?> ReadStatus = static (operation, in result) =>
@@ -69,9 +72,8 @@ internal sealed class StoreCalls(IKeyspace keyspace)
 
     public async ValueTask FlushAsync(CancellationToken token)
     {
-        await _calls.Dispatcher.OpenAsync(Settings.TimeoutMs, token).ConfigureAwait(false);
-        string?[] errors = await Task.WhenAll(_calls.Dispatcher.Shards.Select(shard => FlushAsync(shard, token))).ConfigureAwait(false);
-        if (Array.Find(errors, static error => error is not null) is { } first)
+        FlushState[] shards = await PollAllAsync([.. "GRID.STORE.FLUSH"u8], token).ConfigureAwait(false);
+        if (Array.Find(shards, static shard => shard.SetAsideError is not null).SetAsideError is { } first)
         {
             string message = $"The flush of keyspace '{_calls.Name}' is incomplete, because entries are set aside. "
                 + $"One of them failed with: {first.TrimEnd('.')}. Correct and retry them, or discard them.";
@@ -79,16 +81,21 @@ internal sealed class StoreCalls(IKeyspace keyspace)
         }
     }
 
+    /// <summary>Waits until each earlier write has had an attempt. Returns the number of blocked entries that have been stored.</summary>
+    public async ValueTask<long> AttemptAsync(CancellationToken token) =>
+        (await PollAllAsync([.. "GRID.STORE.ATTEMPT"u8], token).ConfigureAwait(false)).Sum(static shard => shard.Progress);
+
+    /// <summary>Evicts keys without waiting for their locks, or all entries if there are no keys.</summary>
+    public async ValueTask InvalidateAsync(IEnumerable<byte[]> keys, CancellationToken token) =>
+        await AskAllAsync(EncodeInvalidation(keys), ReadNumber, token).ConfigureAwait(false);
+
     public async ValueTask<PreloadProgress> PreloadAsync(
         IAsyncEnumerable<byte[]> keys, IProgress<PreloadProgress>? progress, CancellationToken token)
     {
         PreloadProgress totals = default;
-        CallOptions options = new() { ReadMode = ReadMode.Primary };
         await foreach (byte[][] batch in keys.Chunk(PreloadBatchSize).WithCancellation(token).ConfigureAwait(false))
         {
-            ReadOnlyMemory<byte>[] wanted = [.. batch];
-            int found = await Keyspace.CountAsync(
-                _calls.Many(OperationKind.Peek, wanted, Readers.IsOk, options, token)).ConfigureAwait(false);
+            int found = await LoadAsync([.. batch], token).ConfigureAwait(false);
             totals = new PreloadProgress(totals.Keys + batch.Length, totals.Found + found);
             progress?.Report(totals);
         }
@@ -141,16 +148,46 @@ internal sealed class StoreCalls(IKeyspace keyspace)
         return command.Written.ToArray();
     }
 
-    /// <returns>The error of an entry that is set aside, or null if there is none.</returns>
-    private async Task<string?> FlushAsync(ShardPipeline shard, CancellationToken token)
+    private static byte[] EncodeInvalidation(IEnumerable<byte[]> keys)
+    {
+        using CommandBuilder command = CommandBuilder.Start("GRID.STORE.INVALIDATE"u8);
+        foreach (byte[] key in keys)
+            command.Add(key);
+        return command.Written.ToArray();
+    }
+
+    private static bool IsUnreadable(Exception error) => error.Message.Contains(StoreErrorCodes.UnreadableRow, StringComparison.Ordinal);
+
+    /// <summary>Loads keys, and returns how many exist. Unreadable rows do not count, and the store's status has their error.</summary>
+    private async ValueTask<int> LoadAsync(ReadOnlyMemory<byte>[] keys, CancellationToken token)
+    {
+        CallOptions options = new() { ReadMode = ReadMode.Primary };
+        try
+        {
+            return await Keyspace.CountAsync(_calls.Many(OperationKind.Peek, keys, Readers.IsOk, options, token)).ConfigureAwait(false);
+        }
+        catch (GridManyException many) when (many.Failures.All(static failure => IsUnreadable(failure.Error)))
+        {
+            HashSet<int> failed = [.. many.Failures.Select(static failure => failure.Index)];
+            return await LoadAsync([.. keys.Where((_, index) => !failed.Contains(index))], token).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<FlushState[]> PollAllAsync(byte[] command, CancellationToken token)
+    {
+        await _calls.Dispatcher.OpenAsync(Settings.TimeoutMs, token).ConfigureAwait(false);
+        return await Task.WhenAll(_calls.Dispatcher.Shards.Select(shard => PollAsync(shard, command, token))).ConfigureAwait(false);
+    }
+
+    private async Task<FlushState> PollAsync(ShardPipeline shard, byte[] command, CancellationToken token)
     {
         FlushState state = default;
         for (int polls = 1; ; polls++)
         {
-            state = await _calls.ReadShard(shard, Encode("GRID.STORE.FLUSH"u8, number: state.Target), ReadFlush, Settings, token)
+            state = await _calls.ReadShard(shard, Encode(command, number: state.Target), ReadFlush, Settings, token)
                 .ConfigureAwait(false);
             if (!state.IsPending)
-                return state.SetAsideError;
+                return state;
             await DelayAsync(polls, token).ConfigureAwait(false);
         }
     }
@@ -172,5 +209,6 @@ internal sealed class StoreCalls(IKeyspace keyspace)
     /// <param name="Target">The version up to which the shard's writes must be stored.</param>
     /// <param name="IsPending">Whether one of those is neither stored nor set aside.</param>
     /// <param name="SetAsideError">The error of one that is set aside, or null.</param>
-    private readonly record struct FlushState(long Target, bool IsPending, string? SetAsideError);
+    /// <param name="Progress">The number of blocked entries that the shard has stored.</param>
+    private readonly record struct FlushState(long Target, bool IsPending, string? SetAsideError, long Progress);
 }

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
+using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Commands.Unique;
 using Grid.Formats.Binary;
@@ -37,6 +38,27 @@ internal static class PlainWrites
             Encode(buffer, DeleteName, write.Key, [(long)write.Condition, (long)write.Version]);
         else
             Encode(buffer, IncrementName, write.Key, [write.Delta, (long)write.Flags, write.TimeToLiveMs]);
+    }
+
+    /// <summary>Returns the value that an encoded set or increment gives a key if it runs directly after another one.</summary>
+    /// <param name="earlier">The earlier command.</param>
+    /// <param name="later">The later command, of the same kind and for the same key.</param>
+    /// <param name="current">The key's value before the later command.</param>
+    /// <returns>Null unless the later command certainly succeeds, and has the same options.</returns>
+    public static byte[]? Predict(ReadOnlySpan<byte> earlier, ReadOnlySpan<byte> later, ReadOnlySpan<byte> current)
+    {
+        CommandArguments first = CommandArguments.Parse(earlier, []);
+        CommandArguments next = CommandArguments.Parse(later, []);
+        for (int option = 3; option < first.Count; option++)
+        {
+            if (!first[option].SequenceEqual(next[option]))
+                return null;
+        }
+
+        if (!Ascii.Equals(next[0], IncrementName))
+            return (WriteCondition)next.Integer(3) == WriteCondition.None ? next[2].ToArray() : null;
+        Int128 sum = (Int128)long.Parse(current, CultureInfo.InvariantCulture) + next.Integer(2);
+        return sum == (long)sum ? NumberText.Format((long)sum, stackalloc byte[NumberText.MaxLength]).ToArray() : null;
     }
 
     private static void Encode(PooledBuffer buffer, string name, ReadOnlySpan<byte> key, ReadOnlySpan<long> numbers)

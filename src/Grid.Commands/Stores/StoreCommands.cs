@@ -32,10 +32,25 @@ internal enum StoreRequestKind
 
     /// <summary><c>GRID.STORE.EVICT key</c> removes a key from memory, and replies with 0 if it cannot because the key is unsaved.</summary>
     Evict,
+
+    /// <summary>
+    /// <c>GRID.STORE.ATTEMPT version</c> is like a flush, but waits for only one more attempt of each entry that a constraint blocks. It
+    /// replies with the version, whether attempts remain, and the number of such entries that the primary has stored.
+    /// </summary>
+    Attempt,
+
+    /// <summary>
+    /// <c>GRID.STORE.INVALIDATE [key ...]</c> evicts those of the keys that the shard has, or all entries. It waits for no lock.
+    /// </summary>
+    Invalidate,
 }
 
 /// <summary>A request to the primary that concerns the backing store of the call's keyspace.</summary>
-internal sealed record StoreRequest(StoreRequestKind Kind, byte[] Key, ulong Version);
+internal sealed record StoreRequest(StoreRequestKind Kind, byte[] Key, ulong Version)
+{
+    /// <summary>The keys to invalidate.</summary>
+    public List<byte[]> Keys { get; } = [];
+}
 
 /// <summary>
 /// The commands that control a backing store. They only check permissions and arguments, and leave the rest to the primary.
@@ -50,12 +65,14 @@ internal static class StoreCommands
         Define(StoreRequestKind.Retry, KeyAccess.Write),
         Define(StoreRequestKind.Discard, KeyAccess.Delete, hasKey: true, hasVersion: true),
         Define(StoreRequestKind.Evict, KeyAccess.Delete, hasKey: true),
+        Define(StoreRequestKind.Attempt, KeyAccess.Write, hasVersion: true),
+        Define(StoreRequestKind.Invalidate, KeyAccess.Delete),
         .. PlainWrites.All,
     ];
 
     private static CommandSpec Define(StoreRequestKind kind, KeyAccess access, bool hasKey = false, bool hasVersion = false)
     {
-        int arity = 1 + (hasKey ? 1 : 0) + (hasVersion ? 1 : 0);
+        int arity = kind == StoreRequestKind.Invalidate ? -1 : 1 + (hasKey ? 1 : 0) + (hasVersion ? 1 : 0);
         return new CommandSpec($"GRID.STORE.{kind.ToString().ToUpperInvariant()}", arity, access, Request)
         {
             Keys = hasKey ? (1, 1, 1) : (0, 0, 1),
@@ -70,9 +87,11 @@ internal static class StoreCommands
             byte[] key = hasKey ? context.Transaction.OpenLocal(context.Keyspace, arguments[1]).Key.ToArray() : [];
 
             // A transaction across shards may have been acknowledged before this shard has applied it. A scan waits for that.
-            if (kind == StoreRequestKind.Flush && version == 0)
+            if (kind is StoreRequestKind.Flush or StoreRequestKind.Attempt && version == 0)
                 context.Transaction.Scan(context.Keyspace, out _);
             context.Transaction.StoreRequest = new StoreRequest(kind, key, version);
+            for (int i = 1; kind == StoreRequestKind.Invalidate && i < arguments.Count; i++)
+                context.Transaction.StoreRequest.Keys.Add(arguments[i].ToArray());
         }
     }
 }

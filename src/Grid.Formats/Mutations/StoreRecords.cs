@@ -9,13 +9,15 @@ namespace Grid.Formats.Mutations;
 /// The entry of the staging keyspace which says that a backing store may lack a key's current state. If the key is missing, that state is
 /// a delete. It requires format level 4.
 /// </summary>
-/// <remarks>The key is <c>store-mark:[id u64]</c>, and the value <c>[version u8] [lineage u32] [since varint] [keyspace] [key]</c>.</remarks>
+/// <remarks>
+/// The key is <c>store-mark:[id u64]</c>, and the value <c>[version u8] [lineage u32] [since varint] [keyspace] [key] [history]</c>.
+/// </remarks>
 internal readonly ref struct UnsavedMark
 {
     public const int KeyLength = 19;
 
     /// <summary>An upper bound on what a mark adds to a mutation, besides its key.</summary>
-    public const int MaxOverheadBytes = 320;
+    public const int MaxOverheadBytes = 400;
 
     private const byte FormatVersion = 1;
 
@@ -28,6 +30,9 @@ internal readonly ref struct UnsavedMark
     public ReadOnlySpan<byte> Keyspace { get; init; }
 
     public ReadOnlySpan<byte> Key { get; init; }
+
+    /// <summary>The history, or null if the key's current state is all that the store needs. Version 0.4.0 ignores it.</summary>
+    public RowHistory? History { get; init; }
 
     private static ReadOnlySpan<byte> Prefix => "store-mark:"u8;
 
@@ -58,6 +63,7 @@ internal readonly ref struct UnsavedMark
             SinceMs = reader.ReadVarLong(),
             Keyspace = reader.ReadBytes(),
             Key = reader.ReadBytes(),
+            History = reader.Remaining > 0 ? RowHistory.Read(ref reader) : null,
         };
     }
 
@@ -68,17 +74,45 @@ internal readonly ref struct UnsavedMark
         value.WriteVarLong(SinceMs);
         value.WriteBytes(Keyspace);
         value.WriteBytes(Key);
+        History?.Write(value);
     }
 }
 
-/// <summary>The entry of the staging keyspace that has the highest epoch of a shard's batches. It requires format level 4.</summary>
-/// <remarks>The key is <c>store-fence:[keyspace]</c>, and the value <c>[epoch i64]</c>.</remarks>
-internal static class StoreFenceRecord
+/// <summary>The entry of the staging keyspace that has the fences of a shard's batches. It requires format level 4.</summary>
+/// <remarks>The key is <c>store-fence:[keyspace]</c>. Version 0.4.0 writes and reads only the first field, which is the epoch.</remarks>
+/// <param name="Sent">The fence of the latest batch that may have been sent.</param>
+/// <param name="Confirmed">The latest fence that the database is known to have stored, or the default.</param>
+/// <param name="HistoriesFrom">
+/// The version below which the history of a mark is void, because a primary of version 0.4.0 has sent batches without updating it.
+/// </param>
+internal readonly record struct StoreFenceRecord(FencePosition Sent, FencePosition Confirmed, ulong HistoriesFrom)
 {
     public static byte[] KeyOf(string keyspace) => Encoding.UTF8.GetBytes($"store-fence:{keyspace}");
 
+    /// <summary>Reads the record from the value and the version of its entry.</summary>
     /// <exception cref="MalformedException">The record is corrupt.</exception>
-    public static long Read(ReadOnlySpan<byte> value) => new SpanReader(value).ReadInt64();
+    public static StoreFenceRecord Read(ReadOnlySpan<byte> value, ulong version)
+    {
+        SpanReader reader = new(value);
+        return value.Length == sizeof(long)
+            ? new StoreFenceRecord(new FencePosition(reader.ReadInt64(), 0), Confirmed: default, version)
+            : new StoreFenceRecord(FencePosition.Read(ref reader), FencePosition.Read(ref reader), reader.ReadUInt64());
+    }
 
-    public static void Write(PooledBuffer value, long epoch) => value.WriteInt64(epoch);
+    public void Write(PooledBuffer value)
+    {
+        Sent.Write(value);
+        Confirmed.Write(value);
+        value.WriteUInt64(HistoriesFrom);
+    }
+}
+
+/// <summary>The keys of the other entries that backing stores have in the staging keyspace. Version 0.4.0 ignores those entries.</summary>
+internal static class StoreRecordKeys
+{
+    /// <summary>Returns the key of the fingerprint of the model with which a keyspace's entries were loaded.</summary>
+    public static byte[] OfModel(string keyspace) => Encoding.UTF8.GetBytes($"store-model:{keyspace}");
+
+    /// <summary>Returns the key of the empty, expiring entry which says that the database may have committed an undecided call.</summary>
+    public static byte[] OfDoubt(StoreCallId call) => Encoding.UTF8.GetBytes($"store-doubt:{call.Client:x}:{call.Number:x}");
 }

@@ -34,6 +34,12 @@ internal sealed record BackedKeyspace(StoreMode Mode)
 
     public bool AllowsScans { get; init; }
 
+    /// <summary>How long a write-through is retried while its row is locked.</summary>
+    public int TimeoutMs { get; init; }
+
+    /// <summary>The rules of a tracking store, or null for a store that replaces whole rows.</summary>
+    public IRowRules? Rules { get; init; }
+
     /// <summary>Whether each write must be marked as unsaved.</summary>
     public bool MarksWrites => Mode != StoreMode.ReadOnly && !IsPending;
 
@@ -44,6 +50,10 @@ internal sealed record BackedKeyspace(StoreMode Mode)
     public static string ScanError(string keyspace) =>
         $"{StoreErrorCodes.Unsupported} Keyspace '{keyspace}' has a backing store, so a scan or query would miss the rows that are not in "
         + "memory. Query the database, or set AllowPartialScans in the store's options";
+
+    /// <summary>Returns whether a change is stored before it takes effect.</summary>
+    public bool WritesThrough(bool isDelete) =>
+        Mode == StoreMode.WriteThrough || (isDelete && Mode == StoreMode.WriteBehind && Rules is { DeletesCascade: true });
 
     /// <summary>Returns whether a read of an entry with this expiry should start to reload it.</summary>
     public bool IsRefreshDue(long expiryUnixMs, long nowMs) =>

@@ -6,6 +6,9 @@ internal static class StoreErrorCodes
     /// <summary>The database failed or timed out, or the silo lacks the store's registration.</summary>
     public const string Unavailable = "STOREDOWN";
 
+    /// <summary>Begins the reason of an <see cref="Unavailable"/> that concerns only one row, which a preload therefore skips.</summary>
+    public const string UnreadableRow = "its row is unreadable";
+
     /// <summary>The database rejected the data.</summary>
     public const string Rejected = "STOREREJECTED";
 

@@ -1,3 +1,4 @@
+using Grid.Formats.Operations;
 using Grid.Replication.Stores;
 
 namespace Grid.Node.Stores;
@@ -5,21 +6,25 @@ namespace Grid.Node.Stores;
 /// <summary>A keyspace's database, in terms of bytes. Its methods run application code, and can block, throw or never complete.</summary>
 internal interface IRowStore
 {
+    /// <summary>The rules of a tracking store, or null. Only such a store gets seals, and more than one batch in a call.</summary>
+    IRowRules? Rules => null;
+
     /// <summary>Returns one row for each key, in order. A key can occur more than once.</summary>
     Task<LoadedRow[]> LoadAsync(byte[][] keys, CancellationToken cancellation);
 
-    /// <summary>Stores a batch without changing the instance. An exception means that the outcome is unknown.</summary>
-    Task<SaveResult> SaveAsync(StoreBatch batch, CancellationToken cancellation);
+    /// <summary>Stores batches of different shards in one transaction, without changing the instances.</summary>
+    /// <returns>The result of each. An exception means that their outcome is unknown.</returns>
+    Task<SaveResult[]> SaveAsync(StoreBatch[] batches, CancellationToken cancellation);
+
+    /// <summary>Waits for a barrier, and returns its <see cref="StoreBarrier.Progress"/>.</summary>
+    Task<long> AwaitAsync(BarrierKind kind, CancellationToken cancellation) => Task.FromResult(0L);
 }
 
 /// <summary>A row's value, the reason why it cannot be loaded, or neither if it does not exist.</summary>
 internal readonly record struct LoadedRow(byte[]? Value, string? Error = null);
 
-/// <summary>The values for the properties of a <see cref="StoreBatch"/> that have the same names.</summary>
-internal readonly record struct SaveResult(SaveOutcome Outcome, string Error = "", long StoredEpoch = 0);
-
 /// <summary>The limits on a node's calls of one store.</summary>
-/// <param name="MaxBatchSize">The number of keys in one load.</param>
+/// <param name="MaxBatchSize">The number of keys in one call.</param>
 /// <param name="MaxConcurrency">The number of loads at a time, and separately that of batches.</param>
 /// <param name="Timeout">The duration of one call.</param>
 internal sealed record StoreLimits(int MaxBatchSize, int MaxConcurrency, TimeSpan Timeout);
@@ -30,6 +35,9 @@ internal sealed record StoreLimits(int MaxBatchSize, int MaxConcurrency, TimeSpa
 internal readonly record struct StoreCallReport(string Keyspace, bool IsLoad, int Keys, SaveOutcome Outcome, TimeSpan Duration)
 {
     public string Error { get; init; } = "";
+
+    /// <inheritdoc cref="StoreBatch.FindFenceProblem"/>
+    public string? FenceProblem { get; init; }
 
     public Exception? Exception { get; init; }
 }

@@ -29,7 +29,9 @@ internal sealed class NodeStores
     {
         public void Load(Fetch fetch) => stores._connections[fetch.Keyspace].Load(host, fetch);
 
-        public void Save(StoreBatch batch) => stores._connections[batch.Keyspace].Save(host, batch);
+        public void Save(StoreBatch batch) => stores._connections[batch.Keyspace].Saves.Add(host, batch);
+
+        public void Await(StoreBarrier barrier) => stores._connections[barrier.Keyspace].Await(host, barrier);
 
         public (bool IsRunning, long Keys) PreloadOf(string keyspace) => stores.Find(keyspace)?.Preload ?? default;
     }

@@ -1,3 +1,4 @@
+using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Replication.Fetching;
 using Grid.Replication.Stores;
@@ -5,9 +6,9 @@ using Grid.Transport;
 
 namespace Grid.Node.Stores;
 
-/// <summary>Queues the loads and batches of a node's primaries for one store, and merges the loads of all shards into few calls.</summary>
+/// <summary>Connects a node's primaries to one store, and merges the loads of all shards into few calls.</summary>
 /// <remarks>
-/// Thread-safe. The primaries bound both queues. A timeout during which no other call has been answered also fails what is queued, which
+/// Thread-safe. The primaries bound the queue. A timeout during which no other call has been answered also fails what is queued, which
 /// would otherwise wait for many timeouts in a row.
 /// </remarks>
 /// <param name="keyspace">The keyspace.</param>
@@ -22,16 +23,17 @@ internal sealed class StoreConnection(
     private readonly Lock _lock = new();
     private readonly StoreCaller _caller = new(limits, time);
     private readonly Queue<(ShardHost Host, Fetch Fetch)> _fetches = new();
-    private readonly Queue<(ShardHost Host, StoreBatch Batch)> _batches = new();
     private int _loads;
-    private int _saves;
     private long _loadAnsweredAt = long.MinValue;
-    private long _saveAnsweredAt = long.MinValue;
 
     /// <summary>Whether a load is counted in <see cref="_loads"/> but has yet to take its keys.</summary>
     private bool _isLoadScheduled;
     private long _preloadedKeys;
     private volatile bool _isPreloading;
+
+    public IRowStore Store => store;
+
+    public SaveQueue Saves { get; } = new(store, limits, time, work, report);
 
     /// <summary>The progress of the host's preload.</summary>
     public (bool IsRunning, long Keys) Preload
@@ -45,7 +47,11 @@ internal sealed class StoreConnection(
     }
 
     /// <inheritdoc cref="StoreCaller.Stop"/>
-    public void Stop() => _caller.Stop();
+    public void Stop()
+    {
+        _caller.Stop();
+        Saves.Stop();
+    }
 
     public void Load(ShardHost host, Fetch fetch)
     {
@@ -61,21 +67,15 @@ internal sealed class StoreConnection(
             Flush();
     }
 
-    public void Save(ShardHost host, StoreBatch batch)
-    {
-        lock (_lock)
+    /// <summary>Waits for a barrier. It uses no connection, and each primary has at most two.</summary>
+    public void Await(ShardHost host, StoreBarrier barrier) => work.Queue(new ActionWork(() => _caller.Run<long>(
+        cancellation => store.AwaitAsync(barrier.Kind, cancellation),
+        (progress, failure) =>
         {
-            if (_saves == limits.MaxConcurrency)
-            {
-                _batches.Enqueue((host, batch));
-                return;
-            }
-
-            _saves++;
-        }
-
-        QueueSave(host, batch);
-    }
+            barrier.Progress = progress;
+            barrier.Error = failure?.Error;
+            host.Post(static (primary, ended, now) => primary.OnBarrierEnded(ended, now), barrier);
+        })));
 
     /// <summary>Starts the load that is scheduled.</summary>
     public void Flush() => work.Queue(new ActionWork(StartLoad));
@@ -84,14 +84,6 @@ internal sealed class StoreConnection(
     {
         foreach (IGrouping<ShardHost, Fetch> shard in fetches.GroupBy(static one => one.Host, static one => one.Fetch))
             shard.Key.Post(static (primary, ended, now) => primary.OnFetched(ended, now), shard);
-    }
-
-    private static void Deliver(ShardHost host, StoreBatch batch, SaveResult result)
-    {
-        batch.Outcome = result.Outcome;
-        batch.Error = result.Error;
-        batch.StoredEpoch = result.StoredEpoch;
-        host.Post(static (primary, ended, now) => primary.OnSaved(ended, now), batch);
     }
 
     private static T[] Take<T>(Queue<T> queue, int maxCount)
@@ -103,11 +95,11 @@ internal sealed class StoreConnection(
     }
 
     /// <summary>Records the end of a call, and returns whether it has timed out without any other call being answered meanwhile.</summary>
-    private bool IsUnresponsive(ref long answeredAt, SaveOutcome? outcome, long startedAt)
+    private bool IsUnresponsive(SaveOutcome? outcome, long startedAt)
     {
         if (outcome != SaveOutcome.TimedOut)
-            answeredAt = time.GetTimestamp();
-        return answeredAt < startedAt;
+            _loadAnsweredAt = time.GetTimestamp();
+        return _loadAnsweredAt < startedAt;
     }
 
     private bool TryScheduleLoad()
@@ -146,7 +138,7 @@ internal sealed class StoreConnection(
         bool hasMore;
         lock (_lock)
         {
-            ended = IsUnresponsive(ref _loadAnsweredAt, failure?.Outcome, startedAt) ? [.. taken, .. Take(_fetches, int.MaxValue)] : taken;
+            ended = IsUnresponsive(failure?.Outcome, startedAt) ? [.. taken, .. Take(_fetches, int.MaxValue)] : taken;
             _loads--;
             hasMore = TryScheduleLoad();
         }
@@ -156,7 +148,7 @@ internal sealed class StoreConnection(
         for (int i = 0; i < ended.Length; i++)
         {
             ended[i].Fetch.Value = rows?[i].Value;
-            ended[i].Fetch.Error = failure?.Error ?? rows![i].Error;
+            ended[i].Fetch.Error = rows?[i].Error is { } error ? $"{StoreErrorCodes.UnreadableRow}: {error}" : failure?.Error;
         }
 
         Deliver(ended);
@@ -165,39 +157,6 @@ internal sealed class StoreConnection(
         {
             Error = failure?.Error ?? "",
             Exception = failure?.Exception,
-        });
-    }
-
-    private void QueueSave(ShardHost host, StoreBatch batch) => work.Queue(new ActionWork(() =>
-    {
-        long startedAt = time.GetTimestamp();
-        _caller.Run<SaveResult>(
-            cancellation => store.SaveAsync(batch, cancellation),
-            (result, failure) =>
-                EndSave(host, batch, failure is null ? result : new(failure.Outcome, failure.Error), failure?.Exception, startedAt));
-    }));
-
-    private void EndSave(ShardHost host, StoreBatch batch, SaveResult result, Exception? exception, long startedAt)
-    {
-        (ShardHost Host, StoreBatch Batch)[] unsent;
-        (ShardHost Host, StoreBatch Batch) next;
-        bool hasNext;
-        lock (_lock)
-        {
-            unsent = Take(_batches, IsUnresponsive(ref _saveAnsweredAt, result.Outcome, startedAt) ? int.MaxValue : 0);
-            hasNext = _batches.TryDequeue(out next);
-            _saves -= hasNext ? 0 : 1;
-        }
-
-        if (hasNext)
-            QueueSave(next.Host, next.Batch);
-        Deliver(host, batch, result);
-        foreach ((ShardHost other, StoreBatch queued) in unsent)
-            Deliver(other, queued, result with { Outcome = SaveOutcome.Unsent });
-        report(new StoreCallReport(keyspace, IsLoad: false, batch.Changes.Count, result.Outcome, time.GetElapsedTime(startedAt))
-        {
-            Error = result.Error,
-            Exception = exception,
         });
     }
 }

@@ -53,6 +53,9 @@ internal sealed class FetchTable(string keyspace, Action<Fetch> start)
     private long _keptBytes;
     private int _running;
 
+    /// <summary>The number of fetches that have not ended.</summary>
+    public int Running => _running;
+
     /// <summary>Returns whether a recent fetch has shown that a key does not exist.</summary>
     public bool IsAbsent(ReadOnlySpan<byte> key, ulong hash, long nowMs) =>
         _current.Find(key, hash) is { Failure: null } fetch && nowMs < fetch.KeptUntilMs;

@@ -24,6 +24,9 @@ internal readonly record struct Obstacle(OperationStatus Status, byte[] Reason, 
     /// <summary>Creates a failure from an error that starts with its code.</summary>
     public static Obstacle Error(string error) => new(OperationStatus.Invalid, Encoding.UTF8.GetBytes(error));
 
+    /// <summary>Creates the only result after which the operation may have an effect.</summary>
+    public static Obstacle Indeterminate(string reason) => new(OperationStatus.Indeterminate, Encoding.UTF8.GetBytes(reason));
+
     public static Obstacle NoCapacity(string reason) => new(OperationStatus.Overloaded, Encoding.UTF8.GetBytes(reason));
 
     /// <summary>

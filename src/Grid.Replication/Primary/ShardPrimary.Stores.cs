@@ -32,6 +32,14 @@ public sealed partial class ShardPrimary
         AdvanceStores(now);
     }
 
+    /// <summary>Handles the outcome of <see cref="IStoreGateway.Await"/>.</summary>
+    internal void OnBarrierEnded(StoreBarrier barrier, Instant now)
+    {
+        barrier.HasEnded = true;
+        Stores.Wake(isUrgent: true);
+        AdvanceStores(now);
+    }
+
     /// <summary>Stores the unsaved entries without waiting for the write delay, and brings <see cref="StoreStatuses"/> up to date.</summary>
     internal void HurryStores(Instant now)
     {

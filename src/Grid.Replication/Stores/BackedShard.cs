@@ -25,6 +25,7 @@ internal sealed class BackedShard
         Behind = new WriteBehind(stores, this);
         Through = new WriteThrough(stores, this);
         Saver = new StoreSaver(stores, this);
+        Stale = new StaleEntries(stores, this);
     }
 
     public string Name { get; }
@@ -43,10 +44,15 @@ internal sealed class BackedShard
 
     public StoreSaver Saver { get; }
 
+    public StaleEntries Stale { get; }
+
     /// <summary>The entries, or null if the shard lacks the keyspace.</summary>
     public Keyspace? Data => _stores.Keyspaces.Find(Name)?.Data;
 
     public bool IsFull => Settings.CanStore && Unsaved.Count >= Settings.MaxUnsavedEntries;
+
+    /// <inheritdoc cref="ShardStores.IsBusy"/>
+    public bool IsBusy => Through.HasWaiting || !Stale.IsEmpty || Unsaved.Count > Unsaved.SetAside.Count;
 
     public string? LastError => _lastError;
 
@@ -68,6 +74,16 @@ internal sealed class BackedShard
         return Data?.Lookup(key, hash, nowMs, out entry) ?? EntryState.Missing;
     }
 
+    /// <summary>Returns a key's state in memory. An expired entry has a value to store like any other.</summary>
+    public RowState StateOf(ReadOnlySpan<byte> key, ulong hash) =>
+        Lookup(key, hash, nowMs: 0, out EntryView entry) == EntryState.Missing ? default : new RowState(entry.Value);
+
+    /// <summary>Returns a value that is written behind together with the members that its writer does not know, or null if none.</summary>
+    public byte[]? Complete(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value) =>
+        Settings is { Mode: StoreMode.WriteBehind, Rules: { } rules } && StateOf(key, hash) is { Exists: true } current
+            ? rules.Complete(value, current.Value)
+            : null;
+
     /// <summary>Returns whether a key that is not live in memory cannot be treated as missing.</summary>
     /// <remarks>
     /// A marked key is never loaded: if it is missing, its delete is unsaved, and if it has expired, it still has the only value.
@@ -79,10 +95,10 @@ internal sealed class BackedShard
     public Predicate<ulong>? Spare(Predicate<ulong>? others) =>
         Unsaved.Count == 0 ? others : hash => Unsaved.Contains(hash) || others?.Invoke(hash) is true;
 
-    /// <summary>Records a write of a key that is marked. Returns false if the key has no mark.</summary>
+    /// <summary>Records a write of a key that is marked. Returns false if the key has no mark, or one with a history.</summary>
     public bool TryRewrite(ReadOnlySpan<byte> key, ulong hash, UnsavedWrite write)
     {
-        if (Unsaved.Find(key, hash) is not { } known)
+        if (Unsaved.Find(key, hash) is not { History: null } known)
             return false;
         Unsaved.NoteRewritten(known, write);
         return true;

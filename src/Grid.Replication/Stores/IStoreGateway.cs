@@ -1,3 +1,4 @@
+using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Fetching;
 using Grid.Replication.Primary;
@@ -13,6 +14,9 @@ internal interface IStoreGateway
 
     /// <summary>Stores a batch, and passes it to <see cref="ShardPrimary.OnSaved"/> exactly once, also after a timeout.</summary>
     void Save(StoreBatch batch);
+
+    /// <summary>Waits for a barrier, and passes it to <see cref="ShardPrimary.OnBarrierEnded"/> exactly once, also after a timeout.</summary>
+    void Await(StoreBarrier barrier);
 
     /// <summary>Returns the progress of the silo's preload of a keyspace.</summary>
     (bool IsRunning, long Keys) PreloadOf(string keyspace);
@@ -37,33 +41,115 @@ internal enum SaveOutcome
 
     /// <summary>Like <see cref="Failed"/>, after the whole timeout.</summary>
     TimedOut,
+
+    /// <summary>The batch has failed for a reason other than its data, and is known not to commit.</summary>
+    RolledBack,
+
+    /// <summary>The database has rolled the batch back because another transaction has locked a row.</summary>
+    Locked,
+
+    /// <summary>Like <see cref="Rejected"/>, because of a constraint that the unsaved write of another key may satisfy.</summary>
+    Blocked,
+
+    /// <summary>The batch can no longer commit, but its seal cannot determine whether it has.</summary>
+    Unknown,
 }
 
 /// <summary>The new state of a row.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value, or null to delete the row.</param>
-internal readonly record struct RowChange(byte[] Key, byte[]? Value);
+internal readonly record struct RowChange(byte[] Key, byte[]? Value)
+{
+    /// <inheritdoc cref="RowHistory.HasOriginal"/>
+    public bool HasOriginal { get; init; }
 
-/// <summary>The changes that a database commits together, with their fence. The gateway sets the outcome.</summary>
-internal sealed class StoreBatch(string keyspace, int shard, long epoch, long number, List<RowChange> changes)
+    /// <inheritdoc cref="RowHistory.Original"/>
+    public byte[]? Original { get; init; }
+
+    /// <inheritdoc cref="RowHistory.Row"/>
+    public byte[]? Row { get; init; }
+}
+
+/// <summary>The result of a <see cref="StoreBatch"/>.</summary>
+/// <param name="Outcome">The outcome.</param>
+/// <param name="Error">The reason for any outcome other than <see cref="SaveOutcome.Stored"/>.</param>
+/// <param name="StoredEpoch">The epoch that the database has if it has a later fence.</param>
+internal readonly record struct SaveResult(SaveOutcome Outcome, string Error = "", long StoredEpoch = 0)
+{
+    /// <summary>From a tracking store, the row that each stored change has left, or null for none.</summary>
+    public byte[]?[]? Rows { get; init; }
+
+    /// <summary>From a tracking store, the fence that the database had before.</summary>
+    public FencePosition? Previous { get; init; }
+}
+
+/// <summary>The changes that a database commits together, with their fence. The gateway sets the result.</summary>
+internal sealed class StoreBatch(string keyspace, int shard, FencePosition fence, List<RowChange> changes)
 {
     public string Keyspace => keyspace;
 
     public int Shard => shard;
 
-    public long Epoch => epoch;
-
-    public long Number => number;
+    public FencePosition Fence => fence;
 
     public List<RowChange> Changes => changes;
 
-    public SaveOutcome Outcome { get; set; }
+    /// <summary>
+    /// Whether a tracking store must only determine the outcome of the earlier batch with this fence. If the database's fence is lower, the
+    /// store sets it to <see cref="FencePosition.Seal"/>, so that the batch never commits and a repeated seal has the same result.
+    /// </summary>
+    public bool IsSeal { get; init; }
 
-    /// <summary>The reason for any outcome other than <see cref="SaveOutcome.Stored"/>.</summary>
-    public string Error { get; set; } = "";
+    /// <summary>The shard's fences before this batch.</summary>
+    public StoreFenceRecord Known { get; init; }
 
-    /// <summary>The epoch that the database has if the outcome is <see cref="SaveOutcome.Fenced"/>.</summary>
-    public long StoredEpoch { get; set; }
+    public SaveResult Result { get; set; }
+
+    /// <summary>Describes a fence in the database that the shard's own batches do not explain, or returns null.</summary>
+    public string? FindFenceProblem()
+    {
+        if (Known.Confirmed == default)
+            return null;
+        if (Result.Previous is { } previous && Known.Confirmed.IsAfter(previous))
+        {
+            return $"the fence of shard {shard} has gone back from {Known.Confirmed} to {previous}, so the database has lost stored writes, "
+                + "as after a restore or a failover. The shard reloads its entries";
+        }
+
+        return Result.StoredEpoch > fence.Epoch || Result.Previous?.IsAfter(Known.Sent.Seal) is true
+            ? $"another cluster or primary has taken the fence of shard {shard}. Let only one cluster write to a table"
+            : null;
+    }
+}
+
+/// <summary>The earlier writes, on all shards, for which a <see cref="StoreBarrier"/> waits.</summary>
+internal enum BarrierKind
+{
+    /// <summary>The writes of the keyspaces that a delete can cascade to are stored or set aside.</summary>
+    Dependents,
+
+    /// <summary>The writes of all keyspaces that share a constraint with this one are stored or set aside.</summary>
+    Related,
+
+    /// <summary>Like <see cref="Related"/>, but one more attempt is enough, so that blocked entries never wait for each other.</summary>
+    Attempts,
+}
+
+/// <summary>A wait for the unsaved writes of other keys. The gateway sets the result.</summary>
+internal sealed class StoreBarrier(string keyspace, BarrierKind kind)
+{
+    public string Keyspace => keyspace;
+
+    public BarrierKind Kind => kind;
+
+    /// <summary>The reason why the wait has failed, or null.</summary>
+    public string? Error { get; set; }
+
+    /// <summary>For <see cref="BarrierKind.Attempts"/>, a number that changes whenever a blocked entry is stored.</summary>
+    public long Progress { get; set; }
+
+    /// <summary>Whether the primary has received the result.</summary>
+    public bool HasEnded { get; set; }
 }
 
 /// <summary>

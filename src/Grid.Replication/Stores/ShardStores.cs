@@ -34,7 +34,7 @@ internal sealed class ShardStores
         _executor = executor;
         _admission = admission;
         _loader = new StoreLoader(this, executor.Entries, executor.Limits);
-        Marks = new MarkLog(term, executor.Keyspaces, executor.Entries);
+        Marks = new MarkLog(term, executor.Keyspaces, executor.Entries, executor.Limits);
         Gate = new StoreGate(this, executor.Entries);
         Requests = new StoreRequests(this);
     }
@@ -70,6 +70,8 @@ internal sealed class ShardStores
     /// <summary>The state as of the latest tick or outcome. Thread-safe.</summary>
     public ShardStoreStatus[] Statuses => Volatile.Read(ref _statuses);
 
+    public Dictionary<string, BackedShard>.ValueCollection All => _byName.Values;
+
     public BackedShard? Find(string keyspace) => _byName.GetValueOrDefault(keyspace);
 
     /// <summary>Returns the store of an operation's keyspace, which the shard may lack.</summary>
@@ -84,11 +86,13 @@ internal sealed class ShardStores
             if (Find(keyspace) is not { } backing)
                 _byName.Add(keyspace, backing = new BackedShard(this, keyspace, Unattached(keyspace)));
             backing.Unsaved.Add(entry);
-            if (isStale)
+            if (isStale && entry.History is not { IsWriteThrough: true })
                 backing.Unsaved.Hold(entry, "the write is from before an accepted loss, so the database may have a newer row");
         }
 
-        Marks.NowMs = now.UnixMs;
+        foreach (BackedShard backing in _byName.Values)
+            backing.Saver.Restore();
+        Marks.Now = now;
         Apply(Term.Routing());
         Hurry();
         Publish(now);
@@ -97,7 +101,7 @@ internal sealed class ShardStores
     /// <summary>Adopts the routing and the time of the step. The primary must be allowed to append.</summary>
     public void Follow(KeyspaceRouting routing, Instant now)
     {
-        Marks.NowMs = now.UnixMs;
+        Marks.Now = now;
         if (routing != _routing)
             Apply(routing);
     }
@@ -118,7 +122,10 @@ internal sealed class ShardStores
         CreateStaging();
         Gate.Deferred.Prune(now.MonotonicMs);
         foreach (BackedShard backing in _byName.Values)
+        {
             backing.Fetches.Prune(now.MonotonicMs);
+            backing.Stale.CheckModel(now);
+        }
     }
 
     public void OnFetched(IEnumerable<Fetch> fetches)
@@ -139,8 +146,15 @@ internal sealed class ShardStores
     {
         Follow(Term.Routing(), now);
         foreach (BackedShard backing in _byName.Values)
+        {
             backing.Saver.Conclude(now);
-        IsDue = false;
+            backing.Stale.Continue(now);
+        }
+
+        // The calls that have just got their keys join the next batch.
+        IsDue = Term.Locks.HasGranted;
+        if (IsDue)
+            return;
         if (_admission.HasCapacity(now))
         {
             // The first write of a shard changes its record, without which nothing commits.
@@ -151,29 +165,26 @@ internal sealed class ShardStores
                 backing.Saver.Continue(now);
         }
 
-        IsBusy = !_loader.IsEmpty
-            || _byName.Values.Any(backing => backing.Through.IsDue(now) || backing.Unsaved.Count > backing.Unsaved.SetAside.Count);
+        IsBusy = !_loader.IsEmpty || _byName.Values.Any(static backing => backing.IsBusy);
         Publish(now);
     }
 
     /// <summary>Begins to store a pinned call's changes to a write-through keyspace. Returns false if it has none.</summary>
     public bool TryStoreFirst(CrossShardCall call)
     {
-        BackedShard? target = null;
-        List<RowChange> changes = [];
         for (SpanReader reader = new(call.Outcome.Changes); reader.Remaining > 0;)
         {
             KeyChange change = KeyChange.Read(ref reader);
             if (change.Kind is KeyChangeKind.Set or KeyChangeKind.Delete
-                && Find(Term.Copy.Store.Find(change.Keyspace)!.Name) is { Settings.Mode: StoreMode.WriteThrough } backing)
+                && Find(Term.Copy.Store.Find(change.Keyspace)!.Name) is { } backing
+                && backing.Settings.WritesThrough(change.Kind == KeyChangeKind.Delete))
             {
-                target = backing;
-                changes.Add(new RowChange(change.Key.ToArray(), change.Kind == KeyChangeKind.Set ? change.Body.ToArray() : null));
+                backing.Through.Add(call);
+                return true;
             }
         }
 
-        target?.Through.Add(call, changes);
-        return target is not null;
+        return false;
     }
 
     /// <inheritdoc cref="IShardRules.NeedsFetch"/>
@@ -222,6 +233,8 @@ internal sealed class ShardStores
         foreach (PrimaryKeyspace keyspace in Keyspaces.All)
             keyspace.Backing = Find(keyspace.Data.Name);
         CreateStaging();
+        foreach (BackedShard backing in _byName.Values)
+            backing.Stale.CheckModel(Marks.Now);
         if (Term.Stores is not null)
             return;
         IsBusy = false;
@@ -232,8 +245,11 @@ internal sealed class ShardStores
     /// <summary>Creates the keyspace of the marks before any operation needs it, because that can replace another, empty keyspace.</summary>
     private void CreateStaging()
     {
-        if (Term.Copy.Store.Staging is null && _byName.Values.Any(static backing => backing.Settings.MarksWrites))
+        if (Term.Copy.Store.Staging is null
+            && _byName.Values.Any(static backing => backing.Settings is { MarksWrites: true } or { IsPending: false, Rules: not null }))
+        {
             FindOrCreate(StagingKeyspace.Name);
+        }
     }
 
     private void Publish(Instant now)

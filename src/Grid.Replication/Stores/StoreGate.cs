@@ -20,6 +20,9 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     /// <summary>How much longer an unsaved entry lives each time that it is read after its expiry.</summary>
     private const int ExtensionMs = 1000;
 
+    /// <summary>The number of unsaved states of one key from which its writes wait.</summary>
+    private const int MaxSteps = 32;
+
     private static readonly Obstacle Ordered = Obstacle.Deferral("an earlier operation of this client is waiting for a backing store", 1);
     private static readonly Obstacle Changing = Obstacle.Deferral("its key is being stored or loaded", 1);
     private static readonly Obstacle Attaching =
@@ -35,7 +38,18 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     /// Returns whether an operation is a write that must run as a command, so that it can wait for the store outside its batch.
     /// </summary>
     public static bool RunsAsCommand(BackedShard? backing, OperationKind kind) =>
-        backing?.Settings.Mode == StoreMode.WriteThrough && IsStored(kind);
+        backing is not null && IsStored(kind) && backing.Settings.WritesThrough(kind == OperationKind.Delete);
+
+    /// <summary>Answers the retry of a call that the database may have committed. Returns false for any other operation.</summary>
+    public bool AnswerIfInDoubt(ref BatchRun run, in Operation operation)
+    {
+        StoreCallId call = new(run.Header.Client, operation.Number);
+        if (!stores.All.Any(backing => backing.Through.IsInDoubt(call)) && !stores.Marks.TryReadRecord(StoreRecordKeys.OfDoubt(call), out _))
+            return false;
+        run.Writes = true;
+        WriteThrough.Indeterminate("the call was interrupted while the database was storing it").Write(run.Reply);
+        return true;
+    }
 
     /// <summary>
     /// Returns whether an operation need not wait at the <see cref="LockGate"/>, where it would hold up its client's other keys.
@@ -125,10 +139,59 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
             return TooLarge();
         bool isBlind = operation is { Kind: OperationKind.Set, Condition: WriteCondition.None }
             && (operation.Flags & OperationFlags.KeepExpiry) == 0;
-        return CheckWrite(backing, operation.Key, hash)
-            ?? (isBlind || backing.Settings.Mode == StoreMode.WriteThrough
-                ? null
-                : Demand(backing, operation.Key, hash, refreshes: false, run.Now));
+        bool isThrough = RunsAsCommand(backing, operation.Kind);
+        if (CheckWrite(backing, operation.Key, hash, isThrough) is { } obstacle)
+            return obstacle;
+        if (isThrough)
+            return null;
+        bool needsRow = !isBlind || NeedsRow(backing, operation.Key, hash, operation.Value, run.Now);
+        long bytes = operation.Value.Length;
+        return (needsRow ? Demand(backing, operation.Key, hash, refreshes: false, run.Now) : null)
+            ?? CheckValue(backing, operation.Key, hash, operation.Value, ref bytes);
+    }
+
+    /// <summary>Returns whether a value lacks members that must be loaded, because readers would otherwise get their defaults.</summary>
+    private static bool NeedsRow(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, Instant now) =>
+        backing.Settings is { MarksWrites: true, Rules: { } rules }
+        && backing.Lookup(key, hash, now.UnixMs, out _) != EntryState.Live && rules.IsPartial(value);
+
+    /// <summary>Checks a value for a tracking store, and adds the size that its mark and its completion can reach to a total.</summary>
+    private static Obstacle? CheckValue(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, ref long bytes)
+    {
+        if (backing.Settings is not { MarksWrites: true, Rules: { } rules })
+            return null;
+        RowState current = backing.StateOf(key, hash);
+        bytes += 2L * current.Value.Length;
+        if (bytes > Transaction.MaxWrittenBytes)
+            return TooLarge();
+        UnsavedEntry? entry = backing.Unsaved.Find(key, hash);
+        bytes += entry?.History?.Bytes ?? 0;
+
+        // An entry from a primary with an older model gets its other columns when it is stored. Until then, readers see defaults.
+        bool isIncomplete = entry is { IsInherited: true, Error: null } && current.Exists && rules.IsPartial(current.Value);
+        if (isIncomplete || bytes > Transaction.MaxWrittenBytes)
+            return AwaitStored(backing, entry!);
+        return current.Exists && !value.IsEmpty && rules.FindLoss(value, current.Value) is { } loss ? Unsupported(loss) : null;
+    }
+
+    /// <summary>Makes a write wait until the key's earlier writes are stored, unless they are failing.</summary>
+    private static Obstacle AwaitStored(BackedShard backing, UnsavedEntry entry)
+    {
+        if (entry.Error is not null)
+            return Obstacle.Error(
+                $"{StoreErrorCodes.Rejected} an earlier write of the key is set aside, so retry or discard it: {entry.Error}");
+        if (entry.Node.List == backing.Unsaved.Queue)
+            backing.Behind.Prioritize(entry);
+        return backing.Saver.IsFailing ? backing.Through.Unavailable(backing.LastError!) : Changing;
+    }
+
+    /// <summary>Checks that a write can follow the unsaved ones of its key. It queues behind a write-through that has the lock.</summary>
+    private static Obstacle? CheckMarked(BackedShard backing, UnsavedEntry entry, bool isThrough, bool isLocked)
+    {
+        if (entry.History is { IsWriteThrough: true })
+            return entry.IsInDoubt || !isLocked ? AwaitStored(backing, entry) : null;
+        entry.IsAwaited = (entry.IsAwaited || isThrough) && entry.Error is null && !backing.Saver.IsFailing;
+        return isThrough || entry.IsAwaited || entry.History?.Steps.Length >= MaxSteps ? AwaitStored(backing, entry) : null;
     }
 
     /// <summary>A clear removes entries only from memory, and would turn unsaved writes into deletes.</summary>
@@ -178,7 +241,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         && entries.AppendExpire(
             stores.Keyspaces.Find(backing.Name)!, key, hash, now.UnixMs + ExtensionMs, origin: default) != PrimaryTerm.NoMemory;
 
-    private Obstacle? CheckWrite(BackedShard backing, ReadOnlySpan<byte> key, ulong hash)
+    private Obstacle? CheckWrite(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, bool isThrough)
     {
         if (CheckAttached(backing) is { } unattached)
             return unattached;
@@ -190,9 +253,11 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
                 $"shard {Term.Copy.Shard} has no memory left, or has reached its limit of {Term.Options.KeyspacesMax} keyspaces");
         }
 
-        if (backing is { Settings.Mode: StoreMode.WriteThrough, Saver.IsUnresponsive: true })
-            return backing.Through.FailureOf(SaveOutcome.TimedOut, backing.LastError!);
-        if (!backing.IsFull || backing.Unsaved.Find(key, hash) is not null)
+        if (isThrough && backing.Saver.IsUnresponsive)
+            return backing.Through.Unavailable(backing.LastError!);
+        if (backing.Unsaved.Find(key, hash) is { } entry)
+            return CheckMarked(backing, entry, isThrough, Term.Locks.IsPinned(backing.Name, hash));
+        if (!backing.IsFull)
             return null;
         if (!backing.Saver.IsFailing && backing.Unsaved.SetAsideCount < backing.Unsaved.Count)
             return Behind;
@@ -216,27 +281,29 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
 
     private Obstacle? CheckChanges(Transaction transaction, bool isPart, out bool usesWriteThrough)
     {
-        usesWriteThrough = false;
-        BackedShard? writtenThrough = null;
-        long markBytes = 0;
+        BackedShard? through = FindWrittenThrough(transaction, out bool cascades);
+        usesWriteThrough = through is not null;
+        long bytes = transaction.WrittenBytes;
         bool isVoid = transaction.Misses is not null;
         foreach (Entry entry in transaction.Entries)
         {
             if (stores.Find(entry.Keyspace) is not { } backing)
                 continue;
             usesWriteThrough |= backing.Settings.Mode == StoreMode.WriteThrough;
+
+            // The call would lock the key against its reload, and then wait for that reload.
+            if (through is not null && backing.Unsaved.Find(entry.Key, entry.Hash) is { IsInDoubt: true } inDoubt)
+                return AwaitStored(backing, inDoubt);
             if (isVoid || !entry.IsChanged || entry.HasOnlyNewExpiry)
                 continue;
-            if (CheckWrite(backing, entry.Key, entry.Hash) is { } obstacle)
-                return obstacle;
-            if (!backing.Settings.MarksWrites)
-                continue;
-            if (entry.Type is not (null or EntryType.String))
-                return Unsupported($"keyspace '{backing.Name}' has a backing store, so it holds strings and counters, and no collections");
-            markBytes += entry.Key.Length + UnsavedMark.MaxOverheadBytes;
-            if (backing.Settings.Mode != StoreMode.WriteThrough)
-                continue;
-            if (isPart || (writtenThrough ??= backing) != backing)
+            if (backing.Settings.MarksWrites && cascades && (isPart || backing != through || transaction.Remote is not null))
+            {
+                return Unsupported(
+                    $"a delete in keyspace '{through!.Name}' cascades to other rows, so its call cannot use other shards, or change "
+                    + "other keyspaces with backing stores. Make the other changes first, and then call DeleteAsync");
+            }
+
+            if (backing.Settings.Mode == StoreMode.WriteThrough && (isPart || backing != through))
             {
                 return Unsupported(
                     $"keyspace '{backing.Name}' is write-through, so the keys that one call changes there must be in the shard of "
@@ -244,11 +311,48 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
                     + "Give the keys a common hash tag, or write them separately");
             }
 
-            // The old value is needed to undo the write.
-            entry.DemandStored();
+            if (CheckChange(backing, entry, backing == through, ref bytes) is { } obstacle)
+                return obstacle;
         }
 
-        return markBytes > 0 && markBytes + transaction.WrittenBytes > Transaction.MaxWrittenBytes ? TooLarge() : null;
+        return null;
+    }
+
+    /// <summary>Returns a keyspace whose changes a call must store first, or null. One with a cascading delete takes precedence.</summary>
+    private BackedShard? FindWrittenThrough(Transaction transaction, out bool cascades)
+    {
+        BackedShard? found = null;
+        cascades = false;
+        foreach (Entry entry in transaction.Entries)
+        {
+            if (cascades || !entry.IsChanged || entry.HasOnlyNewExpiry || stores.Find(entry.Keyspace) is not { } backing
+                || !backing.Settings.WritesThrough(isDelete: !entry.Exists))
+            {
+                continue;
+            }
+
+            found = backing;
+            cascades = !entry.Exists && backing.Settings.Rules is { DeletesCascade: true };
+        }
+
+        return found;
+    }
+
+    private Obstacle? CheckChange(BackedShard backing, Entry entry, bool isThrough, ref long bytes)
+    {
+        if (CheckWrite(backing, entry.Key, entry.Hash, isThrough) is { } obstacle)
+            return obstacle;
+        if (!backing.Settings.MarksWrites)
+            return null;
+        if (entry.Type is not (null or EntryType.String))
+            return Unsupported($"keyspace '{backing.Name}' has a backing store, so it holds strings and counters, and no collections");
+        entry.TryGetString(out ReadOnlySpan<byte> value);
+
+        // Reads return the old state while a write-through is being stored.
+        if (isThrough || (entry.Exists && NeedsRow(backing, entry.Key, entry.Hash, value, stores.Marks.Now)))
+            entry.DemandStored();
+        bytes += entry.Key.Length + UnsavedMark.MaxOverheadBytes;
+        return bytes > Transaction.MaxWrittenBytes ? TooLarge() : CheckValue(backing, entry.Key, entry.Hash, value, ref bytes);
     }
 
     private void RenewAbsences(Transaction transaction, Instant now)

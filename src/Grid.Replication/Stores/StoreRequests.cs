@@ -26,10 +26,14 @@ internal sealed class StoreRequests(ShardStores stores)
             List(backing, reply, now);
         else if (request.Kind == StoreRequestKind.Evict)
             Evict(backing, request.Key, reply, now);
+        else if (request.Kind == StoreRequestKind.Invalidate)
+            Invalidate(backing, request.Keys, reply, now);
         else if (!backing.Settings.CanStore && backing.Unsaved.Count > 0)
             reply.Error($"{StoreErrorCodes.Unavailable} {backing.Settings.Problem}");
         else if (request.Kind == StoreRequestKind.Flush)
-            Flush(backing, request.Version != 0 ? request.Version : EntryVersion.Pack(stores.Term.Epoch, stores.Term.LogEnd), reply);
+            Flush(backing, TargetOf(request), reply);
+        else if (request.Kind == StoreRequestKind.Attempt)
+            Attempt(backing, TargetOf(request), reply);
         else if (request.Kind == StoreRequestKind.Retry)
             reply.Integer(Retry(backing));
         else
@@ -73,6 +77,26 @@ internal sealed class StoreRequests(ShardStores stores)
         WriteText(reply, backing.Unsaved.SetAside.FirstOrDefault(entry => entry.Oldest.Version <= version)?.Error);
     }
 
+    private static void Attempt(BackedShard backing, ulong version, RespWriter reply)
+    {
+        backing.Behind.Blocked.Release(version);
+        bool isPending = backing.Behind.HasUnattempted(version);
+        if (isPending)
+            backing.Behind.Hurry();
+        reply.Array(3);
+        reply.Integer((long)version);
+        reply.Integer(isPending);
+        reply.Integer(backing.Behind.Blocked.Progress);
+    }
+
+    private static void Invalidate(BackedShard backing, List<byte[]> keys, RespWriter reply, Instant now)
+    {
+        if (keys.Count == 0)
+            backing.Stale.AddAll(now);
+        keys.ForEach(key => backing.Stale.Add(key, now));
+        reply.Integer(keys.Count);
+    }
+
     private static int Retry(BackedShard backing)
     {
         int count = backing.Unsaved.SetAside.Count;
@@ -94,13 +118,21 @@ internal sealed class StoreRequests(ShardStores stores)
         return version != 0 ? version : entry.Oldest.Version;
     }
 
+    private ulong TargetOf(StoreRequest request) =>
+        request.Version != 0 ? request.Version : EntryVersion.Pack(stores.Term.Epoch, stores.Term.LogEnd);
+
     private void Evict(BackedShard backing, byte[] key, RespWriter reply, Instant now)
     {
         ulong hash = KeyHash.Compute(key);
         backing.Fetches.Void(key, hash);
         if (backing.Unsaved.Find(key, hash) is not null)
+        {
+            backing.Stale.Add(key, now);
             reply.Integer(false);
-        else if (backing.Lookup(key, hash, nowMs: 0, out _) == EntryState.Missing
+            return;
+        }
+
+        if (backing.Lookup(key, hash, nowMs: 0, out _) == EntryState.Missing
             || stores.TryEvict(backing, key, hash, EntryRemoval.Evicted, now))
             reply.Integer(true);
         else

@@ -1,3 +1,4 @@
+using Grid.Formats.Mutations;
 using Grid.Replication.Fetching;
 
 namespace Grid.Replication.Stores;
@@ -14,8 +15,23 @@ internal sealed class UnsavedEntry : KeyState
 
     public ulong MarkId { get; }
 
+    /// <summary>Whether an earlier primary has added the mark.</summary>
+    public bool IsInherited { get; init; }
+
     /// <summary>The entry's place in one of the lists of <see cref="UnsavedEntries"/>. It is in none while it is being stored.</summary>
     public LinkedListNode<UnsavedEntry> Node { get; }
+
+    /// <inheritdoc cref="UnsavedMark.History"/>
+    public RowHistory? History { get; set; }
+
+    /// <summary>Whether the mark is that of a write-through whose calls have ended without knowing the state of the row.</summary>
+    public bool IsInDoubt { get; set; }
+
+    /// <summary>Whether a write-through waits until the entry is stored, so that further writes must not keep it unsaved.</summary>
+    public bool IsAwaited { get; set; }
+
+    /// <summary>The attempts since a constraint has first blocked the entry, or null.</summary>
+    public BlockedAttempts? Blocked { get; set; }
 
     /// <summary>The oldest write that may be unsaved.</summary>
     public UnsavedWrite Oldest { get; set; }
@@ -26,7 +42,7 @@ internal sealed class UnsavedEntry : KeyState
     /// <summary>The reason why the entry is set aside, or null.</summary>
     public string? Error { get; set; }
 
-    /// <summary>The time on the monotonic clock from which the entry is retried if it is set aside.</summary>
+    /// <summary>The time on the monotonic clock from which the entry is retried if it is set aside or its row is locked.</summary>
     public long RetryAtMs { get; set; } = long.MaxValue;
 
     /// <summary>How often the entry has failed alone although another batch had succeeded since its previous failure.</summary>
@@ -60,6 +76,12 @@ internal sealed class UnsavedEntries
 
     /// <summary>The entries that were set aside, and that are dropped once the database has accepted a later batch.</summary>
     public LinkedList<UnsavedEntry> Discarded { get; } = [];
+
+    /// <summary>The entries that a constraint blocks, which wait for the writes of other keys.</summary>
+    public LinkedList<UnsavedEntry> Blocked { get; } = [];
+
+    /// <summary>The entries whose rows another transaction has locked, in the order of their retries.</summary>
+    public LinkedList<UnsavedEntry> Locked { get; } = [];
 
     public bool Contains(ulong hash) => _table.Contains(hash);
 

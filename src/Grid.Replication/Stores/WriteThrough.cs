@@ -1,3 +1,4 @@
+using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Fetching;
 using Grid.Replication.Time;
@@ -6,145 +7,250 @@ using Grid.Storage;
 
 namespace Grid.Replication.Stores;
 
-/// <summary>The changes of a call that must be stored before it is decided. The call has locked their keys.</summary>
-internal sealed class ThroughWrite(WriteThrough owner, CrossShardCall call, List<RowChange> changes)
-{
-    public WriteThrough Owner => owner;
-
-    public CrossShardCall Call => call;
-
-    public List<RowChange> Changes => changes;
-
-    /// <summary>Whether the keys have marks that this write holds.</summary>
-    public bool HasMarks { get; set; }
-
-    /// <summary>Whether the rows may differ from the entries, because of an attempt for this write or an earlier one.</summary>
-    public bool MayDiffer { get; set; }
-
-    public bool HasEnded { get; set; }
-}
-
 /// <summary>Stores the changes of calls before they take effect. Concurrent calls share a batch.</summary>
 /// <remarks>
-/// The keys are marked first, while their entries still have the old state. If the call then does not commit, because of an error, a timeout
-/// or a failover, <see cref="WriteBehind"/> stores that state, which undoes whatever the database has done.
+/// The keys are marked while their batch is in flight. If the database may have committed a call that is not decided, the row wins: the
+/// entry is reloaded, and the call and its retries are indeterminate. An old value is never written back.
 /// </remarks>
 internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IBatchSource
 {
+    private const int LockedRetryMs = 50;
+
+    /// <summary>How long the retry of an indeterminate call is recognized.</summary>
+    private const int DoubtLifetimeMs = 3_600_000;
+
     private readonly List<ThroughWrite> _waiting = [];
     private readonly List<ThroughWrite> _inFlight = [];
 
-    /// <summary>The entries whose marks are no longer needed.</summary>
-    private readonly List<UnsavedEntry> _settled = [];
-    private int _maxCalls = int.MaxValue;
+    /// <summary>The marks of the batch's changes, in order.</summary>
+    private readonly List<UnsavedEntry> _marks = [];
 
-    /// <summary>Whether <see cref="End"/> is ending the calls of its batch.</summary>
-    private bool _isEnding;
+    /// <summary>The result of an ended batch whose marks remain, or null.</summary>
+    private SaveResult? _ended;
+    private StoreBarrier? _barrier;
+    private int _maxWrites = int.MaxValue;
 
-    public void Add(CrossShardCall call, List<RowChange> changes)
+    public bool HasWaiting => _waiting.Count > 0;
+
+    /// <summary>Returns the result of a call that the database may have committed.</summary>
+    public static Obstacle Indeterminate(string error) => Obstacle.Indeterminate($"its backing store did not confirm it: {error}");
+
+    public void Add(CrossShardCall call)
     {
-        _waiting.Add(call.StoreWrite = new ThroughWrite(this, call, changes));
+        ThroughWrite write = call.StoreWrite = new ThroughWrite(backing, call);
+        if (backing.Settings.Rules is { DeletesCascade: true } && write.Changes.Exists(static change => change.Value is null))
+            write.NeededBarrier = BarrierKind.Dependents;
+        _waiting.Add(write);
         stores.Wake(isUrgent: true);
     }
 
-    /// <summary>Returns whether a call holds the mark of a write up to a version, which its own failure would leave unsaved.</summary>
-    public bool HasPending(ulong version) => _waiting.Concat(_inFlight)
-        .SelectMany(static write => write.Changes)
-        .Any(change => backing.Unsaved.Find(change.Key, KeyHash.Compute(change.Key))?.Oldest.Version <= version);
+    public void OnCallEnded(ThroughWrite write)
+    {
+        if (!write.IsInFlight)
+            _waiting.Remove(write);
+    }
 
-    public bool IsDue(Instant now) => _waiting.Count > 0;
+    /// <summary>Returns whether the row of a key that was marked up to a version may be newer than its entry.</summary>
+    public bool HasPending(ulong version) => _marks is [var first, ..] && first.Oldest.Version <= version;
 
-    public void Fill(List<RowChange> changes, Instant now)
+    /// <summary>Returns whether a call has ended, or was lost with its primary, although its batch has not.</summary>
+    public bool IsInDoubt(StoreCallId call) => _marks.Exists(mark => mark.IsInDoubt && mark.History!.Calls.Contains(call));
+
+    /// <summary>Returns the result of a call that the database has certainly not committed.</summary>
+    public Obstacle Unavailable(string error) =>
+        Obstacle.Error($"{StoreErrorCodes.Unavailable} the backing store of keyspace '{backing.Name}' did not store the write: {error}");
+
+    public bool IsDue(Instant now)
+    {
+        ContinueBarriers(now);
+        return _waiting.Exists(write => write.IsReady(now.MonotonicMs));
+    }
+
+    public void Adopt(UnsavedEntry entry)
+    {
+        entry.IsInDoubt = true;
+        _marks.Add(entry);
+    }
+
+    public void Fill(StoreBatch batch, Instant now)
     {
         long bytes = 0;
-        foreach (ThroughWrite write in _waiting)
+        foreach (ThroughWrite write in _waiting.Where(write => write.IsReady(now.MonotonicMs)))
         {
-            bool isFull = changes.Count + write.Changes.Count > backing.Settings.MaxBatchSize || bytes >= WriteBehind.MaxBatchBytes;
-            if (_inFlight.Count > 0 && (isFull || _inFlight.Count == _maxCalls))
+            bool isFull = _marks.Count + write.Changes.Count > backing.Settings.MaxBatchSize || bytes >= WriteBehind.MaxBatchBytes;
+            if (_inFlight is [var first, ..] && (isFull || _inFlight.Count == _maxWrites || first.IsSuspect || write.IsSuspect))
                 break;
-            Mark(write);
-            changes.AddRange(write.Changes);
+            write.Coalesce(stores.Term.Locks);
+            write.IsInFlight = true;
+            Mark(write, batch.Fence);
+            batch.Changes.AddRange(write.Changes);
             bytes += write.Changes.Sum(static change => (long)change.Key.Length + (change.Value?.Length ?? 0));
             _inFlight.Add(write);
         }
 
-        _waiting.RemoveRange(0, _inFlight.Count);
+        _waiting.RemoveAll(static write => write.IsInFlight);
     }
 
-    public void End(SaveOutcome outcome, string error, Instant now)
+    public void End(SaveResult result, Instant now)
     {
-        bool isSplit = outcome == SaveOutcome.Rejected && _inFlight.Count > 1;
-        _maxCalls = isSplit ? _inFlight.Count / 2 : (int)Math.Min(2L * _maxCalls, int.MaxValue);
-        foreach (ThroughWrite write in _inFlight)
-            write.MayDiffer |= outcome is not (SaveOutcome.Rejected or SaveOutcome.Unsent);
-        _inFlight.RemoveAll(static write => write.HasEnded);
-        _isEnding = true;
-        if (isSplit || outcome == SaveOutcome.Fenced)
-            _waiting.InsertRange(0, _inFlight);
+        // The mutation with the marks can have failed for lack of memory.
+        _marks.RemoveAll(static mark => mark.History is null);
+        _ended = result;
+        bool isCausedByRow = result.Outcome is SaveOutcome.Rejected or SaveOutcome.Blocked or SaveOutcome.Locked;
+        bool isSplit = isCausedByRow && _inFlight.Count > 1;
+        _maxWrites = isSplit ? _inFlight.Count / 2 : (int)Math.Min(2L * _maxWrites, int.MaxValue);
+        if (result.Outcome == SaveOutcome.Stored)
+            Decide(result.Rows, now);
+        else if (result.Outcome == SaveOutcome.Unknown)
+            Abandon(result.Error, now);
+        else if (isSplit || result.Outcome == SaveOutcome.Fenced)
+            Requeue(position: 0);
+        else if (isCausedByRow)
+            OnFailedAlone(_inFlight[0], result, now);
         else
-            _inFlight.ForEach(write => stores.Coordinator.OnStored(write.Call, FailureOf(outcome, error), now));
-        _isEnding = false;
+            _inFlight.ForEach(write => Fail(write, Unavailable(result.Error), now));
         _inFlight.Clear();
-        backing.Behind.RemoveMarks(_settled);
-        _settled.Clear();
     }
 
-    /// <summary>Ends the calls that wait for a batch.</summary>
-    public void FailWaiting(string error, Instant now)
+    /// <summary>Ends all calls, because the outcome of the latest batch cannot be determined now, and no other can follow it.</summary>
+    public void OnSealFailed(string error, Instant now)
     {
+        Abandon(error, now);
         foreach (ThroughWrite write in _waiting.ToArray())
-            stores.Coordinator.OnStored(write.Call, FailureOf(SaveOutcome.TimedOut, error), now);
+            Fail(write, Unavailable(error), now);
     }
 
-    /// <summary>Releases the marks of a call that has ended for any reason.</summary>
-    public void OnCallEnded(ThroughWrite write, bool isCommitted)
+    public bool TrySettle()
     {
-        // Only the end of a batch removes marks. A call that ends at another time leaves them to be stored.
-        bool isSettled = _isEnding && (isCommitted || !write.MayDiffer);
-        if (!_isEnding)
-            _waiting.Remove(write);
-        write.HasEnded = true;
-        foreach (RowChange change in write.HasMarks ? write.Changes : [])
+        if (_ended is not { } result)
+            return true;
+        bool mayBeStored = result.Outcome is SaveOutcome.Stored or SaveOutcome.Unknown;
+        if (mayBeStored && _marks.Exists(mark => mark.IsInDoubt && stores.Term.Locks.IsPinned(backing.Name, mark.Hash)))
+            return false;
+        foreach ((int index, UnsavedEntry mark) in _marks.Index())
         {
-            // The mutation with the marks can have failed for lack of memory.
-            if (backing.Unsaved.Find(change.Key, KeyHash.Compute(change.Key)) is not { } entry)
-                continue;
-            if (isSettled)
-                _settled.Add(entry);
-            else
-                backing.Unsaved.Queue.AddLast(entry.Node);
+            if (mayBeStored && mark.IsInDoubt)
+                AddDoubt(mark, result.Rows?[index]);
+            stores.Marks.AddMarkRemoval(mark);
         }
 
-        stores.Wake(isUrgent: true);
+        if (_marks.Count > 0 && !stores.Marks.TryAppend())
+            return false;
+        _marks.ForEach(backing.Unsaved.Remove);
+        _marks.Clear();
+        _ended = null;
+        return true;
     }
 
-    /// <summary>Returns what a call gets for the outcome of its batch, which is null on success.</summary>
-    public Obstacle? FailureOf(SaveOutcome outcome, string error) => outcome switch
+    private void AddDoubt(UnsavedEntry mark, byte[]? row)
     {
-        SaveOutcome.Stored => null,
-        SaveOutcome.Rejected =>
-            Obstacle.Error($"{StoreErrorCodes.Rejected} the backing store of keyspace '{backing.Name}' rejected the write: {error}"),
-        _ => Obstacle.Error(
-            $"{StoreErrorCodes.Unavailable} the backing store of keyspace '{backing.Name}' did not confirm the write: {error}"),
-    };
+        stores.Marks.AddRow(backing, mark, row);
+        foreach (StoreCallId call in mark.History!.Calls)
+            stores.Marks.AddRecord(StoreRecordKeys.OfDoubt(call), [], stores.Marks.Now.UnixMs + DoubtLifetimeMs);
+    }
 
-    private void Mark(ThroughWrite write)
+    /// <summary>Fails the writes of a barrier that has failed, and begins one barrier for all writes that need one.</summary>
+    private void ContinueBarriers(Instant now)
     {
-        foreach (RowChange change in write.HasMarks ? [] : write.Changes)
+        if (_barrier is { HasEnded: false })
+            return;
+        foreach (ThroughWrite write in _barrier?.Error is null ? [] : _waiting.FindAll(write => write.Barrier == _barrier))
+            Fail(write, Unavailable($"earlier writes of related rows must be stored first, but {_barrier!.Error}"), now);
+        _barrier = _waiting.Max(static write => write.NeededBarrier) is { } kind ? new StoreBarrier(backing.Name, kind) : null;
+        if (_barrier is null)
+            return;
+        foreach (ThroughWrite write in _waiting.Where(static write => write.NeededBarrier is not null))
         {
-            // A refresh could otherwise load a value that is then undone.
+            write.NeededBarrier = null;
+            write.Barrier = _barrier;
+        }
+
+        stores.Gateway!.Await(_barrier);
+    }
+
+    private void Mark(ThroughWrite write, FencePosition fence)
+    {
+        write.Calls.ForEach(static call => call.Batch.Writes = true);
+        StoreCallId[] calls = [.. write.Calls.Where(static call => call.Number != 0).Select(static call => call.StoreId)];
+        foreach (RowChange change in write.Changes)
+        {
+            // A refresh could otherwise load the new row before the call is decided.
             ulong hash = KeyHash.Compute(change.Key);
             backing.Fetches.Void(change.Key, hash);
-            if (backing.Unsaved.Find(change.Key, hash) is not { } earlier)
+            _marks.Add(stores.Marks.AddMark(backing, change.Key, hash, new RowHistory
             {
-                stores.Marks.AddMark(backing, change.Key, hash, hasWriter: true);
-                continue;
-            }
+                OldestVersion = stores.Marks.NextWrite.Version,
+                IsWriteThrough = true,
+                Sent = fence,
+                Steps = [new RowStep(change.Value is null ? null : [], NextVersion: 0)],
+                Calls = calls,
+            }));
+            calls = [];
+        }
+    }
 
-            UnsavedEntries.Detach(earlier);
-            write.MayDiffer = true;
+    private void Decide(byte[]?[]? rows, Instant now)
+    {
+        int start = 0;
+        foreach (ThroughWrite write in _inFlight)
+        {
+            if (rows is not null)
+                write.UseRows(rows.AsSpan(start, write.Changes.Count));
+            bool isDecided = true;
+            foreach (CrossShardCall call in write.Calls)
+                isDecided &= stores.Coordinator.TryDecideStored(call, now);
+            for (int end = start + write.Changes.Count; start < end; start++)
+                _marks[start].IsInDoubt = !isDecided;
+        }
+    }
+
+    private void Abandon(string error, Instant now)
+    {
+        _marks.ForEach(static mark => mark.IsInDoubt = true);
+        _inFlight.ForEach(write => Fail(write, Indeterminate(error), now));
+        _inFlight.Clear();
+    }
+
+    private void Requeue(int position)
+    {
+        foreach (ThroughWrite write in _inFlight)
+        {
+            write.Separate();
+            write.IsInFlight = false;
         }
 
-        write.HasMarks = true;
+        _waiting.InsertRange(position, _inFlight);
     }
+
+    private void OnFailedAlone(ThroughWrite write, SaveResult result, Instant now)
+    {
+        CrossShardCall call = write.Calls[0];
+        write.IsSuspect = true;
+        if (result.Outcome == SaveOutcome.Locked && now.MonotonicMs - call.SinceMs >= backing.Settings.TimeoutMs)
+        {
+            Fail(write, Unavailable(result.Error), now);
+            return;
+        }
+
+        // A barrier would wait for the locks that a call across shards holds.
+        bool mayUnblock = result.Outcome == SaveOutcome.Blocked && write.Barrier?.Kind != BarrierKind.Related && call.View is null;
+        if (mayUnblock || result.Outcome == SaveOutcome.Locked || write.Calls.Count > 1)
+        {
+            write.NeededBarrier = mayUnblock ? BarrierKind.Related : null;
+            write.RetryAtMs = now.MonotonicMs + (result.Outcome == SaveOutcome.Locked ? LockedRetryMs : 0);
+            Requeue(_waiting.Count);
+            return;
+        }
+
+        string error = backing.NoteError(result.Error, now);
+        Fail(write, Obstacle.Error(
+            $"{StoreErrorCodes.Rejected} the backing store of keyspace '{backing.Name}' rejected the write: {error}"), now);
+
+        // The cause can be a row that another application has changed, which the caller's retry must then see.
+        foreach (RowChange change in backing.Settings.Rules is null ? [] : write.Changes)
+            backing.Stale.Add(change.Key, now);
+    }
+
+    private void Fail(ThroughWrite write, Obstacle failure, Instant now) =>
+        write.Calls.ForEach(call => stores.Coordinator.FailStored(call, failure, now));
 }

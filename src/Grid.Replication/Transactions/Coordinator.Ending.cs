@@ -8,18 +8,40 @@ namespace Grid.Replication.Transactions;
 /// <content>The ways in which a call ends.</content>
 internal sealed partial class Coordinator
 {
-    /// <summary>Decides a call whose changes its backing store has committed, or ends it with a failure.</summary>
-    public void OnStored(CrossShardCall call, Obstacle? failure, Instant now)
+    /// <summary>Decides a call whose changes its backing store has committed. If that fails, the call ends as indeterminate.</summary>
+    public bool TryDecideStored(CrossShardCall call, Instant now)
     {
         call.Run.Now = now;
-        failure?.Write(call.Run.Reply);
 
-        // If a restart lost the decision but not the marks, the old rows would return after the write was acknowledged.
-        call.Run.NeedsDisks = failure is null && executor.Stores.CanPersist;
-        if (failure is null)
-            Conclude(call, now);
-        else
-            Abort(call);
+        // If a restart loses the decision, the marks make the next primary reload the rows. Only other changes need the disks.
+        call.Run.NeedsDisks = call.StoreWrite!.HasOtherChanges && executor.Stores.CanPersist;
+        if (TryCommit(call, now))
+            return true;
+        call.Run.Reply.Truncate(0);
+        FailStored(call, Obstacle.Indeterminate("its backing store has committed it, but the shard has no capacity to record that"), now);
+        return false;
+    }
+
+    /// <summary>Ends a call that has waited for its backing store.</summary>
+    public void FailStored(CrossShardCall call, Obstacle failure, Instant now)
+    {
+        call.Run.Now = now;
+        call.Run.Writes |= failure.Status == OperationStatus.Indeterminate;
+        failure.Write(call.Run.Reply);
+        Abort(call);
+    }
+
+    /// <summary>Decides and ends a call, or writes a rejection and returns false.</summary>
+    private bool TryCommit(CrossShardCall call, Instant now)
+    {
+        if (!TryDecide(call, now))
+            return false;
+        Counts.Committed++;
+        End(call, isCommitted: true);
+
+        // The reply and the announcement wait for the same offset. The reply leaves first, because a client waits for it.
+        decisions.Announce(call.Id, now);
+        return true;
     }
 
     private void TimeOut(CrossShardCall call)
@@ -49,7 +71,7 @@ internal sealed partial class Coordinator
     private void End(CrossShardCall call, bool isCommitted)
     {
         call.Peers.Dismiss(call.Id, outbox, isCommitted);
-        call.StoreWrite?.Owner.OnCallEnded(call.StoreWrite, isCommitted);
+        call.StoreWrite?.Owner.OnCallEnded(call.StoreWrite);
         Locks.Release(call);
         calls.Remove(call);
         if (call.Run.PlainWrite is not null)

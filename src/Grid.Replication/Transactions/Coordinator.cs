@@ -143,6 +143,8 @@ internal sealed partial class Coordinator(
         foreach (CrossShardCall call in calls.ToArray())
         {
             call.Run.Now = now;
+            if (call.StoreWrite is { IsInFlight: true })
+                continue;
             if (call.IsOverdue(now.MonotonicMs) || Silent.Blocks(call))
                 TimeOut(call);
             else if (call.Phase == CallPhase.Delayed)
@@ -311,19 +313,11 @@ internal sealed partial class Coordinator(
         {
             TimeOut(call);
         }
-        else if (call.StoreWrite is null && term.Stores?.TryStoreFirst(call) is true)
+        else if (term.Stores?.TryStoreFirst(call) is true)
         {
             call.Phase = CallPhase.Storing;
         }
-        else if (TryDecide(call, now))
-        {
-            Counts.Committed++;
-            End(call, isCommitted: true);
-
-            // The reply and the announcement wait for the same offset. The reply leaves first, because a client waits for it.
-            decisions.Announce(call.Id, now);
-        }
-        else
+        else if (!TryCommit(call, now))
         {
             Abort(call);
         }

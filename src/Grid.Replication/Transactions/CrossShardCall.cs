@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Formats.Transactions;
 using Grid.Replication.Primary.Execution;
@@ -61,6 +62,8 @@ internal sealed class CrossShardCall : LockOwner
 
     /// <summary>The client's number for the operation.</summary>
     public long Number { get; }
+
+    public StoreCallId StoreId => new(Run.Header.Client, Number);
 
     public OperationKind Kind { get; }
 

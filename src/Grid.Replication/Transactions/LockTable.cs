@@ -143,7 +143,9 @@ internal sealed partial class LockTable(int shard, long epoch)
         if (owner.HasScanClaims)
             return;
         owner.HasScanClaims = true;
-        ClaimBehindPinned(owner, static claim => claim.IsWritten, isExclusive: false);
+
+        // A call within this shard takes effect only at its decision, and may be waiting for a database or for this very scan.
+        ClaimBehindPinned(owner, static claim => claim is { IsWritten: true, Owner: not CrossShardCall { View: null } }, isExclusive: false);
     }
 
     /// <summary>Makes an owner wait for the pinned owners in a keyspace, and keeps younger owners from becoming pinned there.</summary>

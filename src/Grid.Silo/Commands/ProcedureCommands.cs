@@ -58,7 +58,7 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
     {
         GridSettings settings = services.GetRequiredService<GridSettings>();
         IGridSerializer serializer = services.GetRequiredService<IOptions<GridClientOptions>>().Value.Serializer
-            ?? new OrleansGridSerializer(services.GetRequiredService<Serializer>);
+            ?? new OrleansGridSerializer(services.GetRequiredService<Serializer>) { Contracts = [.. services.GetServices<KeyspaceContract>()] };
         ProcedureCommands commands = new(
             settings, services.GetRequiredService<ILocalSiloDetails>().Name, services.GetRequiredService<ILoggerFactory>().CreateLogger(LogCategory));
         ProcedureCatalog.Load(services, settings.Current.ProcedureAssemblies, serializer).ForEach(commands.Add);

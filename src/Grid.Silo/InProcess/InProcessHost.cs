@@ -47,7 +47,10 @@ internal sealed class InProcessHost : IAsyncDisposable
         _services = services;
         _owner = owner;
         _time = time;
-        OrleansGridSerializer orleans = new(() => services?.GetService<Serializer>() ?? DefaultSerializer.Value);
+        OrleansGridSerializer orleans = new(() => services?.GetService<Serializer>() ?? DefaultSerializer.Value)
+        {
+            Contracts = [.. services?.GetServices<KeyspaceContract>() ?? []],
+        };
         _serializer = options.Serializer ?? orleans;
         ILogger logger = services?.GetService<ILoggerFactory>()?.CreateLogger(ProcedureCommands.LogCategory) ?? NullLogger.Instance;
         _procedures = new ProcedureCommands(settings, "in-process", logger);

@@ -2,6 +2,7 @@ using Grid.Client;
 using Grid.Client.Keyspaces;
 using Grid.Client.Stores;
 using Grid.Formats;
+using Grid.Formats.Operations;
 using Grid.Node.Stores;
 using Grid.Transport;
 
@@ -18,9 +19,19 @@ internal sealed class RegisteredStores(
 {
     private static readonly Backoff PreloadBackoff = Backoff.FromMilliseconds(1000, 60_000);
 
+    private readonly StoreControl _control = new(grid);
+
     public NodeStores Node { get; } = new();
 
-    public void Dispose() => Node.Stop();
+    public void Dispose()
+    {
+        Node.Stop();
+        _control.Close();
+    }
+
+    /// <summary>Returns the options that the primaries apply for a store that has been added.</summary>
+    public BackedKeyspace SettingsOf(StoreRegistration registration) =>
+        registration.ToSettings() with { Rules = Node.Find(registration.Keyspace)!.Store.Rules };
 
     /// <summary>Makes the host serve a keyspace only through its store. Misses and writes wait until the cluster has recorded it.</summary>
     /// <exception cref="ArgumentException">The keyspace has a store already.</exception>
@@ -34,7 +45,7 @@ internal sealed class RegisteredStores(
         };
         if (!Node.TryAdd(registration.Keyspace, connection))
             throw StoreRegistration.Duplicate(registration.Keyspace);
-        settings.Register(registration.Keyspace, registration.ToSettings());
+        settings.Register(registration.Keyspace, SettingsOf(registration));
     }
 
     /// <summary>Runs a store's preload. After a failure it starts over, which is cheap for the keys that are loaded.</summary>
@@ -47,7 +58,7 @@ internal sealed class RegisteredStores(
             try
             {
                 PreloadProgress totals = await new StoreCalls(grid().GetKeyspace(registration.Keyspace))
-                    .PreloadAsync(Connect(registration).GetPreloadKeysAsync(stopping), new Progress(connection), stopping)
+                    .PreloadAsync(((IPreloadedStore)connection.Store).GetPreloadKeysAsync(stopping), new Progress(connection), stopping)
                     .ConfigureAwait(false);
                 connection.Preload = (false, totals.Keys);
                 return totals;
@@ -63,7 +74,7 @@ internal sealed class RegisteredStores(
 
     private IPreloadedStore Connect(StoreRegistration registration) =>
         registration.Connect(
-            services, () => registration.Options.Serializer ?? Keyspace.Of(grid().GetKeyspace(registration.Keyspace)).Serializer);
+            services, () => registration.Options.Serializer ?? Keyspace.Of(grid().GetKeyspace(registration.Keyspace)).Serializer, _control);
 
     private sealed class Progress(StoreConnection connection) : IProgress<PreloadProgress>
     {

@@ -73,15 +73,18 @@ internal sealed partial class StoreInstruments
         _keys.Add(call.Keys, tags);
 
         // A new primary of a restored cluster is fenced once, and a rejection of several changes only begins the search for the bad one.
-        bool isExpected = call.Outcome is SaveOutcome.Stored or SaveOutcome.Fenced || call is { Outcome: SaveOutcome.Rejected, Keys: > 1 };
+        bool isExpected = call.Outcome is SaveOutcome.Stored or SaveOutcome.Fenced or SaveOutcome.Blocked
+            || call is { Outcome: SaveOutcome.Rejected or SaveOutcome.Locked, Keys: > 1 };
         if (!isExpected && IsLogDue(call))
             LogFailed(call.Exception, call.Keyspace, operation, call.Keys, call.Error);
+        if (call.FenceProblem is { } problem && IsLogDue(call with { Outcome = SaveOutcome.Fenced }))
+            LogFenceMoved(call.Keyspace, problem);
     }
 
     private static string NameOf(SaveOutcome outcome) => outcome switch
     {
         SaveOutcome.Stored => "ok",
-        SaveOutcome.Rejected => "rejected",
+        SaveOutcome.Rejected or SaveOutcome.Blocked or SaveOutcome.Locked => "rejected",
         SaveOutcome.Fenced => "fenced",
         SaveOutcome.TimedOut => "timeout",
         _ => "failed",
@@ -104,4 +107,8 @@ internal sealed partial class StoreInstruments
         Level = LogLevel.Warning,
         Message = "The backing store of keyspace {Keyspace} failed to {Operation} {Keys} keys: {Reason}")]
     private partial void LogFailed(Exception? failure, string keyspace, string operation, int keys, string reason);
+
+    [LoggerMessage(
+        EventId = 3708, Level = LogLevel.Warning, Message = "The backing store of keyspace {Keyspace} has an unexpected fence: {Problem}")]
+    private partial void LogFenceMoved(string keyspace, string problem);
 }

@@ -2,6 +2,7 @@ using Grid.Client;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 using Grid.Silo.Keyspaces;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Stores;
 
@@ -30,6 +31,12 @@ internal abstract class StoreRegistration
     public static ArgumentException Duplicate(string keyspace) =>
         new($"Keyspace '{keyspace}' has a backing store already.", nameof(keyspace));
 
+    /// <exception cref="ArgumentException">The keyspace has a store already.</exception>
+    public IServiceCollection AddTo(IServiceCollection services) =>
+        services.Any(service => !service.IsKeyedService && (service.ImplementationInstance as StoreRegistration)?.Keyspace == Keyspace)
+            ? throw Duplicate(Keyspace)
+            : services.AddSingleton(this);
+
     /// <summary>Returns the options that the primaries apply.</summary>
     public BackedKeyspace ToSettings() => new((StoreMode)Options.Mode)
     {
@@ -38,10 +45,11 @@ internal abstract class StoreRegistration
         MaxUnsavedEntries = Options.MaxUnsavedEntriesPerShard,
         AbsenceMs = (int)Options.AbsenceTimeToLive.TotalMilliseconds,
         RefreshAheadMs = (int)Options.RefreshAhead.TotalMilliseconds,
+        TimeoutMs = (int)Options.Timeout.TotalMilliseconds,
         AllowsScans = Options.AllowPartialScans,
     };
 
-    public abstract IPreloadedStore Connect(IServiceProvider services, Func<IGridSerializer> serializer);
+    public abstract IPreloadedStore Connect(IServiceProvider services, Func<IGridSerializer> serializer, StoreControl control);
 }
 
 /// <inheritdoc/>
@@ -50,6 +58,6 @@ internal sealed class StoreRegistration<TKey, TValue>(
     : StoreRegistration(keyspace, configure)
     where TKey : notnull
 {
-    public override IPreloadedStore Connect(IServiceProvider services, Func<IGridSerializer> serializer) =>
+    public override IPreloadedStore Connect(IServiceProvider services, Func<IGridSerializer> serializer, StoreControl control) =>
         new TypedRowStore<TKey, TValue>(factory, services, serializer);
 }

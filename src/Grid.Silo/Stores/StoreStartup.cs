@@ -98,7 +98,7 @@ internal sealed partial class StoreStartup(
             return;
         if (problem is not null)
             LogRefused(problem);
-        settings.Register(store.Keyspace, store.ToSettings() with { Problem = problem });
+        settings.Register(store.Keyspace, stores.SettingsOf(store) with { Problem = problem });
     }
 
     /// <summary>Misses and writes keep waiting, because the cluster may only be starting.</summary>

@@ -48,7 +48,10 @@ internal sealed class TypedRowStore<TKey, TValue>(
         return Array.ConvertAll(keys, bytes => rows[new GridKey(bytes)]);
     }
 
-    public async Task<SaveResult> SaveAsync(StoreBatch batch, CancellationToken cancellation)
+    public async Task<SaveResult[]> SaveAsync(StoreBatch[] batches, CancellationToken cancellation) =>
+        [await SaveAsync(batches.Single(), cancellation).ConfigureAwait(false)];
+
+    private async Task<SaveResult> SaveAsync(StoreBatch batch, CancellationToken cancellation)
     {
         ArrayBufferWriter<byte> buffer = new();
         List<KeyValuePair<TKey, TValue>> writes = new(batch.Changes.Count);
@@ -67,7 +70,7 @@ internal sealed class TypedRowStore<TKey, TValue>(
         {
             try
             {
-                BackingStoreFence fence = new(batch.Keyspace, batch.Shard, batch.Epoch, batch.Number);
+                BackingStoreFence fence = new(batch.Keyspace, batch.Shard, batch.Fence.Epoch, batch.Fence.Number);
                 await factory(scope.ServiceProvider).StoreAsync(new(fence, writes, deletes), cancellation).ConfigureAwait(false);
                 return new SaveResult(SaveOutcome.Stored);
             }

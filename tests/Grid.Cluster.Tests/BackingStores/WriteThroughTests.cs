@@ -42,30 +42,30 @@ public sealed class WriteThroughTests : BackingStoreTest
     [Theory]
     [InlineData("old")]
     [InlineData(null)]
-    public async Task A_write_with_an_unknown_outcome_fails_and_is_undone(string? before)
+    public async Task A_write_with_an_unknown_outcome_is_indeterminate_and_its_row_is_reloaded(string? before)
     {
         Attach(BackingStoreMode.WriteThrough);
         if (before is not null)
             Database.Rows["k"] = before;
         Database.AfterCommit = static _ => throw new IOException("The connection was reset.");
-        GridUnavailableException error = await Assert.ThrowsAsync<GridUnavailableException>(() => Rows.SetAsync("k", "new").AsTask());
-        Assert.Contains("nothing was changed", error.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => Rows.SetAsync("k", "new").AsTask());
+        await Assert.ThrowsAsync<GridUnavailableException>(() => Rows.SetAsync("k", "later").AsTask());
         Assert.Equal(before, await GetAsync("k"));
         Database.Recover();
         await FlushAsync();
-        Assert.Equal(before, Database.Rows.GetValueOrDefault("k"));
+        Assert.Equal(("new", "new"), (await GetAsync("k"), Database.Rows["k"]));
     }
 
     [Fact]
-    public async Task A_write_that_commits_after_its_timeout_is_fenced_or_undone()
+    public async Task A_write_that_commits_after_its_timeout_is_fenced()
     {
         Attach(BackingStoreMode.WriteThrough, static options => options.Timeout = TimeSpan.FromMilliseconds(300));
         Database.Rows["k"] = "old";
         await Until.AnswersAsync(
             "the row is loaded", () => GetAsync("k").ContinueWith(static get => get.IsCompletedSuccessfully, TaskScheduler.Default));
         TaskCompletionSource release = Signal();
-        Database.BeforeCommit = batch => batch.Writes[0].Value == "late" ? release.Task : Task.CompletedTask;
-        await Assert.ThrowsAsync<GridUnavailableException>(() => Rows.SetAsync("k", "late").AsTask());
+        Database.BeforeCommit = batch => batch.Writes is [{ Value: "late" }] ? release.Task : Task.CompletedTask;
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => Rows.SetAsync("k", "late").AsTask());
         await FlushAsync();
         Assert.Throws<BackingStoreFencedException>(() => Database.Commit(Database.Batches.First()));
         release.SetResult();
@@ -80,6 +80,25 @@ public sealed class WriteThroughTests : BackingStoreTest
         long[] results = await Task.WhenAll(Enumerable.Range(0, 40).Select(_ => Rows.IncrementAsync("k").AsTask()));
         Assert.Equal(Enumerable.Range(-19, 40).Select(static number => (long)number), results);
         Assert.Equal("20", Database.Rows["k"]);
+    }
+
+    [Theory]
+    [InlineData("none")]
+    [InlineData("49")]
+    public async Task Queued_sets_of_one_key_share_commits_and_only_an_invalid_one_fails(string invalid)
+    {
+        Attach(BackingStoreMode.WriteThrough);
+        await Rows.SetAsync("k", "first");
+        Database.Reject(invalid);
+        TaskCompletionSource release = Signal();
+        Database.AfterCommit = _ => release.Task;
+        Task<SetResult>[] sets = [.. Enumerable.Range(0, 50).Select(i => Rows.SetAsync("k", $"{i}").AsTask())];
+        release.SetResult();
+        await Until.HasOutcomeAsync("the sets", Task.WhenAll(sets));
+        Assert.All(sets.Index(), set => Assert.Equal($"{set.Index}" == invalid, set.Item.IsFaulted));
+        Assert.Equal(invalid == "none" ? "49" : "48", Database.Rows["k"]);
+        Assert.Equal(Database.Rows["k"], await GetAsync("k"));
+        Assert.True(invalid != "none" || Database.Batches.Count < 25);
     }
 
     [Fact]

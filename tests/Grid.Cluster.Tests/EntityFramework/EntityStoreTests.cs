@@ -1,15 +1,15 @@
-using System.Data;
 using Grid.Client;
 using Grid.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
 using Xunit;
 
 namespace Grid.Cluster.Tests.EntityFramework;
 
-/// <summary>Tests the store of EF Core against a real database. Each test has its own keys and its own fence.</summary>
-public abstract class EntityStoreTests(TestDatabase database)
+/// <summary>Tests the store of EF Core against a real database. Each test has its own keys and its own keyspace.</summary>
+public abstract class EntityStoreTests(TestDatabase database) : IAsyncDisposable
 {
-    private long _batch;
+    private readonly List<IAsyncDisposable> _hosts = [];
 
     protected static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -17,145 +17,138 @@ public abstract class EntityStoreTests(TestDatabase database)
 
     private protected TestDatabase Database => database;
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Rows_are_inserted_replaced_and_deleted_with_exactly_the_given_values(bool hasAudit)
+    public async ValueTask DisposeAsync()
     {
-        Audit? audit = hasAudit ? new Audit() : null;
-        Product[] first = [.. Enumerable.Range(0, 300).Select(number => new Product($"{Name}-{number}", number) { Note = "it's {0}" })];
-        await StoreAsync(database.Open(audit), first);
-        Product changed = first[1] with { Kind = ProductKind.Tool, Note = null, Rating = 5, Stock = 7 };
-        Product added = new($"{Name}-new", 1) { SoldAt = new DateTime(2020, 1, 2, 3, 4, 5, DateTimeKind.Utc) };
-        await StoreAsync(database.Open(audit), [changed, added], deletes: [first[0].Id, $"{Name}-missing"]);
+        foreach (IAsyncDisposable host in _hosts)
+            await host.DisposeAsync();
+        GC.SuppressFinalize(this);
+    }
 
-        IReadOnlyDictionary<string, Product> rows = await LoadAsync<string, Product>([.. first.Select(static one => one.Id), added.Id]);
+    [Theory]
+    [InlineData(BackingStoreMode.WriteBehind)]
+    [InlineData(BackingStoreMode.WriteThrough)]
+    public async Task Defaults_and_computed_columns_return_to_memory_and_only_invalid_rows_fail(BackingStoreMode mode)
+    {
+        Audit audit = new();
+        IKeyspace<string, Product> products = Open<string, Product>(audit, store => store.Mode = mode, retries: true);
+        Product[] valid = [.. Enumerable.Range(0, 60).Select(number => new Product($"{Name}-{number}", number) { Note = "it's {0}" })];
+        Product[] invalid = [new($"{Name}-check", -1), new($"{Name}-orphan", 1) { CustomerId = 404 }, new($"{Name}-hook", Audit.Forbidden)];
 
-        Product[] expected = [changed, added, .. first[2..]];
-        Assert.Equal(expected.Length, rows.Count);
-        Assert.All(expected, product => Assert.Equal(product with { DoubleStock = 2 * product.Stock }, rows[product.Id]));
-        Assert.Equal(0, rows[added.Id].Rating);
-        Assert.True(audit is null or { Saves: >= 2 });
+        await Assert.ThrowsAsync<GridCommandException>(async () =>
+        {
+            await Task.WhenAll(invalid.Concat(valid).Select(product => products.SetAsync(product.Id, product).AsTask()));
+            await products.FlushAsync();
+        });
+
+        foreach (Product expected in valid.Select(static product => product with { Rating = 3, DoubleStock = 2 * product.Stock }))
+            Assert.Equal((expected, expected), (await FindAsync<Product>(expected.Id), (await products.GetAsync(expected.Id)).Value));
+        foreach (Product product in invalid)
+            Assert.Null(await FindAsync<Product>(product.Id));
+        Assert.Equal(mode == BackingStoreMode.WriteBehind ? invalid.Length : 0, (await products.GetBackingStoreStatusAsync())!.SetAsideEntries);
     }
 
     [Fact]
-    public async Task Owned_and_complex_values_are_replaced_with_their_row()
+    public async Task Owned_and_complex_values_change_with_their_row()
     {
+        IKeyspace<int, Customer> customers = Open<int, Customer>();
         await CheckAsync(new Customer { Id = 1, Address = new("Oslo", "A"), Phones = [new("1"), new("2")], Limits = new(1, 2) });
+        await CheckAsync(new Customer { Id = 1, Address = new("Oslo", "B"), Phones = [new("1"), new("3")], Limits = new(1, 3) });
         await CheckAsync(new Customer { Id = 1, Address = new("Rome", "B"), Phones = [new("3")], Limits = new(3, 4) });
         await CheckAsync(new Customer { Id = 1 });
         await CheckAsync(new Customer { Id = 1, Address = new("Bern", "C"), Phones = [new("4")] });
-        await StoreAsync<int, Customer>(database.Open(), NextFence(), [], [1]);
-        Assert.Empty(await LoadAsync<int, Customer>(1));
+        await customers.DeleteAsync(1);
+        Assert.Null(await FindAsync<Customer>(1));
 
         async Task CheckAsync(Customer customer)
         {
-            await StoreAsync<int, Customer>(database.Open(), NextFence(), [new(1, customer)]);
-            Assert.Equivalent(customer, (await LoadAsync<int, Customer>(1))[1], strict: true);
+            await customers.SetAsync(1, customer);
+            Assert.Equivalent(customer, await FindAsync<Customer>(1), strict: true);
         }
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_converted_key_works_and_a_stale_concurrency_token_does_not_block_a_write(bool hasAudit)
-    {
-        TicketId id = new(Guid.NewGuid());
-        foreach (Ticket ticket in (Ticket[])[new(id, "first", Version: 9), new(id, "second", Version: 1)])
-            await StoreAsync<TicketId, Ticket>(database.Open(hasAudit ? new Audit() : null), NextFence(), [new(id, ticket)]);
-
-        Assert.Equal("second", (await LoadAsync<TicketId, Ticket>(id))[id].Text);
     }
 
     [Fact]
-    public async Task A_batch_that_is_not_after_the_stored_fence_changes_nothing()
+    public async Task A_converted_key_works_and_a_stale_concurrency_token_is_rejected()
     {
-        BackingStoreFence stored = new(Name, Shard: 1, Epoch: 5, Batch: 3);
-        await StoreAsync(database.Open(), [new Product(Name, 1)], fence: stored with { Batch = 2 });
-        await StoreAsync(database.Open(), [], deletes: [Name], fence: stored);
+        IKeyspace<TicketId, Ticket> tickets = Open<TicketId, Ticket>();
+        TicketId id = new(Guid.NewGuid());
+        await tickets.SetAsync(id, new Ticket(id, "first", Version: 9));
+        await tickets.UpdateAsync(id, static old => old.Value! with { Text = "second" });
 
-        foreach (BackingStoreFence late in (BackingStoreFence[])[stored, stored with { Batch = 2 }, stored with { Epoch = 4, Batch = 9 }])
-        {
-            Task store = StoreAsync(database.Open(), [new Product(Name, 2)], fence: late);
-            Assert.Equal(5, (await Assert.ThrowsAsync<BackingStoreFencedException>(() => store)).StoredEpoch);
-        }
-
-        Assert.Empty(await LoadAsync<string, Product>(Name));
-        await StoreAsync(database.Open(), [], fence: new BackingStoreFence(Name, Shard: 2, Epoch: 1, Batch: 1));
-        await StoreAsync(database.Open(), [], fence: new BackingStoreFence($"{Name}-other", Shard: 1, Epoch: 1, Batch: 1));
-        await StoreAsync(database.Open(), [], fence: stored with { Epoch = 6, Batch = 1 });
-        await Assert.ThrowsAsync<BackingStoreFencedException>(() => StoreAsync(database.Open(), [], fence: stored with { Batch = 4 }));
+        await RejectAsync(tickets, id, new Ticket(id, "third", Version: 1), "Version is stale");
+        Assert.Equal("second", (await FindAsync<Ticket>(id))!.Text);
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_violated_constraint_rejects_the_whole_batch(bool hasAudit)
+    [InlineData(-1, "has gone back")]
+    [InlineData(1, "another cluster")]
+    public async Task A_fence_that_has_moved_is_reported_and_the_shard_reloads_its_entries(int distance, string report)
     {
-        await StoreAsync(database.Open(), [new Product(Name, 1)]);
-        BackingStoreFence fence = NextFence();
-        Product valid = new($"{Name}-valid", 1);
+        IKeyspace<string, Product> products = Open<string, Product>();
+        string key = $"{{a}}{Name}";
+        await products.SetAsync(key, new Product(key, 2));
+        await using ShopContext context = database.Open();
+        await context.Set<Product>().Where(row => row.Id == key).ExecuteUpdateAsync(set => set.SetProperty(row => row.Stock, 1));
+        await MoveFencesAsync(distance);
 
-        Assert.Contains("stock_not_negative", await RejectAsync(new Product($"{Name}-bad", -1)), StringComparison.Ordinal);
-        Assert.Contains("foreign key", await RejectAsync(new Product($"{Name}-bad", 1) { CustomerId = 404 }), StringComparison.OrdinalIgnoreCase);
+        await products.SetAsync($"{key}2", new Product($"{key}2", 1));
 
-        Assert.Equal([Name], (await LoadAsync<string, Product>(Name, valid.Id)).Keys);
-        await StoreAsync(database.Open(), [valid], fence: fence);
-
-        async Task<string> RejectAsync(Product bad) => (await Assert.ThrowsAsync<BackingStoreRejectedException>(
-            () => StoreAsync(database.Open(hasAudit ? new Audit() : null, retries: true), [valid, bad], [Name], fence))).Message;
+        Assert.Contains(report, (await products.GetBackingStoreStatusAsync())!.LastError, StringComparison.Ordinal);
+        Assert.Equal(1, (await products.GetAsync(key)).Value!.Stock);
     }
 
     [Fact]
     public async Task A_value_that_would_load_as_something_else_is_rejected()
     {
-        Assert.Contains("Product.Id differs", await RejectAsync(Name, new Product("other", 1)), StringComparison.Ordinal);
-        Assert.Contains("Product.Customer", await RejectAsync(Name, new Product(Name, 1) { Customer = new() }), StringComparison.Ordinal);
-        Assert.Contains("null Product", await RejectAsync<string, Product>(Name, null!), StringComparison.Ordinal);
-        Assert.Contains("ValueGeneratedNever", await RejectAsync(0, new Customer()), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(false, 2)]
-    [InlineData(true, 1)]
-    public async Task An_execution_strategy_commits_a_batch_once_if_the_connection_fails_at_the_commit(bool isAfter, int commits)
-    {
-        FirstCommit failure = new(isAfter, static () => throw new IOException("The connection was lost."));
-        Customer customer = new() { Id = isAfter ? 2 : 3, Address = new("Oslo", "A"), Phones = [new("1")] };
-
-        await StoreAsync<int, Customer>(database.Open(failure, retries: true), NextFence(), [new(customer.Id, customer)]);
-
-        Assert.Equal(commits, failure.Commits);
-        Assert.Equivalent(customer, (await LoadAsync<int, Customer>(customer.Id))[customer.Id], strict: true);
+        IKeyspace<string, Product> products = Open<string, Product>();
+        await RejectAsync(products, Name, new Product("other", 1), "Product.Id differs");
+        await RejectAsync(products, Name, new Product(Name, 1) { Customer = new() }, "Product.Customer");
+        await RejectAsync(products, Name, null!, "null Product");
+        await RejectAsync(Open<int, Customer>(), 0, new Customer(), "ValueGeneratedNever");
+        GridCommandException newer = await Assert.ThrowsAsync<GridCommandException>(
+            () => products.Bytes.SetAsync("newer"u8, """{"id":"newer","weight":5}"""u8).AsTask());
+        Assert.Contains("'weight'", newer.Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_lost_commit_response_is_an_unknown_outcome_and_never_overwrites_a_later_batch(bool retries)
+    public async Task The_fence_decides_a_write_whose_connection_fails_at_the_commit(bool isAfter)
+    {
+        FirstCommit failure = new(isAfter, static () => throw new IOException("The connection was lost."));
+        IKeyspace<string, Product> products = Open<string, Product>(failure, retries: true);
+
+        Exception? error = await Record.ExceptionAsync(() => products.SetAsync(Name, new Product(Name, 1)).AsTask());
+
+        Assert.Equal(isAfter ? null : typeof(GridUnavailableException), error?.GetType());
+        Assert.Equal(1, failure.Commits);
+        Assert.Equal(isAfter, await FindAsync<Product>(Name) is not null);
+        Assert.Equal(await FindAsync<Product>(Name), (await products.GetAsync(Name)).Value);
+    }
+
+    [Fact]
+    public async Task A_lost_commit_response_is_indeterminate_after_a_later_batch_and_never_overwrites_it()
     {
         FirstCommit overtaken = new(isAfter: true, async () =>
         {
-            await Task.Run(async () =>
-            {
-                await using ShopContext other = database.Open();
-                await other.Set<GridFence>().Where(row => row.Keyspace == Name).ExecuteUpdateAsync(set => set.SetProperty(row => row.Epoch, 2));
-                await other.Set<Product>().Where(row => row.Id == Name).ExecuteDeleteAsync();
-            });
+            await MoveFencesAsync(1);
+            await using ShopContext other = database.Open();
+            await other.Set<Product>().Where(row => row.Id == Name).ExecuteUpdateAsync(set => set.SetProperty(row => row.Stock, 9));
             throw new IOException("The connection was lost.");
         });
+        IKeyspace<string, Product> products = Open<string, Product>(overtaken);
 
-        await Assert.ThrowsAsync<DataException>(() => StoreAsync(database.Open(overtaken, retries), [new Product(Name, 1)]));
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => products.SetAsync(Name, new Product(Name, 1)).AsTask());
+        await products.FlushAsync();
 
-        Assert.Empty(await LoadAsync<string, Product>(Name));
+        Assert.Equal(9, (await products.GetAsync(Name)).Value!.Stock);
     }
 
     [Fact]
     public async Task An_unreachable_database_rejects_no_entry()
     {
-        await Assert.ThrowsAsync<DataException>(() => StoreAsync(database.Open(connection: database.Unreachable), [new Product(Name, 1)]));
-        await using ShopContext context = database.Open(connection: database.Unreachable);
-        await Assert.ThrowsAsync<DataException>(() => StoreOf<string, Product>(context).LoadAsync([Name], Token));
+        await using StoreHost<string, Product> host = new(Name, () => database.Open(connection: database.Unreachable), Behind);
+        await Assert.ThrowsAsync<GridUnavailableException>(() => host.Rows.GetAsync("missing").AsTask());
+        await ExpectOutageAsync(host.Rows, "Product");
     }
 
     [Theory]
@@ -163,31 +156,79 @@ public abstract class EntityStoreTests(TestDatabase database)
     [InlineData("Products", "Products")]
     public async Task A_missing_table_is_named_and_rejects_no_entry(string table, string expected)
     {
+        IKeyspace<string, Product> products = Open<string, Product>(configure: Behind);
         await ExecuteAsync($"ALTER TABLE \"{table}\" RENAME TO renamed");
         try
         {
-            DataException failure = await Assert.ThrowsAsync<DataException>(() => StoreAsync(database.Open(), [new Product(Name, 1)]));
-            Assert.Contains(expected, failure.Message, StringComparison.Ordinal);
+            await ExpectOutageAsync(products, expected);
         }
         finally
         {
             await ExecuteAsync($"ALTER TABLE renamed RENAME TO \"{table}\"");
         }
+
+        await products.FlushAsync();
     }
 
     [Fact]
-    public async Task Preloading_lists_the_keys_of_its_query()
+    public async Task Preloading_loads_the_rows_of_its_query_and_skips_an_unreadable_one()
     {
-        await StoreAsync(database.Open(), [new Product($"{Name}-1", 123_456), new Product($"{Name}-2", 1)]);
-        await using ShopContext context = database.Open();
-        EntityTable<string, Product> table = new(context, Name, new BackingStoreOptions());
-        EntityStore<string, Product> store = new(context, table, static products => products.Where(product => product.Stock == 123_456));
+        await ExecuteAsync(
+            """INSERT INTO "Products" ("Id", "Stock", "Kind") VALUES ('p1', 777, 'Toy'), ('p2', 777, 'Book'), ('p3', 1, 'Book')""");
+        await using StoreHost<string, Product> host =
+            new(Name, () => database.Open(), static store => store.Preload = true, static rows => rows.Where(row => row.Stock == 777));
 
-        Assert.NotNull(table.Upsert);
-        Assert.Equal([$"{Name}-1"], await store.GetPreloadKeysAsync(Token).ToArrayAsync(Token));
+        await Until.AnswersAsync("the preload has ended", async () => !(await host.Rows.GetBackingStoreStatusAsync())!.IsPreloading);
+
+        Assert.Equal(1, (await host.Rows.GetStatisticsAsync()).Entries);
+        await Assert.ThrowsAsync<GridUnavailableException>(() => host.Rows.GetAsync("p1").AsTask());
     }
 
-    private protected BackingStoreFence NextFence() => new(Name, Shard: 0, Epoch: 1, ++_batch);
+    [Fact]
+    public async Task The_shards_of_a_silo_share_commits()
+    {
+        TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        FirstCommit commits = new(isAfter: true, () => release.Task);
+        IKeyspace<string, Product> products = Open<string, Product>(commits, static store =>
+        {
+            store.Mode = BackingStoreMode.WriteBehind;
+            store.MaxConcurrency = 1;
+        });
+        for (int i = 0; i < 100; i++)
+            await products.SetAsync($"{Name}{i}", new Product($"{Name}{i}", i));
+
+        Task flush = products.FlushAsync().AsTask();
+        await products.GetBackingStoreStatusAsync();
+        release.SetResult();
+        await flush;
+
+        Assert.InRange(commits.Commits, 1, 8);
+    }
+
+    private protected static async Task RejectAsync<TKey, TEntity>(IKeyspace<TKey, TEntity> rows, TKey key, TEntity value, string reason)
+        where TKey : notnull
+    {
+        GridCommandException error = await Assert.ThrowsAsync<GridCommandException>(() => rows.SetAsync(key, value).AsTask());
+        Assert.Equal("STOREREJECTED", error.Code);
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+    }
+
+    private protected static void Behind(BackingStoreOptions store)
+    {
+        store.Mode = BackingStoreMode.WriteBehind;
+        store.WriteDelay = TimeSpan.Zero;
+    }
+
+    /// <summary>Starts a grid, which writes through unless it is configured otherwise.</summary>
+    private protected IKeyspace<TKey, TEntity> Open<TKey, TEntity>(
+        IInterceptor? interceptor = null, Action<BackingStoreOptions>? configure = null, bool retries = false)
+        where TKey : notnull
+        where TEntity : class
+    {
+        StoreHost<TKey, TEntity> host = new(Name, () => database.Open(interceptor, retries), configure);
+        _hosts.Add(host);
+        return host.Rows;
+    }
 
     private protected async Task ExecuteAsync(string sql)
     {
@@ -195,37 +236,28 @@ public abstract class EntityStoreTests(TestDatabase database)
         await context.Database.ExecuteSqlRawAsync(sql, Token);
     }
 
-    private protected Task StoreAsync(
-        ShopContext context, Product[] writes, string[]? deletes = null, BackingStoreFence? fence = null, TimeSpan? timeout = null) =>
-        StoreAsync(context, fence ?? NextFence(), [.. writes.Select(static one => KeyValuePair.Create(one.Id, one))], deletes, timeout);
-
-    /// <summary>Stores a batch, and disposes of the context.</summary>
-    private protected async Task StoreAsync<TKey, TEntity>(
-        ShopContext context, BackingStoreFence fence, KeyValuePair<TKey, TEntity>[] writes, TKey[]? deletes = null, TimeSpan? timeout = null)
-        where TKey : notnull
-        where TEntity : class
-    {
-        await using (context)
-            await StoreOf<TKey, TEntity>(context, timeout).StoreAsync(new(fence, writes, deletes ?? []), Token);
-    }
-
-    private protected async Task<IReadOnlyDictionary<TKey, TEntity>> LoadAsync<TKey, TEntity>(params TKey[] keys)
-        where TKey : notnull
+    private protected async Task<TEntity?> FindAsync<TEntity>(object key)
         where TEntity : class
     {
         await using ShopContext context = database.Open();
-        return await StoreOf<TKey, TEntity>(context).LoadAsync(keys, Token);
+        return await context.FindAsync<TEntity>(key);
     }
 
-    private protected async Task<string> RejectAsync<TKey, TEntity>(TKey key, TEntity value)
-        where TKey : notnull
-        where TEntity : class => (await Assert.ThrowsAsync<BackingStoreRejectedException>(
-            () => StoreAsync<TKey, TEntity>(database.Open(), NextFence(), [new(key, value)]))).Message;
+    private async Task MoveFencesAsync(int epochs)
+    {
+        await using ShopContext context = database.Open();
+        await context.Set<GridFence>().Where(row => row.Keyspace == Name)
+            .ExecuteUpdateAsync(set => set.SetProperty(row => row.Epoch, row => row.Epoch + epochs));
+    }
 
-    private EntityStore<TKey, TEntity> StoreOf<TKey, TEntity>(ShopContext context, TimeSpan? timeout = null)
-        where TKey : notnull
-        where TEntity : class =>
-        new(context, new EntityTable<TKey, TEntity>(context, Name, new BackingStoreOptions { Timeout = timeout ?? Until.Limit }), preload: null);
+    private async Task ExpectOutageAsync(IKeyspace<string, Product> products, string error)
+    {
+        await products.SetAsync(Name, new Product(Name, 1));
+        await Until.AnswersAsync("the store fails", async () => (await products.GetBackingStoreStatusAsync())!.IsFailing);
+        BackingStoreStatus status = (await products.GetBackingStoreStatusAsync())!;
+        Assert.Equal(0, status.SetAsideEntries);
+        Assert.Contains(error, status.LastError, StringComparison.Ordinal);
+    }
 }
 
 public sealed class SqliteEntityStoreTests(SqliteDatabase database) : EntityStoreTests(database), IClassFixture<SqliteDatabase>;

@@ -3,16 +3,16 @@ using Microsoft.EntityFrameworkCore.Diagnostics;
 
 namespace Grid.Cluster.Tests.EntityFramework;
 
-/// <summary>Counts the calls of <c>SaveChanges</c> that save products, as an application's audit would.</summary>
+/// <summary>Validates entities as an application would, which expects only its own.</summary>
 internal sealed class Audit : SaveChangesInterceptor
 {
-    public int Saves { get; private set; }
+    public const int Forbidden = 999;
 
     public override ValueTask<InterceptionResult<int>> SavingChangesAsync(
         DbContextEventData eventData, InterceptionResult<int> result, CancellationToken cancellationToken = default)
     {
-        if (eventData.Context!.ChangeTracker.Entries<Product>().Any())
-            Saves++;
+        if (eventData.Context!.ChangeTracker.Entries().Any(static entry => ((Product)entry.Entity).Stock == Forbidden))
+            throw new NotSupportedException("The stock is forbidden.");
         return new(result);
     }
 }

@@ -92,6 +92,8 @@ public sealed class ModelCheckTests
 
     private sealed class OddContext(DbContextOptions<OddContext> options) : DbContext(options)
     {
+        public int Tenant { get; init; }
+
         protected override void OnModelCreating(ModelBuilder modelBuilder)
         {
             modelBuilder.Entity<Plain>();
@@ -102,7 +104,7 @@ public sealed class ModelCheckTests
             modelBuilder.Entity<Binary>();
             modelBuilder.Entity<Animal>();
             modelBuilder.Entity<Dog>();
-            modelBuilder.Entity<Filtered>().HasQueryFilter(one => one.Id > 0);
+            modelBuilder.Entity<Filtered>().HasQueryFilter(one => one.Id == Tenant);
             modelBuilder.Entity<Viewed>().ToView("viewed");
             modelBuilder.Entity<Owner>().OwnsMany(one => one.Phones);
         }

@@ -28,6 +28,34 @@ public sealed class StoreRecordTests
     }
 
     [Fact]
+    public void A_history_follows_the_bytes_that_version_0_4_reads()
+    {
+        const string History =
+            "01" + "0500000000000000" + "020000000000000003" + "010161" + "00" + "01000600000000000000" + "01070000000000000008";
+        RowHistory expected = new()
+        {
+            HasOriginal = true,
+            OldestVersion = 5,
+            Sent = new(2, 3),
+            Original = [0x61],
+            Steps = [new(null, 6)],
+            Calls = [new(7, 8)],
+        };
+        UnsavedMark mark = UnsavedMark.Read(Convert.FromHexString(MarkValue + History));
+        Assert.Equivalent(expected.Steps, mark.History!.Steps);
+        PooledBuffer value = PooledBuffer.Rent(64);
+        mark.Write(value);
+        expected.Write(value);
+        Assert.Equal(MarkValue + History + History, Convert.ToHexString(value.Span));
+        value.Release();
+    }
+
+    [Fact]
+    public void A_fence_record_of_version_0_4_voids_the_earlier_histories() => Assert.Equal(
+        new StoreFenceRecord(new(0x0102, 0), default, HistoriesFrom: 9),
+        StoreFenceRecord.Read(Convert.FromHexString("0201000000000000"), version: 9));
+
+    [Fact]
     public void A_mark_of_a_later_version_is_not_misread() =>
         Assert.Throws<MalformedException>(static () => UnsavedMark.Read(Convert.FromHexString("02" + MarkValue[2..])));
 
@@ -35,9 +63,10 @@ public sealed class StoreRecordTests
     public void A_fence_record_has_its_documented_bytes()
     {
         PooledBuffer value = PooledBuffer.Rent(8);
-        StoreFenceRecord.Write(value, 0x0102);
-        Assert.Equal("0201000000000000", Convert.ToHexString(value.Span));
-        Assert.Equal(0x0102, StoreFenceRecord.Read(value.Span));
+        StoreFenceRecord record = new(Sent: new(0x0102, 3), Confirmed: new(0x0102, 2), HistoriesFrom: 7);
+        record.Write(value);
+        Assert.Equal("020100000000000003" + "020100000000000002" + "0700000000000000", Convert.ToHexString(value.Span));
+        Assert.Equal(record, StoreFenceRecord.Read(value.Span, version: 9));
         Assert.Equal("store-fence:rows"u8.ToArray(), StoreFenceRecord.KeyOf("rows"));
         value.Release();
     }

@@ -48,6 +48,8 @@ internal sealed class Deduplicator(
             return true;
         }
 
+        if (term.Stores?.Gate.AnswerIfInDoubt(ref run, operation) is true)
+            return true;
         if (results.TryAnswer(ref run, operation.Number))
             return true;
         if (!operation.Flags.HasFlag(OperationFlags.OnlyLookUp) && !IsOvertaken(run, keyspace, operation))

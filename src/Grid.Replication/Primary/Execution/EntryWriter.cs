@@ -1,6 +1,7 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
+using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Storage;
 
@@ -28,7 +29,9 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryUnixMs, in MutationOrigin origin,
         long? result = null)
     {
-        if (keyspace.Backing is not { } backing || !term.Stores!.Marks.NoteWrite(backing, key, hash))
+        if (keyspace.Backing?.Complete(key, hash, value) is { } completed)
+            value = completed;
+        if (keyspace.Backing is not { } backing || !term.Stores!.Marks.NoteWrite(backing, key, hash, new RowState(value)))
             return AppendPlainSet(keyspace, key, hash, value, expiryUnixMs, origin, result);
         KeyChange set = new() { Kind = KeyChangeKind.Set, Keyspace = keyspace.Data.Id, Key = key, ExpiryUnixMs = expiryUnixMs, Body = value };
         long offset = term.Stores.Marks.AppendMarked(keyspace, hash, set, origin, result ?? 0);
@@ -89,7 +92,7 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         // Removing an unsaved entry would turn its write into a delete.
         if (why != EntryRemoval.Deleted && keyspace.Backing?.Unsaved.Find(key, hash) is not null)
             return term.LogEnd;
-        if (why == EntryRemoval.Deleted && keyspace.Backing is { } backing && term.Stores!.Marks.NoteWrite(backing, key, hash))
+        if (why == EntryRemoval.Deleted && keyspace.Backing is { } backing && term.Stores!.Marks.NoteWrite(backing, key, hash, default))
             return AppendMarkedDelete(keyspace, key, hash, origin);
         if (!term.TryReserve(Mutation.LengthMax(key.Length, 0), out Span<byte> log))
             return PrimaryTerm.NoMemory;

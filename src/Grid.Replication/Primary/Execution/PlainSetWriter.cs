@@ -90,7 +90,7 @@ internal sealed class PlainSetWriter(
         && !run.IsAboveFormatLevel
         && run.DiskProblem is null
         && run.Reply.Length <= BatchExecutor.ReplyBytesMax - (MaxSets * OperationResult.OverheadMax)
-        && keyspace.Backing is null or { Settings: { Mode: StoreMode.WriteBehind, IsPending: false, Problem: null } }
+        && keyspace.Backing is null or { Settings: { Mode: StoreMode.WriteBehind, IsPending: false, Problem: null, Rules: null } }
         && run.Following?.FindFollowed(keyspace.Data.Name) is null
         && run.Unique?.Of(keyspace.Data.Name) is null or []
         && HasNoLimitOrLock(keyspace);

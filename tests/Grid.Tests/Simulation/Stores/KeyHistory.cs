@@ -48,13 +48,13 @@ internal sealed class KeyHistory(string key, int shard, int owner, bool exists)
     public int LastDoneBelow(int end) => _states.FindLastIndex(end - 1, static state => state.Outcome == HistoryOutcome.Done);
 
     /// <summary>Returns the first index in a range that has a value, or -1.</summary>
-    public int Find(string? value, int start, int end, bool allowsRefused) => _states.FindIndex(
-        start, Math.Max(0, end - start), state => state.Value == value && (allowsRefused || state.Outcome != HistoryOutcome.Refused));
+    public int Find(string? value, int start, int end) => _states.FindIndex(
+        start, Math.Max(0, end - start), state => state.Value == value && state.Outcome != HistoryOutcome.Refused);
 
     /// <summary>Records a read, and returns false unless it has a state in the range.</summary>
     public bool TryRead(string? value, int start, int end)
     {
-        int index = Find(value, start, end, allowsRefused: false);
+        int index = Find(value, start, end);
         if (index >= 0 && value is not null)
         {
             _states[index] = _states[index] with { WasRead = true };

@@ -15,8 +15,6 @@ internal sealed class StoreOracle(World world, SimDatabase database, IReadOnlyDi
     /// <summary>Whether an operator has accepted a loss, after which the database can be ahead of the cluster.</summary>
     public bool HasLoss => world.Oracles.Any(static oracle => oracle.Losses > 0);
 
-    private bool IsWriteThrough => world.Plan.Store == StoreMode.WriteThrough;
-
     /// <summary>Fails the run unless there has been a loss.</summary>
     public void Fail(string violation)
     {
@@ -28,10 +26,8 @@ internal sealed class StoreOracle(World world, SimDatabase database, IReadOnlyDi
     {
         foreach (KeyHistory history in keys.Where(histories.ContainsKey).Select(key => histories[key]))
         {
-            // A write-through that fails is undone, so only an acknowledgement makes its state final.
             int index = CheckRow(history, history.RowFloor, "B4: a row returns to an older state");
-            if (!IsWriteThrough)
-                history.RowFloor = Math.Max(history.RowFloor, index);
+            history.RowFloor = Math.Max(history.RowFloor, index);
         }
 
         CheckEntries(shard);
@@ -41,7 +37,7 @@ internal sealed class StoreOracle(World world, SimDatabase database, IReadOnlyDi
     public int CheckRow(KeyHistory history, int floor, string violation)
     {
         string? row = database.Rows.GetValueOrDefault(history.Key);
-        int index = history.Find(row, floor, history.Count, allowsRefused: IsWriteThrough);
+        int index = history.Find(row, floor, history.Count);
         if (index < 0)
             Fail($"Invariant {violation}. The row has {row ?? "nothing"}, and must have at least write {floor} of {history}.");
         return index;

@@ -53,6 +53,7 @@ internal sealed class StoreWorkload : IWorkload
         _counters = [.. shards.Select(shard => new Counter(world.KeyOf(shard, "counter"), shard))];
         _oracle = new StoreOracle(world, _database, _keys.ToDictionary(static history => history.Key));
         _database.OnCommitted = _oracle.OnCommitted;
+        _database.OnViolation = _oracle.Fail;
         _database.InheritFence(_random.Pick(shards));
         foreach (KeyHistory history in _keys.Where(static history => history.ValueAt(0) is not null))
             _database.Rows[history.Key] = history.ValueAt(0)!;
@@ -184,7 +185,7 @@ internal sealed class StoreWorkload : IWorkload
         if (!history.TryEnd(index, outcome))
             _oracle.Fail($"Invariant B2: write {index} was read and then refused for {history}.");
 
-        // The delete of a missing key stores nothing, and does not wait until an earlier failure is undone.
+        // The delete of a missing key stores nothing.
         if (outcome == HistoryOutcome.Done && IsWriteThrough && (deletion is null || await deletion.ConfigureAwait(false)))
         {
             history.RowFloor = Math.Max(history.RowFloor, index);

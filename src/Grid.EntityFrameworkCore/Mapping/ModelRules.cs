@@ -1,8 +1,9 @@
+using System.Linq.Expressions;
 using Grid.Client;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
 
-namespace Grid.EntityFrameworkCore;
+namespace Grid.EntityFrameworkCore.Mapping;
 
 /// <summary>Finds the models in which a key and a value would not correspond to exactly one row.</summary>
 internal static class ModelRules
@@ -32,20 +33,24 @@ internal static class ModelRules
     private static string? FindInKey(IEntityType entity, Type keyType) => entity.FindPrimaryKey()?.Properties switch
     {
         null => "it has no primary key. Configure one with HasKey",
-        [var key] when key.IsShadowProperty() => $"its key {key.Name} is a shadow property. Add the property to the class",
+        var parts when parts.FirstOrDefault(static part => part.IsShadowProperty()) is { } key =>
+            $"its key {key.Name} is a shadow property. Add the property to the class",
         [var key] when key.ClrType != keyType =>
             $"its key {key.Name} has the type {key.ClrType.Name}, not {keyType.Name}. Register it with the key's type",
-        [_] when keyType.IsArray => $"its key is an array, which is not compared by value. Use another key, or {OwnStore}",
+        var parts when parts.Any(static part => part.ClrType.IsArray) =>
+            $"its key is an array, which is not compared by value. Use another key, or {OwnStore}",
         [_] => null,
-        _ => $"it has a composite key. Use a key of one property, or {OwnStore}",
+        var parts when CompositeKeys.FindMembers(keyType, parts) is not null => null,
+        var parts => "it has a composite key. Register it with a tuple or a record of "
+            + $"({string.Join(", ", parts.Select(static part => $"{part.ClrType.Name} {part.Name}"))})",
     };
 
     private static string? FindInShape(IEntityType entity)
     {
         if (entity.BaseType is not null || entity.GetDirectlyDerivedTypes().Any())
             return $"it is part of an inheritance hierarchy, in which a write could change a row's type. Map it alone, or {OwnStore}";
-        if (entity.GetDeclaredQueryFilters().Count > 0)
-            return $"it has a query filter, so existing rows could look missing. Use a context without the filter, or {OwnStore}";
+        if (entity.GetDeclaredQueryFilters().Any(static filter => ContextFinder.IsUsedBy(filter.Expression)))
+            return "its query filter depends on the context, such as on its tenant, but entries are shared. Use another context";
         if (entity.GetServiceProperties().Any())
             return "it uses lazy loading or injected services, which cannot be serialized. Use a context without them";
         return FindSeparateOwned(entity) is { } owned
@@ -60,4 +65,22 @@ internal static class ModelRules
 
     private static bool SharesTable(IEntityType owner, IEntityType owned) =>
         owned.GetTableName() == owner.GetTableName() && owned.GetSchema() == owner.GetSchema();
+
+    private sealed class ContextFinder : ExpressionVisitor
+    {
+        private bool _isFound;
+
+        public static bool IsUsedBy(Expression? filter)
+        {
+            ContextFinder finder = new();
+            finder.Visit(filter);
+            return finder._isFound;
+        }
+
+        public override Expression? Visit(Expression? node)
+        {
+            _isFound |= node?.Type.IsAssignableTo(typeof(DbContext)) is true;
+            return base.Visit(node);
+        }
+    }
 }

@@ -1,0 +1,31 @@
+using Grid.Client;
+using Grid.EntityFrameworkCore.Databases;
+using Grid.EntityFrameworkCore.Writing;
+
+namespace Grid.EntityFrameworkCore;
+
+/// <summary>The entity stores of one host, and the limits on their connections. Thread-safe.</summary>
+internal sealed class EntityCatalog
+{
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, (int MaxConnections, ConnectionLimit Limit)> _limits = [];
+    private EntityKeyspace[] _keyspaces = [];
+
+    public IReadOnlyList<EntityKeyspace> Keyspaces => Volatile.Read(ref _keyspaces);
+
+    public void Add(EntityKeyspace keyspace, SqlDialect dialect, BackingStoreOptions options)
+    {
+        lock (_lock)
+        {
+            _keyspaces = [.. _keyspaces, keyspace];
+            if (!_limits.TryGetValue(keyspace.Database, out var known) || options.MaxConnections < known.MaxConnections)
+                _limits[keyspace.Database] = (options.MaxConnections, new ConnectionLimit(options.MaxConnections, dialect.IsSqlite));
+        }
+    }
+
+    public ConnectionLimit LimitOf(string database)
+    {
+        lock (_lock)
+            return _limits[database].Limit;
+    }
+}

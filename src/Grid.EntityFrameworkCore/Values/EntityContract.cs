@@ -1,0 +1,29 @@
+using Grid.Client;
+using Grid.Client.Serialization;
+using Grid.EntityFrameworkCore.Mapping;
+using Microsoft.EntityFrameworkCore;
+
+namespace Grid.EntityFrameworkCore.Values;
+
+/// <summary>Makes a client serialize a keyspace's entities as their model defines them. It never opens the database.</summary>
+internal sealed class EntityContract<TContext, TKey, TEntity>(IServiceProvider services, string keyspace) : KeyspaceContract
+    where TContext : DbContext
+    where TKey : notnull
+    where TEntity : class
+{
+    private OrleansGridSerializer? _adapted;
+
+    public override string Keyspace => keyspace;
+
+    public override IGridSerializer Adapt(OrleansGridSerializer serializer) => _adapted ??= Create(serializer);
+
+    private OrleansGridSerializer Create(OrleansGridSerializer serializer)
+    {
+        EntityTable<TKey, TEntity> table = new ContextSource(services, typeof(TContext), keyspace)
+            .Inspect(context => new EntityTable<TKey, TEntity>(context, keyspace, BackingStoreMode.ReadOnly));
+        Form<TEntity> values = serializer.FormOf<TEntity>();
+        return serializer.With(
+            table.Key.Canonicalize(Form<TKey>.For(serializer)),
+            values is JsonForm<TEntity> ? EntityJson.CreateForm<TEntity>(table.Type) : values);
+    }
+}

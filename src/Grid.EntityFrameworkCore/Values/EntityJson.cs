@@ -1,0 +1,117 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization;
+using Grid.EntityFrameworkCore.Mapping;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
+
+namespace Grid.EntityFrameworkCore.Values;
+
+/// <summary>Extends Grid's default JSON contract to every member that the model stores. The names and formats of the others stay.</summary>
+internal static class EntityJson
+{
+    private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
+    public static JsonForm<TEntity> CreateForm<TEntity>(IEntityType entity)
+    {
+        // A related entity must be readable too, so that it is rejected with its name.
+        ILookup<Type, ITypeBase> types =
+            entity.Model.GetEntityTypes().SelectMany(ModelMembers.WithNested).ToLookup(static type => type.ClrType);
+        JsonSerializerOptions options = new(JsonSettings.Options)
+        {
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { contract => Extend(contract, [.. types[contract.Type]]) } },
+        };
+        options.MakeReadOnly();
+        return new JsonForm<TEntity>(
+            (JsonTypeInfo<TEntity>)options.GetTypeInfo(typeof(TEntity))) { NeedsContract = !RoundTrips(typeof(TEntity)) };
+    }
+
+    private static bool RoundTrips(Type type)
+    {
+        JsonTypeInfo contract = JsonSettings.Options.GetTypeInfo(type);
+        return JsonLosses.Find(contract) is null && (contract.Kind != JsonTypeInfoKind.Object || IsConstructible(contract));
+    }
+
+    private static bool IsConstructible(JsonTypeInfo contract) => contract.CreateObject is not null
+        || (contract.ConstructorAttributeProvider as ConstructorInfo)?.GetParameters().Length
+            == contract.Properties.Count(static property => property.AssociatedParameter is { IsMemberInitializer: false });
+
+    private static void Extend(JsonTypeInfo contract, ITypeBase[] types)
+    {
+        if (types.Length == 0 || contract.Kind != JsonTypeInfoKind.Object || contract.Type.IsAbstract)
+            return;
+
+        // Like a query, skip the constructors that validate or initialize a new entity.
+        if (contract.Type.GetConstructor(Instance, []) is { } constructor)
+            contract.CreateObject ??= () => constructor.Invoke(null);
+        else if (!IsConstructible(JsonSettings.Options.GetTypeInfo(contract.Type)))
+            contract.CreateObject = () => RuntimeHelpers.GetUninitializedObject(contract.Type);
+        foreach (IPropertyBase member in types.SelectMany(static type => type.GetMembers()).DistinctBy(static member => member.Name))
+        {
+            if (!member.IsShadowProperty() && !member.IsIndexerProperty() && member is not IServiceProperty)
+                Extend(contract, member);
+        }
+
+        foreach (JsonPropertyInfo property in contract.Properties)
+            property.IsRequired = false;
+    }
+
+    private static void Extend(JsonTypeInfo contract, IPropertyBase member)
+    {
+        JsonPropertyInfo? property =
+            contract.Properties.FirstOrDefault(property => (property.AttributeProvider as MemberInfo)?.Name == member.Name);
+        if (member is INavigation { ForeignKey.IsOwnership: true, IsOnDependent: true })
+        {
+            // The navigation back to the owner would be a cycle.
+            property?.ShouldSerialize = static (_, _) => false;
+            return;
+        }
+
+        // A setter can have side effects, such as a domain event. It stays only if clients without the model can use the type too.
+        bool needsField = property is not { Get: not null, Set: not null } || !RoundTrips(contract.Type);
+        if (needsField && (member.FieldInfo is not null || member.PropertyInfo!.CanWrite))
+            property = Replace(contract, member, property);
+        if (property is null || (member is not IProperty && member.NestedType() is null))
+            return;
+
+        // A missing member means that its writer does not know it, so no condition may omit one.
+        property.ShouldSerialize = null;
+        if (member is IProperty scalar && scalar.GetTypeMapping().Converter is { } converter && !RoundTrips(converter.ModelClrType))
+        {
+            property.CustomConverter ??=
+                (JsonConverter)Activator.CreateInstance(typeof(ColumnConverter<>).MakeGenericType(property.PropertyType), converter)!;
+        }
+    }
+
+    private static JsonPropertyInfo Replace(JsonTypeInfo contract, IPropertyBase member, JsonPropertyInfo? old)
+    {
+        Type type = member.FieldInfo is { } field && !field.FieldType.IsAssignableFrom(member.ClrType) ? field.FieldType : member.ClrType;
+        bool isUsable =
+            old is { Get: not null } && (old.PropertyType == type || (old.AssociatedParameter is not null && contract.CreateObject is null));
+        JsonPropertyInfo property =
+            isUsable ? old! : contract.CreateJsonPropertyInfo(type, old?.Name ?? JsonNamingPolicy.CamelCase.ConvertName(member.Name));
+        property.Get = member.FieldInfo is { } backing && type != member.ClrType ? backing.GetValue : instance => member.ValueIn(instance);
+        property.Set = member.SetIn;
+        if (isUsable)
+            return property;
+        property.AttributeProvider = old?.AttributeProvider;
+        if (old is null)
+            contract.Properties.Add(property);
+        else
+            contract.Properties[contract.Properties.IndexOf(old)] = property;
+        return property;
+    }
+
+    /// <summary>Writes a value object that JSON cannot restore as the value of its column.</summary>
+    private sealed class ColumnConverter<T>(ValueConverter converter) : JsonConverter<T>
+    {
+        public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            (T?)converter.ConvertFromProvider(JsonSerializer.Deserialize(ref reader, converter.ProviderClrType, options));
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            JsonSerializer.Serialize(writer, converter.ConvertToProvider(value), converter.ProviderClrType, options);
+    }
+}

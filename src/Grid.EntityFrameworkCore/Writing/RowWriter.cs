@@ -1,0 +1,148 @@
+using Grid.Client;
+using Grid.EntityFrameworkCore.Databases;
+using Grid.EntityFrameworkCore.Mapping;
+using Grid.EntityFrameworkCore.Values;
+using Grid.Replication.Stores;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.ChangeTracking;
+using Microsoft.EntityFrameworkCore.Metadata;
+
+namespace Grid.EntityFrameworkCore.Writing;
+
+/// <summary>Makes changes as an application would: it finds the rows, changes them and calls <c>SaveChanges</c>. Thread-safe.</summary>
+/// <param name="table">The table.</param>
+/// <param name="codec">Converts its keys and entities.</param>
+/// <param name="dialect">The database's SQL.</param>
+/// <param name="isSynchronous">The result of <see cref="SaveHooks.AreSynchronous"/>.</param>
+internal sealed class RowWriter<TKey, TEntity>(
+    EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, SqlDialect dialect, bool isSynchronous)
+    where TKey : notnull
+    where TEntity : class
+{
+    /// <summary>Whether a delete can reach other rows of the table. It must then follow the writes, and EF Core must not track those.</summary>
+    private readonly bool _dependsOnItself = table.Type.Dependents().Contains(table.Type);
+
+    /// <summary>Applies changes in the context's transaction.</summary>
+    public async Task WriteAsync(DbContext context, IEnumerable<RowChange> changes, AffectedRows affected, CancellationToken cancellation)
+    {
+        List<(TKey Key, RowChange Change)> keyed = [];
+        foreach (RowChange change in changes)
+        {
+            if (codec.TryReadKey(change.Key, out TKey? key))
+                keyed.Add((key, change));
+            else if (change.Value is not null)
+                throw new BackingStoreRejectedException($"The key is not a {typeof(TKey).Name}.");
+        }
+
+        foreach (var phase in keyed.GroupBy(one => _dependsOnItself && one.Change.Value is null).OrderBy(static phase => phase.Key))
+            await SaveAsync(context, [.. phase], affected, cancellation);
+    }
+
+    /// <summary>Returns the encoded row of each key, or null for none.</summary>
+    public async Task<byte[]?[]> ReadAsync(DbContext context, IEnumerable<byte[]> keys, CancellationToken cancellation)
+    {
+        (bool IsValid, TKey Key)[] decoded = [.. keys.Select(bytes => (codec.TryReadKey(bytes, out TKey? key), key!))];
+        Dictionary<TKey, TEntity> rows = await table.FindAsync(
+            context, decoded.Where(static one => one.IsValid).Select(static one => one.Key), QueryTrackingBehavior.NoTracking, cancellation);
+        return Array.ConvertAll(decoded, one => one.IsValid && rows.TryGetValue(one.Key, out TEntity? row) ? codec.Write(row) : null);
+    }
+
+    private async Task SaveAsync(
+        DbContext context, (TKey Key, RowChange Change)[] changes, AffectedRows affected, CancellationToken cancellation)
+    {
+        context.ChangeTracker.Clear();
+        Dictionary<TKey, TEntity> rows =
+            await table.FindAsync(context, changes.Select(static one => one.Key), QueryTrackingBehavior.TrackAll, cancellation);
+        ConcurrencyCheck tokens = new(table.Tokens);
+        HashSet<object> own = new(rows.Values, ReferenceEqualityComparer.Instance);
+        List<EntityEntry> deleted = [];
+        foreach ((TKey key, RowChange change) in changes)
+        {
+            TEntity? row = rows.GetValueOrDefault(key);
+            if (change.Value is not null && row is not null)
+                Update(context.Entry(row), key, change, tokens);
+            else if (change.Value is not null)
+                own.Add(Insert(context, key, change));
+            else if (row is not null)
+                deleted.Add(context.Entry(row));
+        }
+
+        if (deleted.Count > 0)
+            await affected.AddCascadesAsync(context, table.Type, [.. deleted], cancellation);
+        deleted.ForEach(entry => context.Remove(entry.Entity));
+        context.ChangeTracker.StateChanged += OnStateChanged;
+        try
+        {
+            await SaveChangesAsync(context, hasInserts: own.Count > rows.Count, cancellation);
+        }
+        finally
+        {
+            context.ChangeTracker.StateChanged -= OnStateChanged;
+        }
+
+        tokens.CheckSaved();
+
+        void OnStateChanged(object? sender, EntityStateChangedEventArgs change)
+        {
+            if (change.NewState is EntityState.Unchanged or EntityState.Detached && !own.Contains(change.Entry.Entity))
+                affected.Add(change.Entry);
+        }
+    }
+
+    private void Update(EntityEntry<TEntity> row, TKey key, RowChange change, ConcurrencyCheck tokens)
+    {
+        if (change is { HasOriginal: true, Original: null })
+            throw new BackingStoreRejectedException("Another writer has inserted a row with the same key.");
+
+        // The round trip resets the members that the serializer omits, so that they do not look changed.
+        byte[] before = change.Original ?? codec.Write(row.Entity);
+        TEntity original = codec.Read(before);
+        TEntity value = codec.ReadChange(change.Value!, before);
+        table.Check(key, value);
+        IProperty? stale = null;
+        if (table.Tokens.Length > 0)
+        {
+            byte[] known = change.Row ?? before;
+            byte[] current = codec.Write(row.Entity);
+            stale = tokens.FindStale(row.Entity, codec.Read(current), codec.Read(codec.Complete(known, current) ?? known), original, value);
+        }
+
+        if (ChangeMerger.Merge(row, table.Members, original, value) && stale is not null)
+            throw ConcurrencyCheck.Stale(stale);
+    }
+
+    private TEntity Insert(DbContext context, TKey key, RowChange change)
+    {
+        if (change.Original is not null)
+            throw new BackingStoreRejectedException("Another writer or a cascade has deleted the row since it was read.");
+        TEntity value = codec.ReadChange(change.Value!, original: null);
+        table.Check(key, value);
+        foreach (IProperty part in table.Key.Properties)
+        {
+            if (part.ValueGenerated != ValueGenerated.Never && Equals(part.ValueIn(value), part.Sentinel))
+            {
+                throw new BackingStoreRejectedException(
+                    $"{typeof(TEntity).Name}.{part.Name} has its default value, which EF Core would replace with a generated one. " +
+                    "Insert the row with EF Core, use another key, or configure the property with ValueGeneratedNever().");
+            }
+        }
+
+        context.Add(value);
+        return value;
+    }
+
+    private async Task SaveChangesAsync(DbContext context, bool hasInserts, CancellationToken cancellation)
+    {
+        string? permit = hasInserts ? dialect.SetIdentityInsert(table.Type, isOn: true) : null;
+        if (permit is not null)
+            await context.Database.ExecuteSqlRawAsync(permit, cancellation);
+        if (!context.ChangeTracker.AutoDetectChangesEnabled)
+            context.ChangeTracker.DetectChanges();
+
+        // Any failure rolls the whole transaction back, and the pool resets the session of SQL Server.
+        context.Database.AutoSavepointsEnabled = false;
+        _ = isSynchronous ? context.SaveChanges() : await context.SaveChangesAsync(cancellation);
+        if (permit is not null)
+            await context.Database.ExecuteSqlRawAsync(dialect.SetIdentityInsert(table.Type, isOn: false)!, cancellation);
+    }
+}
