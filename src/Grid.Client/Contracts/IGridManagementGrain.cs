@@ -51,6 +51,10 @@ public sealed record ClusterInfo(
     [Id(10)]
     internal long Conversions { get; init; }
 
+    /// <summary>The keyspaces whose writes wait for a database, or null if there are none.</summary>
+    [Id(11)]
+    internal string[]? WriteThroughKeyspaces { get; init; }
+
     /// <summary>The maximum shard count that a client accepts.</summary>
     public const int ShardCountMax = 65_536;
 }

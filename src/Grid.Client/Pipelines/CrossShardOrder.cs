@@ -46,6 +46,21 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
     public bool TryTake(int shard, PendingOperation operation, int index, in Operation data) =>
         (operation.Keys is not null || Involves(shard)) && TryOrder(shard, operation, index, data);
 
+    /// <summary>Claims the key of a read for <see cref="ReadDetours"/>, or returns null if the read must use its pipeline.</summary>
+    public KeyClaims.Claim? TryClaimRead(ShardFootprint read, bool isBusy)
+    {
+        // Two reads of one key keep their order too, or the earlier one could return the newer value.
+        ShardFootprint anyUse = read with { Footprint = read.Footprint with { Kind = OperationKind.Set } };
+        lock (dispatcher.Admission.Lock)
+        {
+            Advance();
+            bool isNeeded = isBusy || _claims.Blocks([anyUse]);
+            return isNeeded && !_claims.Blocks([read]) && !pipelines[read.Shard].HasEarlier([anyUse], closesGate: true, out _)
+                ? _claims.Add([read])
+                : null;
+        }
+    }
+
     /// <summary>Releases the claim of a call that has ended, if it has one. This takes no lock.</summary>
     public void Release(KeyClaims.Claim? claim)
     {

@@ -37,6 +37,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         Capacity = new OutstandingCapacity(options.OperationsOutstandingMax, options.BytesOutstandingMax);
         Admission = new AdmissionQueue(this, Capacity, options.OperationsWaitingMax);
         Cluster = new ClusterTracker(this, source, random);
+        Detours = new ReadDetours(this);
         Rerouting = new RoutingTracker(this, Admission);
         FormatLevel = new FormatLevelGate(source, Clock, work, Admission.Admit);
         _timer = new TickTimer(time, Tick, () => Capacity.IsUnused && Admission.IsEmpty);
@@ -59,6 +60,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     public ClusterTracker Cluster { get; }
 
     public RoutingTracker Rerouting { get; }
+
+    public ReadDetours Detours { get; }
 
     public FormatLevelGate FormatLevel { get; }
 
@@ -218,6 +221,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         Admission.ExpireAll();
         Rerouting.Expire(long.MaxValue);
         Cluster.Close();
+        await Detours.CloseAsync().ConfigureAwait(false);
     }
 
     /// <summary>Completes a read on the calling thread if its primary is in this process; see <see cref="LeasedReads"/>.</summary>

@@ -41,7 +41,11 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
     };
 
     /// <summary>Adopts the routing of a cluster for which no pipelines exist yet.</summary>
-    public void Reset(ClusterInfo info) => _current = info.ToRouting();
+    public void Reset(ClusterInfo info)
+    {
+        _current = info.ToRouting();
+        dispatcher.Detours.Update(info);
+    }
 
     /// <summary>Loads the cluster's routing and waits until it is in use. After a failure, the client learns it from the shards.</summary>
     public Task RefreshAsync(CancellationToken token) =>
@@ -144,6 +148,7 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
             return false;
         }
 
+        dispatcher.Detours.Update(info);
         KeyspaceRouting routing = info.ToRouting();
         TaskCompletionSource done;
         lock (admission.Lock)

@@ -14,11 +14,15 @@ internal sealed class ShardSet
     private readonly OperationDispatcher _dispatcher;
     private readonly DirectReads _reads;
 
+    /// <summary>Whether each shard has had a write-through since it was last seen idle.</summary>
+    private readonly bool[] _hasWriteThrough;
+
     /// <param name="dispatcher">The client's dispatcher.</param>
     /// <param name="address">The address of every batch, except for its shard.</param>
     public ShardSet(OperationDispatcher dispatcher, BatchAddress address)
     {
         _dispatcher = dispatcher;
+        _hasWriteThrough = new bool[address.ShardCount];
         Gates = new ReadGates(address.ShardCount);
         Pipelines = new ShardPipeline[address.ShardCount];
         CrossShard = new CrossShardOrder(dispatcher, Pipelines);
@@ -42,6 +46,8 @@ internal sealed class ShardSet
     public void Start(PendingOperation operation, int index, in Operation data)
     {
         int shard = _dispatcher.Routing.ShardOf(operation.Keyspace, data.Key, Count);
+        if (_dispatcher.Detours.AreNeeded && TryDetour(shard, operation, index, data))
+            return;
         if (!CrossShard.TryTake(shard, operation, index, data) && !_reads.TryStart(shard, operation, index, data))
             Pipelines[shard].Enqueue(operation, index, data);
     }
@@ -49,7 +55,7 @@ internal sealed class ShardSet
     /// <summary>Starts the operations of a multi-key call. Operations on the same key keep their order.</summary>
     public void Start(PendingOperation operation, in KeyOperations keys)
     {
-        if (operation.IsWrite && keys.LargestBytes < _dispatcher.Settings.LargeOperationBytes)
+        if (operation.IsWrite && keys.LargestBytes < _dispatcher.Settings.LargeOperationBytes && !_dispatcher.Detours.WaitsForDatabase(operation))
         {
             for (int first = 0; first < keys.Count; first += GroupedWrites)
                 EnqueueGrouped(operation, keys, first, Math.Min(GroupedWrites, keys.Count - first));
@@ -103,6 +109,16 @@ internal sealed class ShardSet
         _reads.Tick(long.MaxValue);
         foreach (ShardPipeline pipeline in Pipelines)
             pipeline.Close();
+    }
+
+    private bool TryDetour(int shard, PendingOperation operation, int index, in Operation data)
+    {
+        if (_dispatcher.Detours.WaitsForDatabase(operation))
+            _hasWriteThrough[shard] = true;
+        else if (_hasWriteThrough[shard] && IsIdle(shard))
+            _hasWriteThrough[shard] = false;
+        return _hasWriteThrough[shard] && operation is { Kind: OperationKind.Get or OperationKind.Peek, CanCompleteInline: true }
+            && _dispatcher.Detours.TryStart(CrossShard, shard, operation, index, data, Gates.IsClosed(shard));
     }
 
     /// <summary>Passes each pipeline all its operations at once, because taking its lock costs as much as appending an operation.</summary>

@@ -8,15 +8,19 @@ namespace Grid.Client.Routes;
 internal static class ClusterInfoRouting
 {
     /// <summary>Adds the part of a routing that clients need.</summary>
-    public static ClusterInfo With(this ClusterInfo info, KeyspaceRouting routing) => routing.Version == KeyspaceRouting.InitialVersion
-        ? info
-        : info with
+    public static ClusterInfo With(this ClusterInfo info, KeyspaceRouting routing)
+    {
+        string[]? through =
+            routing.Backed?.Where(static pair => pair.Value.Mode == StoreMode.WriteThrough).Select(static pair => pair.Key).ToArray();
+        info = info with { WriteThroughKeyspaces = through is [] ? null : through };
+        return routing.Version == KeyspaceRouting.InitialVersion ? info : info with
         {
             RoutingVersion = routing.BaseVersion,
             SingleShardKeyspaces = [.. routing.SingleShardKeyspaces],
             PrefixRules = routing.HasRules ? routing.RuleTexts() : null,
             Conversions = routing.Conversions,
         };
+    }
 
     /// <summary>Returns the routing that a silo has sent.</summary>
     public static KeyspaceRouting ToRouting(this ClusterInfo info)

@@ -24,6 +24,25 @@ public sealed class WriteThroughTests : BackingStoreTest
     }
 
     [Fact]
+    public async Task Gets_of_other_keys_pass_slow_writes_and_keep_their_order()
+    {
+        Attach(BackingStoreMode.WriteThrough);
+        IKeyspace<string, string> plain = Grid.GetKeyspace<string, string>("plain");
+        await plain.SetAsync("{a}other", "old");
+        await Rows.SetAsync("{a}k", "first");
+        TaskCompletionSource release = Signal();
+        Database.AfterCommit = _ => release.Task;
+        Task[] slow = [.. Enumerable.Range(0, 2000).Select(_ => Rows.SetAsync("{a}k", "slow").AsTask())];
+        Task<GridValue<string>> before = plain.GetAsync("{a}other").AsTask();
+        Task set = plain.SetAsync("{a}other", "new").AsTask();
+        Task<GridValue<string>> after = plain.GetAsync("{a}other").AsTask();
+        Assert.Equal("old", (await before).Value);
+        release.SetResult();
+        await Task.WhenAll([.. slow, set]);
+        Assert.Equal("new", (await after).Value);
+    }
+
+    [Fact]
     public async Task Concurrent_writes_share_batches_and_only_the_invalid_one_fails()
     {
         Attach(BackingStoreMode.WriteThrough, static options => options.AbsenceTimeToLive = TimeSpan.FromHours(1));
