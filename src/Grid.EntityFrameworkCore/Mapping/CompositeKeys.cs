@@ -39,7 +39,7 @@ internal sealed class EntityKey<TKey>(IEntityType type)
 
     public TKey Of(object entity) => Join([.. Properties.Select(property => property.ValueIn(entity))]);
 
-    public TKey Join(object?[] values) => (TKey)(values is [var only] ? only : Activator.CreateInstance(typeof(TKey), values))!;
+    public TKey Join(object?[] values) => (TKey)(Properties.Count == 1 ? values[0] : Activator.CreateInstance(typeof(TKey), values))!;
 
     public object?[] Split(TKey key) => Properties.Count == 1 ? [key] : Array.ConvertAll(Members, member => member.ValueIn(key));
 

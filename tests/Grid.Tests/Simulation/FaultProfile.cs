@@ -306,7 +306,7 @@ internal static partial class FaultProfile
         ([MixedVersions, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithOlderSilo),
         (["HandsOffUndrained", "SendsWhileDraining", "JoinsBeforeHandoff", "SkipsCommandStream", "NeverHandsOff"], HandoffCrash.AtAnyStep),
         ([SlowShard, "WaitsForSlowLink", "MergesShardsInResponse"], FrameWorkload.WithSlowShard),
-        ([WriteBehind, "ForgetsMarks", "SendsUncommitted"], plan => StoreWorkload.AddTo(plan, StoreMode.WriteBehind)),
+        ([WriteBehind, "ForgetsMarks", "SendsUncommitted", "SkipsSeal"], plan => StoreWorkload.AddTo(plan, StoreMode.WriteBehind)),
         ([WriteThrough, "DecidesBeforeStoring", "SkipsReload", "RepeatsCallInDoubt"],
             plan => StoreWorkload.AddTo(plan, StoreMode.WriteThrough)),
         ([PersistedWriteBehind], plan => PowerLosses(StoreWorkload.AddTo(plan, StoreMode.WriteBehind))),

@@ -16,7 +16,7 @@ public sealed class StoreSimulationTests(ITestOutputHelper output)
     {
         SeedRun run = SeedRun.Pass(output, RandomSeeds, plan => FaultProfile.For(profile, plan));
         run.Expect(timesPerSeed: 50, "StoreCallDone");
-        run.Expect(timesPerSeed: 1, "Deferred", "StoreRejected", "StoreFencedBatch", "StoreFencedEpoch");
-        run.Expect(timesPerSeed: 0.5, failure, "Flushed", "StoreChecked");
+        run.Expect(timesPerSeed: 1, "Deferred", "StoreFencedBatch", "StoreFencedEpoch");
+        run.Expect(timesPerSeed: 0.5, failure, "StoreRejected", "Flushed", "StoreChecked");
     }
 }

@@ -82,6 +82,7 @@ internal sealed class SimDatabase(World world, StoreMode mode)
         bool hasInvalid = batches.Length > 1 && Array.Exists(batches, IsInvalid);
         if (!hasInvalid && !(Rules is not null && world.Happens(0.05)))
             return Array.ConvertAll(batches, Commit);
+        world.Count(hasInvalid ? "StoreRejected" : "StoreRolledBack");
         SaveOutcome outcome = world.Random.Pick<SaveOutcome>([SaveOutcome.Locked, SaveOutcome.Blocked, SaveOutcome.RolledBack]);
         return [.. batches.Select(_ => new SaveResult(outcome, "The transaction was rolled back."))];
     }
