@@ -17,6 +17,10 @@ public sealed class StoreSimulationTests(ITestOutputHelper output)
         SeedRun run = SeedRun.Pass(output, RandomSeeds, plan => FaultProfile.For(profile, plan));
         run.Expect(timesPerSeed: 50, "StoreCallDone");
         run.Expect(timesPerSeed: 1, "Deferred", "StoreFencedBatch", "StoreFencedEpoch");
-        run.Expect(timesPerSeed: 0.5, failure, "StoreRejected", "Flushed", "StoreChecked");
+        run.Expect(timesPerSeed: 0.5, failure, "Flushed", "StoreChecked");
+
+        // Between power losses, a few seeds can pass without an invalid write-through reaching the database.
+        if (profile != FaultProfile.PersistedWriteThrough)
+            run.Expect(timesPerSeed: 1, "StoreRejected");
     }
 }
