@@ -78,6 +78,7 @@ public interface IPageGrain : IGrainWithStringKey
 
 public class PageGrain(IClusterClient cluster) : Grain, IPageGrain
 {
-    public async Task<long> VisitAsync() => await cluster.GetGrid().GetKeyspace("page-visits").IncrementAsync(this.GetPrimaryKeyString());
+    public async Task<long> VisitAsync() =>
+        await cluster.GetGrid().GetKeyspace<string, long>("page-visits").IncrementAsync(this.GetPrimaryKeyString());
 }
 #endregion

@@ -1,5 +1,4 @@
 using Grid.Replication.FullSync;
-using Grid.Replication.Primary;
 
 namespace Grid.Silo.Grains;
 

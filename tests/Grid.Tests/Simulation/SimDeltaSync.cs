@@ -1,7 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Replication.Delta;
 using Grid.Replication.FullSync;
-using Grid.Replication.Primary;
 
 namespace Grid.Tests.Simulation;
 

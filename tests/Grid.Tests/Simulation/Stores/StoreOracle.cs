@@ -1,6 +1,5 @@
 using System.Text;
 using Grid.Formats.Mutations;
-using Grid.Formats.Operations;
 using Grid.Storage;
 
 namespace Grid.Tests.Simulation.Stores;
