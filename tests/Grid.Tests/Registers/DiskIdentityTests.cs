@@ -1,7 +1,9 @@
 using System.Text.Json;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Consensus;
 using Grid.Replication.Consensus;
+using Grid.Security;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Operators;
 using Grid.Tests.Silo;
@@ -120,7 +122,10 @@ public sealed class DiskIdentityTests : IAsyncDisposable
     private static async Task<RenewalReport> RenewAsync(RegisterNode node)
     {
         using ShardServices shards = new();
-        await using ServiceProvider services = new ServiceCollection().AddSingleton(shards.Records).BuildServiceProvider();
+        await using ServiceProvider services = new ServiceCollection()
+            .AddSingleton(shards.Records)
+            .AddSingleton<IAuditLog>(new AuditLog(NullLoggerFactory.Instance))
+            .BuildServiceProvider();
         using VoterStatus voters = new(node, TimeProvider.System, NullLogger<VoterStatus>.Instance);
         using RecordsRenewal renewal = new(node, voters, services, NullLogger<RecordsRenewal>.Instance);
         byte[] request = JsonSerializer.SerializeToUtf8Bytes(new RenewalRequest("test", Accept: true), RegisterJson.Default.RenewalRequest);

@@ -72,6 +72,8 @@ public sealed partial class DoctorTests
         ("memory.limit", Severity.Error, all => Silos(all, Silo("a") with { HeapLimitBytes = 5 * GiB }, Silo("b"))),
         ("memory.resident", Severity.Error, all => Silos(all, Silo("a") with { ResidentBytes = 4 * GiB - 1 }, Silo("b"))),
         ("memory.full", Severity.Error, all => Silos(all, Silo("a") with { DataBytes = 2800L << 20 }, Silo("b"), Silo("c"))),
+        ("memory.max", Severity.Warning, all =>
+            ResourceChecks.Check(Status(Shard(0)) with { Silos = [Member("a", "x") with { MemoryBytes = GiB, MemoryBytesMax = GiB }] }, all)),
         ("memory.headroom", Severity.Warning, all => Silos(all, Silo("a") with { DataBytes = 1400L << 20 }, Silo("b"))),
         ("memory.backlog", Severity.Warning, all => Silos(all, Silo("a") with { Copies = 64 }, Silo("b"))),
         ("descriptors.full", Severity.Error, all => Silos(all, Silo("a") with { DescriptorsOpen = 60_000 }, Silo("b"))),
