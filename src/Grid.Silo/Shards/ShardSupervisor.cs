@@ -60,7 +60,8 @@ internal sealed partial class ShardSupervisor(
     protected override ILogger Logger => logger;
 
     /// <summary>The reason why each unavailable shard that this silo supervises is unavailable.</summary>
-    public IReadOnlyDictionary<int, string> Problems => _problems;
+    /// <remarks>A snapshot, because LINQ throws if a concurrent dictionary grows while it is being copied or sorted.</remarks>
+    public IReadOnlyList<KeyValuePair<int, string>> Problems => _problems.ToArray();
 
     /// <summary>The problem with the cluster metadata, or null. No silo should be restarted while there is one.</summary>
     public string? RecordsProblem => bootstrap.Refusal ?? _watch.Problem;

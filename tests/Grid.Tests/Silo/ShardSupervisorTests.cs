@@ -42,11 +42,16 @@ public sealed class ShardSupervisorTests
         {
             AnswerTime = TimeSpan.FromMilliseconds(1),
         };
+        var earlierProblems = supervisor.Problems;
         FakeLifecycle lifecycle = new();
         supervisor.Participate(lifecycle);
         await lifecycle.Observer!.OnStart(CancellationToken.None);
         await ((SilentPrimary)((OneGrain)grains).Primary).AskedAgain.Task.WaitAsync(TestContext.Current.CancellationToken);
         await lifecycle.Observer.OnStop(CancellationToken.None);
+
+        // A health probe sorts the problems while the supervisor adds more, so it needs a snapshot.
+        Assert.Single(supervisor.Problems);
+        Assert.Empty(earlierProblems);
     }
 
     [Fact]
