@@ -18,7 +18,11 @@ internal static class SiloChecks
     private const int DescriptorsMin = 4096;
 
     /// <summary>Settings that may differ between silos.</summary>
-    private static readonly string[] OwnSettings = ["Weight", "DataDirectory", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory"];
+    private static readonly string[] OwnSettings =
+    [
+        "Weight", "DataDirectory", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory",
+        "RespAddress", "RespAdvertisedHost", "RespAdvertisedPortOffset",
+    ];
 
     public static void Check(IReadOnlyList<SiloExamination> silos, Func<string, string> nameOf, Findings findings)
     {

@@ -140,6 +140,15 @@ public sealed partial class DoctorTests
     }
 
     [Fact]
+    public void Each_silo_may_have_its_own_Redis_address()
+    {
+        Findings all = new();
+        GridOptions own = new() { RespAddress = "10.0.0.2", RespAdvertisedHost = "b", RespAdvertisedPortOffset = 1 };
+        Silos(all, Silo("a"), Silo("b", own));
+        Assert.DoesNotContain(all.All, static finding => finding.Check == "settings.differ");
+    }
+
+    [Fact]
     public void Wrong_and_unknown_keys_are_found()
     {
         Findings all = new();
