@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Routing;
@@ -6,11 +7,13 @@ using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Tests.Client;
 using Grid.Tests.Replication.Rigs;
+using Grid.Tests.Telemetry;
 using Xunit;
 
 namespace Grid.Tests.Replication.Transactions;
 
 /// <summary>Runs the real client against real primaries, in virtual time. Each message between shards takes one step.</summary>
+[Collection(Exclusive.Name)]
 public sealed class RealClientTests
 {
     private const int StepMs = 50;
@@ -67,6 +70,17 @@ public sealed class RealClientTests
         Assert.False(call.IsCompleted, $"{call.Exception}");
         Run(3 * _cluster.Options.Timeout);
         Assert.True(call.IsCompletedSuccessfully, $"{call.Exception}");
+    }
+
+    [Fact]
+    public void A_progress_report_marks_no_span_as_an_error()
+    {
+        using RecordedTrace trace = new();
+        Task call = SetUniqueValues(default);
+        Run(6 * _cluster.Options.Timeout);
+        Assert.True(call.IsCompletedSuccessfully, $"{call.Exception}");
+        Assert.Contains(trace.Spans, static span => span.GetTagItem("grid.outcome") is "indeterminate");
+        Assert.DoesNotContain(trace.Spans, static span => span.Status == ActivityStatusCode.Error);
     }
 
     [Fact]
