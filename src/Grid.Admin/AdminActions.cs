@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Admin;
 
 /// <summary>The admin page's actions. The caller must guard their route group.</summary>
-internal sealed partial class AdminActions(AdminApi api, ILogger logger)
+internal sealed partial class AdminActions(AdminApi api, ILogger logger, AdminAudit? audit = null)
 {
     private const int MaxRequestBytes = 256 << 10;
 
@@ -77,6 +77,7 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger)
             LogUserAction(context.Request.Path, user, request, context.Connection.RemoteIpAddress);
         else
             LogAction(context.Request.Path, request, context.Connection.RemoteIpAddress);
+        audit?.Record(context, request);
         return await run(request);
     }
 

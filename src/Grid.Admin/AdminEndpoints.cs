@@ -2,6 +2,7 @@ using Grid.Admin.Data;
 using Grid.Admin.Queues;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Silo;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -23,18 +24,20 @@ internal static class AdminEndpoints
     /// <param name="recovery">Recovers from a permanent loss.</param>
     /// <param name="actionFilter">Decides whether an action may run.</param>
     /// <param name="logger">Logs the actions.</param>
+    /// <param name="auditLog">Returns the silo's audit log, for the destructive actions.</param>
     /// <returns>The route group of the actions.</returns>
     public static RouteGroupBuilder Map(
         IEndpointRouteBuilder routes, AdminSite site, Func<IGridOperatorGrain?> cluster, Func<IFollowGrain> links, Func<IGrid> grid,
-        GridRecovery recovery, IEndpointFilter actionFilter, ILogger logger)
+        GridRecovery recovery, IEndpointFilter actionFilter, ILogger logger, Func<IAuditLog> auditLog)
     {
         AdminApi api = new(site, cluster, TimeProvider.System, links, recovery, logger);
         routes.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(api.Dispose);
         AdminAssets.Map(routes);
         api.Map(routes);
         QueueApi.Map(routes, api, grid);
-        RouteGroupBuilder actions = new AdminActions(api, logger).Map(routes).AddEndpointFilter(actionFilter);
-        new DataApi(site.DataAccess, () => cluster() is null ? null : grid(), TimeProvider.System, logger).Map(actions, api);
+        AdminAudit audit = new(site.Actions, auditLog);
+        RouteGroupBuilder actions = new AdminActions(api, logger, audit).Map(routes).AddEndpointFilter(actionFilter);
+        new DataApi(site.DataAccess, () => cluster() is null ? null : grid(), TimeProvider.System, logger, audit).Map(actions, api);
         return actions;
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Grid.Admin.Queues;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Silo;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -67,7 +68,8 @@ public static class GridAdminExtensions
             services.GetRequiredService<IGrid>,
             services.GetRequiredService<GridRecovery>(),
             new ApplicationActionFilter(site.Actions),
-            services.GetRequiredService<ILogger<AdminActions>>());
+            services.GetRequiredService<ILogger<AdminActions>>(),
+            services.GetRequiredService<IAuditLog>);
         if (options.ActionPolicy is { } policy)
             actions.RequireAuthorization(new ActionPolicyAttribute(policy));
         return page;

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Admin.Data;
 
 /// <summary>The endpoints of the data browser. They are actions, so the guard of the actions applies in addition to the access setting.</summary>
-internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid, TimeProvider time, ILogger logger)
+internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid, TimeProvider time, ILogger logger, AdminAudit? audit = null)
 {
     private const int MaxConcurrentRequests = 4;
 
@@ -133,6 +133,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
             string key = string.Join(' ', LoggedNames(request));
             string user = UserOf(context);
             LogAccess(context.Request.Path, user, context.Connection.RemoteIpAddress, keyspace.Name, key);
+            audit?.Record(context, request);
             return AdminApi.Json(await handle(keyspace, request, context.RequestAborted), type);
         }
         catch (KeyNotFoundException)

@@ -1,7 +1,12 @@
+using System.Net;
 using System.Reflection;
+using System.Security.Principal;
 using System.Text;
 using Grid.Admin;
+using Grid.Admin.Data;
 using Grid.Client.Contracts.Operator;
+using Grid.Security;
+using Grid.Silo.Events;
 using Grid.Tests.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -69,6 +74,33 @@ public sealed class AdminApiTests
         Assert.StartsWith("""500 {"error":"the request failed, and a requested change may or may not""", answer, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("drain", """{ "silo": "a", "draining": true }""", "drain silo a")]
+    [InlineData("drain", """{ "silo": "a", "draining": false }""", null)]
+    [InlineData("accept-loss", """{ "shard": 3 }""", "accept the loss of shard 3")]
+    [InlineData("accept-loss", "{}", null)]
+    [InlineData("plan-loss", """{ "shard": 3 }""", null)]
+    [InlineData("accept-losses", """{ "shards": [1, 2] }""", "accept the loss of shards 1, 2")]
+    [InlineData("renew", "{}", "renew the cluster metadata")]
+    [InlineData("follow", """{ "source": "redis://:secret@a", "name": "b", "replace": true }""", "replace the keyspaces of link 'b'")]
+    [InlineData("follow/promote", """{ "name": "b", "force": true }""", "promote link 'b' by force")]
+    [InlineData("data/discard", """{ "keyspace": "k", "id": "1-0" }""", "run the queue action 'discard' on keyspace 'k'")]
+    [InlineData("data/dead-letters", """{ "keyspace": "k" }""", null)]
+    public async Task A_destructive_action_is_audited_with_its_user_and_address(string action, string request, string? operation)
+    {
+        EventRing events = new("silo", TimeProvider.System);
+        AdminAudit audit = new(ActionAccess.Policy, () => new AuditLog(NullLoggerFactory.Instance, events));
+        using AdminApi api = new(null!, static () => null, TimeProvider.System);
+        SimulatedCluster cluster = new(seed: 1);
+        DataApi data = new(AdminDataAccess.Write, () => cluster.Grid, TimeProvider.System, NullLogger.Instance, audit);
+        await using WebApplication web = Build(routes => data.Map(new AdminActions(api, NullLogger.Instance, audit).Map(routes), api));
+
+        await AskAsync(web, $"/api/actions/{action}", request);
+
+        string? expected = operation is null ? null : $"user 'anna' from 127.0.0.1 requested to {operation} through the admin page";
+        Assert.Equal(expected, events.Get(new EventQuery()).SingleOrDefault()?.Text);
+    }
+
     private static WebApplication Build(Action<IEndpointRouteBuilder> map)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -85,6 +117,9 @@ public sealed class AdminApiTests
         RouteEndpoint endpoint = ((IEndpointRouteBuilder)web).DataSources.SelectMany(static source => source.Endpoints).OfType<RouteEndpoint>().Single(one => one.RoutePattern.RawText == path);
         using MemoryStream body = new(Encoding.UTF8.GetBytes(request)), answer = new();
         DefaultHttpContext context = new() { RequestServices = web.Services };
+        context.SetEndpoint(endpoint);
+        context.User = new GenericPrincipal(new GenericIdentity("anna"), roles: null);
+        context.Connection.RemoteIpAddress = IPAddress.Loopback;
         context.Request.Body = body;
         context.Response.Body = answer;
         await endpoint.RequestDelegate!(context);

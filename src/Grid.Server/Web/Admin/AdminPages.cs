@@ -1,6 +1,7 @@
 using Grid.Admin;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Security;
 using Grid.Server.Configuration;
 using Grid.Silo;
@@ -58,7 +59,8 @@ internal static class AdminPages
             silo.GetRequiredService<IGrid>,
             silo.GetRequiredService<GridRecovery>(),
             new AdminTokenFilter(token, logger),
-            logger));
+            logger,
+            silo.GetRequiredService<IAuditLog>));
         return web.Build();
     }
 }
