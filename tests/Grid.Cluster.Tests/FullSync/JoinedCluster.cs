@@ -24,6 +24,9 @@ public sealed class JoinedCluster : IAsyncLifetime
 
     private IHost? _application;
 
+    /// <summary>The address of the silo that has joined.</summary>
+    internal static string NewHost => SecureCluster.HostOf(SecureCluster.SiloCount);
+
     internal SecureCluster Cluster { get; private set; } = null!;
 
     internal ReplicaDeliveries Deliveries { get; } = new();
@@ -80,7 +83,7 @@ public sealed class JoinedCluster : IAsyncLifetime
         _application = EmbeddedHost.Build(
             builder => builder.AddGrid().Services.AddSingleton<IIncomingGrainCallFilter>(Deliveries),
             $"ConnectionStrings:grid={string.Join(',', voters)}",
-            $"Silo:Address={SecureCluster.HostOf(SecureCluster.SiloCount)}",
+            $"Silo:Address={NewHost}",
             $"Silo:SiloPort={Cluster.SiloPort}",
             $"Silo:GatewayPort={Cluster.GatewayPort}",
             "Grid:Profile=Production",

@@ -92,12 +92,12 @@ public sealed class JoinedClusterTests(JoinedCluster joined) : IClassFixture<Joi
         return reader.BytesProduced;
     }
 
-    /// <summary>Connects to a silo that survives, because Orleans does not retry a grain call whose gateway has failed.</summary>
+    /// <summary>Connects to the application's silo, because an Orleans gateway needs the interfaces of the grains that it is asked to call.</summary>
     private async Task<IHost> StartClientAsync(string user, string password)
     {
         IHost host = EmbeddedHost.Build(
             builder => builder.UseOrleansClient(orleans => orleans
-                .UseStaticClustering(new IPEndPoint(IPAddress.Parse(SecureCluster.HostOf(0)), joined.Cluster.GatewayPort))
+                .UseStaticClustering(new IPEndPoint(IPAddress.Parse(JoinedCluster.NewHost), joined.Cluster.GatewayPort))
                 .Configure<ClusterOptions>(static cluster => cluster.ClusterId = cluster.ServiceId = "grid")
                 .AddGridClient()),
             [.. joined.Cluster.ClientSettings(user, password).Select(static setting => $"{setting.Key}={setting.Value}")]);
