@@ -9,15 +9,32 @@ internal sealed class ClientEndpoint(SubscriptionEndpoint endpoint) : IClientCon
 
     private Task<DeliveryResult> _running = Task.FromResult(default(DeliveryResult));
 
+    /// <summary>The delivery of <see cref="_running"/>, until a reply has carried its result.</summary>
+    private EventDelivery? _unreported;
+
     public async Task<DeliveryResult> DeliverAsync(EventDelivery delivery)
     {
+        // A repeated call only collects the result. If it started the next slow handler, the sender would never see any progress.
+        if (!RepeatsUnreported(delivery))
+        {
+            if (!await HasFinishedAsync().ConfigureAwait(false))
+                return Busy;
+
+            // The handler may block its thread.
+            _running = Task.Run(() => endpoint.DeliverAsync(delivery));
+            _unreported = delivery;
+        }
+
         if (!await HasFinishedAsync().ConfigureAwait(false))
             return Busy;
-
-        // The handler may block its thread.
-        _running = Task.Run(() => endpoint.DeliverAsync(delivery));
-        return await HasFinishedAsync().ConfigureAwait(false) ? await _running.ConfigureAwait(false) : Busy;
+        _unreported = null;
+        return await _running.ConfigureAwait(false);
     }
+
+    /// <summary>A result counts leading events, and a stream filter can select other ones for the repeated call.</summary>
+    private bool RepeatsUnreported(EventDelivery delivery) =>
+        _unreported?.Id == delivery.Id
+        && _unreported.Events.Zip(delivery.Events).All(static pair => pair.First.Position == pair.Second.Position);
 
     private async ValueTask<bool> HasFinishedAsync()
     {

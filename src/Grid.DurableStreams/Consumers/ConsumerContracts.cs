@@ -14,6 +14,8 @@ internal interface IGrainConsumer : IGrainExtension
 [Alias("Grid.DurableStreams.IClientConsumer")]
 internal interface IClientConsumer : IGrainObserver
 {
+    /// <summary>Timeouts end the subscription, so this one must always exceed the waits of <see cref="ClientEndpoint"/>.</summary>
+    [ResponseTimeout("00:00:30")]
     [Alias("Deliver")]
     Task<DeliveryResult> DeliverAsync(EventDelivery delivery);
 }
