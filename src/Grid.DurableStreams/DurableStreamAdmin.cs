@@ -86,7 +86,7 @@ public sealed class DurableStreamAdmin
             var letter = StoredDeadLetter.Decode(entry.Value);
             Subscription subscription = letter.Subscription;
             PartitionStore partition = _store.GetPartition(ProviderStore.PartitionOf(subscription.Stream, partitions));
-            if (!await partition.Subscriptions.ExistsAsync(subscription, cancellationToken).ConfigureAwait(false))
+            if (await HasEndedAsync(partition, subscription, cancellationToken).ConfigureAwait(false))
             {
                 throw new InvalidOperationException(
                     $"Dead letter {id} cannot be replayed, because {subscription.Consumer} has unsubscribed from stream " +
@@ -213,6 +213,14 @@ public sealed class DurableStreamAdmin
             ErrorDetails = letter.ErrorDetails.Length == 0 ? null : letter.ErrorDetails,
             PayloadText = letter.PayloadText.Length == 0 ? null : letter.PayloadText,
         };
+    }
+
+    private async Task<bool> HasEndedAsync(PartitionStore partition, Subscription subscription, CancellationToken token)
+    {
+        if (!subscription.IsImplicit)
+            return !await partition.Subscriptions.ExistsAsync(subscription, token).ConfigureAwait(false);
+        Dictionary<GrainType, GrainBindings> types = await _store.GrainTypes.GetAllAsync(token).ConfigureAwait(false);
+        return types.GetValueOrDefault(subscription.Consumer.Type) is { Bindings.IsEmpty: true };
     }
 
     /// <summary>Returns a store with the durability that the provider's silos use.</summary>
