@@ -15,45 +15,71 @@ internal sealed record ShownSubscription(
 /// <param name="token">Cancels the calls.</param>
 internal sealed class InspectedSubscriptions(IGrid grid, string provider, string? stream, CancellationToken token)
 {
+    private const int MaxNamespaceParts = 16;
     private const string Missing = "the subscription does not exist. If it is implicit and idle, also specify its stream";
 
     private DurableStreamAdmin Admin => grid.GetDurableStreamAdmin(provider);
 
-    private StreamId? Stream => stream?.Split('/', 2) switch
+    public async Task<ShownSubscription[]> ListAsync(int count)
     {
-        null => null,
-        [var name, { Length: > 0 } key] => StreamId.Create(name, key),
-        _ => throw new ArgumentException("Write the stream as NAMESPACE/KEY."),
-    };
-
-    public async Task<ShownSubscription[]> ListAsync(int count) => [.. (await Admin.GetSubscriptionsAsync(Stream, count, token)).Select(Show)];
+        List<StreamSubscriptionStatus> found = [];
+        foreach (StreamId? candidate in ParseStream(stream))
+            found.AddRange(await Admin.GetSubscriptionsAsync(candidate, count, token));
+        return [.. found.OrderByDescending(static one => (one.OldestAge, one.Lag)).Take(count).Select(Show)];
+    }
 
     public Task SkipAsync(string id) =>
-        RequireAsync(Admin.SkipEventAsync(Parse(id), Stream, token), "the subscription does not exist, or has no undelivered event");
+        ChangeAsync(of => Admin.SkipEventAsync(Parse(id), of, token), "the subscription does not exist, or has no undelivered event");
 
     public Task RewindAsync(string id, DateTimeOffset time) => time <= grid.TimeProvider.GetUtcNow()
-        ? RequireAsync(Admin.RewindSubscriptionAsync(Parse(id), time, Stream, token), Missing)
+        ? ChangeAsync(of => Admin.RewindSubscriptionAsync(Parse(id), time, of, token), Missing)
         : throw new ArgumentException($"{time.UtcDateTime:s}Z is in the future. Check the time zone.");
 
-    public Task RemoveAsync(string id) => RequireAsync(Admin.RemoveSubscriptionAsync(Parse(id), Stream, token), Missing);
+    public Task RemoveAsync(string id) => ChangeAsync(of => Admin.RemoveSubscriptionAsync(Parse(id), of, token), Missing);
 
-    public Task RetireAsync(string type) =>
-        RequireAsync(Admin.RetireGrainTypeAsync(GrainType.Create(type), token), "no grain type of that name subscribes implicitly");
+    public async Task RetireAsync(string type)
+    {
+        if (!await Admin.RetireGrainTypeAsync(GrainType.Create(type), token))
+            throw new GridConflictException("no grain type of that name subscribes implicitly");
+    }
 
     private static Guid Parse(string id) =>
         Guid.TryParse(id, out Guid parsed) ? parsed : throw new ArgumentException("The ID of a subscription is a UUID, as in its listing.");
 
-    private static async Task RequireAsync(Task<bool> change, string problem)
+    /// <summary>Returns the streams that a text can name.</summary>
+    /// <remarks>Both parts can contain slashes. Orleans prints a missing namespace as "null", and stores a GUID without hyphens.</remarks>
+    private static List<StreamId?> ParseStream(string? text)
+    {
+        if (text is null)
+            return [null];
+        List<StreamId?> streams = [];
+        foreach ((int slash, _) in text.SkipLast(1).Index().Where(static character => character.Item == '/').Take(MaxNamespaceParts))
+        {
+            string key = text[(slash + 1)..];
+            string[] keys = Guid.TryParseExact(key, "D", out Guid guid) ? [$"{guid:N}", key] : [key];
+            string[] namespaces = text[..slash] == "null" ? ["", "null"] : [text[..slash]];
+            streams.AddRange(from name in namespaces from spelling in keys select (StreamId?)StreamId.Create(name, spelling));
+        }
+
+        return streams.Count > 0 ? streams : throw new ArgumentException("Write the stream as NAMESPACE/KEY.");
+    }
+
+    private async Task ChangeAsync(Func<StreamId?, Task<bool>> tryChange, string problem)
     {
         try
         {
-            if (!await change)
-                throw new GridConflictException(problem);
+            foreach (StreamId? candidate in ParseStream(stream))
+            {
+                if (await tryChange(candidate))
+                    return;
+            }
         }
         catch (InvalidOperationException olderOwner)
         {
             throw new GridConflictException(olderOwner.Message);
         }
+
+        throw new GridConflictException(problem);
     }
 
     private static ShownSubscription Show(StreamSubscriptionStatus one)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Grid.Admin.Queues;
 using Grid.Client;
 using Grid.DurableStreams;
 using Grid.DurableStreams.Storage;
@@ -69,9 +70,31 @@ public sealed class SubscriptionAdminTests(StreamApp app)
             return await app.Admin.GetSubscriptionsAsync(stream.StreamId, 1, Token) is [{ LastError: not null, Attempts: 0 }];
         });
 
+        await stream.OnNextAsync(2);
+        await app.Admin.SkipEventAsync((await UntilAsync(stream, static _ => true)).Id, null, Token);
+        await Until.AnswersAsync("the event is a dead letter", async () => (await DeadLettersOfAsync(stream)).Any());
+
         Assert.True(await app.Admin.RetireGrainTypeAsync(type, Token));
         await app.UntilStatusAsync(StreamApp.Events, static status => status.Lag == 0);
         Assert.False(await app.Admin.RetireGrainTypeAsync(type, Token));
+
+        // The owner would discard the replayed event.
+        StreamEntryId letter = Assert.Single(await DeadLettersOfAsync(stream)).Id;
+        await Assert.ThrowsAsync<InvalidOperationException>(() => app.Admin.ReplayDeadLetterAsync(letter, Token));
+        Assert.True(await app.Admin.DeleteDeadLetterAsync(letter, Token));
+    }
+
+    [Theory]
+    [InlineData("orders/eu", "2026/17", "orders/eu/2026/17")]
+    [InlineData(null, "orders", "null/orders")]
+    [InlineData("orders", "00112233445546778899aabbccddeeff", "orders/00112233-4455-4677-8899-aabbccddeeff")]
+    public async Task An_operator_can_name_any_stream(string? space, string key, string text)
+    {
+        (ISubscriberGrain grain, _) = app.NewSubscriber();
+        await grain.SubscribeAsync(app.Cluster.Client.GetStreamProvider(StreamApp.Events).GetStream<int>(StreamId.Create(space!, key)));
+        InspectedSubscriptions subscriptions = new(app.Grid, StreamApp.Events, text, Token);
+        await subscriptions.RemoveAsync($"{Assert.Single(await subscriptions.ListAsync(10)).Id}");
+        Assert.Empty(await subscriptions.ListAsync(10));
     }
 
     [Fact]
@@ -93,7 +116,8 @@ public sealed class SubscriptionAdminTests(StreamApp app)
         await stream.SubscribeAsync((IAsyncObserver<int>)new Probe());
         app.Frozen = (await UntilAsync(stream, static _ => true)).Consumer;
         TaskCompletionSource release = new();
-        Probe slow = new() { Handler = _ => release.Task };
+        TaskCompletionSource releaseSecond = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Probe slow = new() { Handler = number => number == 1 ? release.Task : releaseSecond.Task };
         StreamSubscriptionHandle<int> handle = await stream.SubscribeAsync((IAsyncObserver<int>)slow);
         await stream.OnNextBatchAsync([1, 2]);
         await Until.AnswersAsync("only the slow subscription is left", async () =>
@@ -102,6 +126,10 @@ public sealed class SubscriptionAdminTests(StreamApp app)
             return await app.Admin.GetSubscriptionsAsync(stream.StreamId, 2, Token) is [{ LastError: "The handler has not returned yet." }];
         });
         release.SetResult();
+
+        // The progress is stored although the next handler is slow too.
+        await UntilAsync(stream, static status => status.Lag == 1);
+        releaseSecond.SetResult();
         await slow.ExpectAsync(1, 2);
         await handle.UnsubscribeAsync();
     }
