@@ -39,8 +39,10 @@ internal sealed record StoredSchedule(JobSchedule Schedule, ReadOnlyMemory<byte>
     {
         try
         {
-            bool hasSeconds = Schedule.Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Length == FieldsWithSeconds;
-            var cron = CronExpression.Parse(Schedule.Cron, hasSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
+            int fields = Schedule.Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Length;
+            if (fields > FieldsWithSeconds)
+                throw new FormatException("Use five fields, or six with seconds first. A year is not supported.");
+            var cron = CronExpression.Parse(Schedule.Cron, fields == FieldsWithSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
             return cron.GetNextOccurrence(time, TimeZoneInfo.FindSystemTimeZoneById(Schedule.TimeZone))
                 ?? throw new FormatException("It never occurs.");
         }
@@ -56,11 +58,14 @@ internal sealed record StoredSchedule(JobSchedule Schedule, ReadOnlyMemory<byte>
     /// <param name="limit">The maximum number of occurrences, at least 1.</param>
     public (List<DateTimeOffset> Due, DateTimeOffset Next) TakeDue(DateTimeOffset next, DateTimeOffset now, int limit)
     {
-        if (now - next > MaxLateness && Schedule.Missed == MissedOccurrences.RunOnce)
-            return ([next], NextAfter(now));
-        if (now - next > MaxLateness && Schedule.Missed == MissedOccurrences.Skip)
-            next = NextAfter(now - MaxLateness);
         List<DateTimeOffset> due = [];
+        if (now - next > MaxLateness && Schedule.Missed != MissedOccurrences.RunAll)
+        {
+            if (Schedule.Missed == MissedOccurrences.RunOnce)
+                due.Add(next);
+            next = NextAfter(now - MaxLateness);
+        }
+
         for (; next <= now && due.Count < limit; next = NextAfter(next))
             due.Add(next);
         return (due, next);

@@ -28,6 +28,15 @@ public sealed class RecurringJobTests : QueueTest
     }
 
     [Fact]
+    public async Task An_occurrence_that_is_on_time_is_not_merged_with_missed_ones()
+    {
+        await SetAsync(Hourly);
+        Time.Advance(TimeSpan.FromHours(3));
+        await CompeteAsync();
+        Assert.Equal([1, 3], (await Queue.GetWaitingJobsAsync(100, Token)).Select(static job => job.EnqueuedAt.Hour));
+    }
+
+    [Fact]
     public async Task A_worker_runs_a_schedule_unless_it_is_paused_or_removed()
     {
         await SetAsync(Hourly);
@@ -58,11 +67,15 @@ public sealed class RecurringJobTests : QueueTest
     }
 
     [Theory]
-    [InlineData("every day", "UTC")]
-    [InlineData("0 0 30 2 *", "UTC")]
-    [InlineData("@daily", "Nowhere/Town")]
-    public Task An_invalid_schedule_is_refused(string cron, string zone) =>
-        Assert.ThrowsAsync<ArgumentException>(() => SetAsync(new JobSchedule(cron) { TimeZone = zone }));
+    [InlineData("every day", "UTC", "invalid format")]
+    [InlineData("0 0 30 2 *", "UTC", "never occurs")]
+    [InlineData("0 50 2 18 6 ? 2030", "UTC", "A year is not supported")]
+    [InlineData("@daily", "Nowhere/Town", "not found")]
+    public async Task An_invalid_schedule_is_refused(string cron, string zone, string reason)
+    {
+        Exception error = await Assert.ThrowsAsync<ArgumentException>(() => SetAsync(new JobSchedule(cron) { TimeZone = zone }));
+        Assert.Contains(reason, error.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void Schedules_and_the_IDs_of_keys_keep_their_stored_form()
