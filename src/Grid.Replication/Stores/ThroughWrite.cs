@@ -27,11 +27,7 @@ internal sealed class ThroughWrite
         {
             KeyChange change = KeyChange.Read(ref reader);
             if (!IsStored(change))
-            {
-                HasOtherChanges |= change.Kind != KeyChangeKind.Events;
                 continue;
-            }
-
             Changes.Add(new RowChange(change.Key.ToArray(), change.Kind == KeyChangeKind.Set ? change.Body.ToArray() : null)
             {
                 HasOriginal = isTracked,
@@ -40,7 +36,6 @@ internal sealed class ThroughWrite
         }
 
         _firstChange = Changes[0];
-        HasOtherChanges |= call.View is not null;
     }
 
     public WriteThrough Owner => _backing.Through;
@@ -49,9 +44,6 @@ internal sealed class ThroughWrite
     public List<CrossShardCall> Calls { get; }
 
     public List<RowChange> Changes { get; } = [];
-
-    /// <summary>Whether the call may change more than the database can restore.</summary>
-    public bool HasOtherChanges { get; }
 
     /// <summary>Whether the write is in a batch. Only the batch can then end its calls.</summary>
     public bool IsInFlight { get; set; }

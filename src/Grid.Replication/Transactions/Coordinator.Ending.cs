@@ -13,8 +13,9 @@ internal sealed partial class Coordinator
     {
         call.Run.Now = now;
 
-        // If a restart loses the decision, the marks make the next primary reload the rows. Only other changes need the disks.
-        call.Run.NeedsDisks = call.StoreWrite!.HasOtherChanges && executor.Stores.CanPersist;
+        // If a restart lost the decision but not the marks, the call's other changes would be lost, and a primary of version 0.4.0
+        // would write the old rows back.
+        call.Run.NeedsDisks = executor.Stores.CanPersist;
         if (TryCommit(call, now))
             return true;
         call.Run.Reply.Truncate(0);
