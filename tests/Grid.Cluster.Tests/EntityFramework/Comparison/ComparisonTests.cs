@@ -31,9 +31,11 @@ public sealed class ComparisonTests : IDisposable
     [Trait(Suite.Name, Suite.Extended)]
     public async Task Generated_calls_match_EF_Core_on_MySQL()
     {
-        string? program = Tool.Find("mysqld");
+        string installed = Path.Combine(ConfigurationPagesTests.Root(), "artifacts", "mysql", "bin", "mysqld");
+        bool isChosen = Environment.GetEnvironmentVariable("GRID_MYSQLD") is { Length: > 0 };
+        string? program = !isChosen && File.Exists(installed) ? installed : Tool.Find("mysqld");
         Assert.SkipWhen(
-            program is null, "This test needs mysqld on the PATH or in GRID_MYSQLD. The package mysql-server of conda-forge has it.");
+            program is null, "This test needs mysqld on the PATH or in GRID_MYSQLD. With micromamba, 'bash .ci/run --all' installs it.");
         string folder = _home.Sub("mysql");
         int port = Ports.Free(1)[0];
         string[] common = ["--no-defaults", $"--user={Environment.UserName}", $"--datadir={folder}/data", "--innodb-flush-log-at-trx-commit=0"];
