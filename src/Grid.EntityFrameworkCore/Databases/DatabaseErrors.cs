@@ -58,8 +58,8 @@ internal static class DatabaseErrors
 
     private static SaveOutcome? OfSqlite(int extendedCode) => extendedCode switch
     {
-        // Foreign keys, triggers, which include restricted deletes, and unique constraints.
-        787 or 1811 or 2067 => SaveOutcome.Blocked,
+        // Foreign keys, triggers, which include restricted deletes, primary keys and unique constraints.
+        787 or 1811 or 1555 or 2067 => SaveOutcome.Blocked,
 
         // Oversized values, other constraints and mismatched types.
         _ => (extendedCode & 0xFF) is 18 or 19 or 20 ? SaveOutcome.Rejected : null,
@@ -68,13 +68,14 @@ internal static class DatabaseErrors
     private static SaveOutcome? OfMySql(int number) => number switch
     {
         // Duplicates and foreign keys.
-        1022 or 1062 or 1169 or 1586 or 1216 or 1217 or 1451 or 1452 => SaveOutcome.Blocked,
+        1022 or 1062 or 1169 or 1586 or 1761 or 1762 or 1859 or 1216 or 1217 or 1451 or 1452 => SaveOutcome.Blocked,
 
         // Lock timeouts and deadlocks.
         1205 or 1213 => SaveOutcome.Locked,
 
         // Nulls, missing defaults, and values that are out of range, too long or malformed.
-        1048 or 1364 or 1118 or 1264 or 1265 or 1292 or 1365 or 1366 or 1406 or 1690 or 3140 or 3988 => SaveOutcome.Rejected,
+        1048 or 1364 or 1118 or 1264 or 1265 or 1292 or 1365 or 1366 or 1406 or 1416 or 1690 or 3140 or 3157 or 3988 =>
+            SaveOutcome.Rejected,
 
         // Check options, signals of triggers, generated columns, and the check constraints of MySQL and MariaDB.
         1369 or 1644 or 3105 or 3819 or 4025 => SaveOutcome.Rejected,
@@ -90,7 +91,8 @@ internal static class DatabaseErrors
         1205 or 1222 or 3960 => SaveOutcome.Locked,
 
         // Nulls, overflows, failed conversions, truncation, and oversized rows and index entries.
-        515 or 220 or 232 or 241 or 242 or 245 or 8114 or 8115 or 8134 or 2628 or 8152 or 511 or 1946 => SaveOutcome.Rejected,
+        515 or 681 or 220 or 232 or 241 or 242 or 245 or 8114 or 8115 or 8134 or 2628 or 8152 or 511 or 576 or 611 or 1946 =>
+            SaveOutcome.Rejected,
 
         // Identity inserts and their missing permission, check options, and the rollbacks and errors of triggers.
         544 or 545 or 1088 or 550 or 3609 or >= 50_000 => SaveOutcome.Rejected,
