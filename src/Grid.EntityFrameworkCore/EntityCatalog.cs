@@ -1,6 +1,8 @@
 using Grid.Client;
 using Grid.EntityFrameworkCore.Databases;
+using Grid.EntityFrameworkCore.Mapping;
 using Grid.EntityFrameworkCore.Writing;
+using Microsoft.EntityFrameworkCore.Metadata;
 
 namespace Grid.EntityFrameworkCore;
 
@@ -12,6 +14,8 @@ internal sealed class EntityCatalog
     private EntityKeyspace[] _keyspaces = [];
 
     public IReadOnlyList<EntityKeyspace> Keyspaces => Volatile.Read(ref _keyspaces);
+
+    public bool HasKeyspace(IEntityType type) => Keyspaces.Any(keyspace => keyspace.Type.SharesTableWith(type));
 
     public void Add(EntityKeyspace keyspace, SqlDialect dialect, BackingStoreOptions options)
     {

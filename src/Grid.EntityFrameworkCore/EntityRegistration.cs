@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
+using Grid.EntityFrameworkCore.Values;
 using Grid.Silo.Stores;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,7 +19,8 @@ internal sealed class EntityRegistration<TKey, TEntity>(
     {
         ContextSource contexts = new(services, contextType, Keyspace);
         EntityCatalog catalog = services.GetRequiredService<EntityCatalog>();
-        return contexts.Inspect(context => new EntityStore<TKey, TEntity>(this, context, contexts, catalog, serializer, control));
+        OrleansFields fields = new(services);
+        return contexts.Inspect(context => new EntityStore<TKey, TEntity>(this, context, contexts, catalog, serializer, fields, control));
     }
 
     /// <summary>Checks the model, and translates the queries. This finds errors early, and keeps compilation out of the first call.</summary>

@@ -33,18 +33,19 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     /// <exception cref="InvalidOperationException">The model is not supported.</exception>
     public EntityStore(
         EntityRegistration<TKey, TEntity> registration, DbContext sample, ContextSource contexts, EntityCatalog catalog,
-        Func<IGridSerializer> serializer, StoreControl control)
+        Func<IGridSerializer> serializer, OrleansFields fields, StoreControl control)
     {
         _registration = registration;
         _contexts = contexts;
         _catalog = catalog;
         _control = control;
         _table = new EntityTable<TKey, TEntity>(sample, registration.Keyspace, registration.Options.Mode);
-        _codec = new EntityCodec<TKey, TEntity>(_table.Key, serializer);
+        _codec = new EntityCodec<TKey, TEntity>(_table, serializer, fields);
         _dialect = new SqlDialect(sample);
-        _rows = new RowWriter<TKey, TEntity>(_table, _codec, _dialect, SaveHooks.AreSynchronous(sample));
+        ChangeMerger merger = new(SaveHooks.Exist(sample));
+        _rows = new RowWriter<TKey, TEntity>(_table, _codec, _dialect, merger, SaveHooks.AreSynchronous(sample));
         _database = sample.Database.GetConnectionString() ?? "";
-        Rules = new EntityRules<TKey, TEntity>(_table, _codec);
+        Rules = new EntityRules<TKey, TEntity>(_table, _codec, catalog.HasKeyspace);
         EntityKeyspace keyspace = new(registration.Keyspace, _database, _table.Type, registration.Options.Mode, _codec.WriteKey);
         catalog.Add(keyspace, _dialect, registration.Options);
     }

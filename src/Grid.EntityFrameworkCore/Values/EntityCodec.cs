@@ -7,9 +7,10 @@ using Grid.EntityFrameworkCore.Mapping;
 namespace Grid.EntityFrameworkCore.Values;
 
 /// <summary>Converts keys and entities as the keyspace's clients do. Thread-safe.</summary>
-/// <param name="keys">The mapping of the keys.</param>
+/// <param name="table">The table.</param>
 /// <param name="serializer">Returns the serializer. It is first called when the host is running.</param>
-internal sealed class EntityCodec<TKey, TEntity>(EntityKey<TKey> keys, Func<IGridSerializer> serializer)
+/// <param name="fields">Inspects the values of an entity type that has an Orleans codec.</param>
+internal sealed class EntityCodec<TKey, TEntity>(EntityTable<TKey, TEntity> table, Func<IGridSerializer> serializer, OrleansFields fields)
     where TKey : notnull
     where TEntity : class
 {
@@ -17,7 +18,11 @@ internal sealed class EntityCodec<TKey, TEntity>(EntityKey<TKey> keys, Func<IGri
 
     private Form<TEntity> Values => field ??= Form<TEntity>.For(serializer());
 
-    public byte[] WriteKey(object?[] values) => Encode(Keys, keys.Join(values));
+    /// <summary>A client without the model omits a member such as one with <c>WhenWritingNull</c> in order to clear it.</summary>
+    private Form<TEntity> UnprefixedValues =>
+        field ??= (Values is JsonForm<TEntity> ? EntityJson.CreateConditionalForm<TEntity>(table.Type) : null) ?? Values;
+
+    public byte[] WriteKey(object?[] values) => Encode(Keys, table.Key.Join(values));
 
     /// <summary>Only a key's own encoding counts. Otherwise two entries, such as 7 and 007, would share a row.</summary>
     public bool TryReadKey(byte[] bytes, [NotNullWhen(true)] out TKey? key)
@@ -45,7 +50,7 @@ internal sealed class EntityCodec<TKey, TEntity>(EntityKey<TKey> keys, Func<IGri
     {
         if (!JsonMembers.IsObject(value) || !JsonMembers.IsObject(source) || JsonMembers.HaveSameNames(value, source))
             return null;
-        byte[] rewritten = Write(Read(value));
+        byte[] rewritten = Encode(value.StartsWith(JsonSettings.EntityPrefix) ? Values : UnprefixedValues, Read(value));
         return !JsonMembers.IsObject(rewritten) || JsonMembers.HaveSameNames(value, rewritten)
             ? null
             : JsonMembers.Complete(value, rewritten, source);
@@ -56,6 +61,12 @@ internal sealed class EntityCodec<TKey, TEntity>(EntityKey<TKey> keys, Func<IGri
     public TEntity ReadChange(byte[] value, byte[]? original)
     {
         TEntity entity = Read(Complete(value, original) ?? value);
+        if (CountDroppedFields(value) is > 0 and var dropped && dropped > CountDroppedFields(original))
+        {
+            throw new BackingStoreRejectedException(
+                $"The value sets a member that the silo's {typeof(TEntity).Name} lacks. Deploy a new property to all silos first.");
+        }
+
         if (!JsonMembers.IsObject(value) || (Write(entity) is var rewritten && !JsonMembers.IsObject(rewritten)))
             return entity;
         if (!value.AsSpan().SequenceEqual(rewritten) && JsonMembers.FindDropped(value, rewritten, original).FirstOrDefault() is { } name)
@@ -66,6 +77,15 @@ internal sealed class EntityCodec<TKey, TEntity>(EntityKey<TKey> keys, Func<IGri
         }
 
         return entity;
+    }
+
+    /// <summary>Returns how many members a value in the Orleans format has set although this silo's class lacks them.</summary>
+    private int CountDroppedFields(byte[]? value)
+    {
+        if (value is null || Values is not CodecForm<TEntity> || JsonMembers.IsObject(value))
+            return 0;
+        byte[] rewritten = Write(Read(value));
+        return rewritten.Length < value.Length ? fields.CountSet(value) - fields.CountSet(rewritten) : 0;
     }
 
     private static byte[] Encode<T>(Form<T> form, T value)

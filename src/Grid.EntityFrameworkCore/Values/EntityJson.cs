@@ -6,7 +6,6 @@ using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization;
 using Grid.EntityFrameworkCore.Mapping;
 using Microsoft.EntityFrameworkCore.Metadata;
-using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 
 namespace Grid.EntityFrameworkCore.Values;
 
@@ -15,31 +14,66 @@ internal static class EntityJson
 {
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
-    public static JsonForm<TEntity> CreateForm<TEntity>(IEntityType entity)
+    /// <summary>Returns the form that writes every member. A prefix tells its values from those that omit members conditionally.</summary>
+    public static JsonForm<TEntity> CreateForm<TEntity>(IEntityType entity) =>
+        new(CreateContract<TEntity>(entity, keepsConditions: false))
+        {
+            NeedsContract = !RoundTrips(typeof(TEntity)) || HasConditions(entity),
+        };
+
+    /// <summary>Returns a form that omits nulls and defaults where a client without the model does, or null if that omits none.</summary>
+    public static JsonForm<TEntity>? CreateConditionalForm<TEntity>(IEntityType entity) =>
+        HasConditions(entity) && RoundTrips(typeof(TEntity)) ? new(CreateContract<TEntity>(entity, keepsConditions: true)) : null;
+
+    /// <summary>Returns whether the default contract restores all of a type's state.</summary>
+    public static bool RoundTrips(Type type)
+    {
+        try
+        {
+            JsonTypeInfo contract = JsonSettings.Options.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type);
+            return !type.IsVariableBoundArray && JsonLosses.Find(contract) is null
+                && (contract.Kind != JsonTypeInfoKind.Object || contract.PolymorphismOptions is not null || IsConstructible(contract));
+        }
+        catch (InvalidOperationException)
+        {
+            // The type has no valid contract, for example because one of its properties is a span.
+            return false;
+        }
+    }
+
+    private static JsonTypeInfo<TEntity> CreateContract<TEntity>(IEntityType entity, bool keepsConditions)
     {
         // A related entity must be readable too, so that it is rejected with its name.
         ILookup<Type, ITypeBase> types =
             entity.Model.GetEntityTypes().SelectMany(ModelMembers.WithNested).ToLookup(static type => type.ClrType);
         JsonSerializerOptions options = new(JsonSettings.Options)
         {
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { contract => Extend(contract, [.. types[contract.Type]]) } },
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver
+            {
+                Modifiers = { contract => Extend(contract, [.. types[contract.Type]], keepsConditions) },
+            },
         };
         options.MakeReadOnly();
-        return new JsonForm<TEntity>(
-            (JsonTypeInfo<TEntity>)options.GetTypeInfo(typeof(TEntity))) { NeedsContract = !RoundTrips(typeof(TEntity)) };
+        return (JsonTypeInfo<TEntity>)options.GetTypeInfo(typeof(TEntity));
     }
 
-    private static bool RoundTrips(Type type)
-    {
-        JsonTypeInfo contract = JsonSettings.Options.GetTypeInfo(type);
-        return JsonLosses.Find(contract) is null && (contract.Kind != JsonTypeInfoKind.Object || IsConstructible(contract));
-    }
+    private static bool HasConditions(IEntityType entity) => entity.WithNested().SelectMany(ModelMembers.StoredMembers).Any(IsConditional);
+
+    private static bool IsConditional(IPropertyBase member) =>
+        ConditionOf(member) is JsonIgnoreCondition.WhenWritingNull or JsonIgnoreCondition.WhenWritingDefault;
+
+    private static JsonIgnoreCondition? ConditionOf(IPropertyBase member) =>
+        (member.PropertyInfo ?? (MemberInfo?)member.FieldInfo)?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
+
+    /// <summary><c>[JsonIgnore]</c> still excludes a navigation to other rows, and a column that JSON cannot represent.</summary>
+    private static bool IsExcluded(IPropertyBase member) => ConditionOf(member) == JsonIgnoreCondition.Always
+        && (member is IProperty column ? !ColumnJson.IsSupported(column) : member.NestedType() is null);
 
     private static bool IsConstructible(JsonTypeInfo contract) => contract.CreateObject is not null
         || (contract.ConstructorAttributeProvider as ConstructorInfo)?.GetParameters().Length
             == contract.Properties.Count(static property => property.AssociatedParameter is { IsMemberInitializer: false });
 
-    private static void Extend(JsonTypeInfo contract, ITypeBase[] types)
+    private static void Extend(JsonTypeInfo contract, ITypeBase[] types, bool keepsConditions)
     {
         if (types.Length == 0 || contract.Kind != JsonTypeInfoKind.Object || contract.Type.IsAbstract)
             return;
@@ -51,15 +85,15 @@ internal static class EntityJson
             contract.CreateObject = () => RuntimeHelpers.GetUninitializedObject(contract.Type);
         foreach (IPropertyBase member in types.SelectMany(static type => type.GetMembers()).DistinctBy(static member => member.Name))
         {
-            if (!member.IsShadowProperty() && !member.IsIndexerProperty() && member is not IServiceProperty)
-                Extend(contract, member);
+            if (!member.IsShadowProperty() && !member.IsIndexerProperty() && member is not IServiceProperty && !IsExcluded(member))
+                Extend(contract, member, keepsConditions);
         }
 
         foreach (JsonPropertyInfo property in contract.Properties)
             property.IsRequired = false;
     }
 
-    private static void Extend(JsonTypeInfo contract, IPropertyBase member)
+    private static void Extend(JsonTypeInfo contract, IPropertyBase member, bool keepsConditions)
     {
         JsonPropertyInfo? property =
             contract.Properties.FirstOrDefault(property => (property.AttributeProvider as MemberInfo)?.Name == member.Name);
@@ -78,12 +112,10 @@ internal static class EntityJson
             return;
 
         // A missing member means that its writer does not know it, so no condition may omit one.
-        property.ShouldSerialize = null;
-        if (member is IProperty scalar && scalar.GetTypeMapping().Converter is { } converter && !RoundTrips(converter.ModelClrType))
-        {
-            property.CustomConverter ??=
-                (JsonConverter)Activator.CreateInstance(typeof(ColumnConverter<>).MakeGenericType(property.PropertyType), converter)!;
-        }
+        if (!keepsConditions || !IsConditional(member))
+            property.ShouldSerialize = null;
+        if (member is IProperty column && !RoundTrips(column.ClrType))
+            property.CustomConverter ??= ColumnJson.CreateConverter(column, property.PropertyType);
     }
 
     private static JsonPropertyInfo Replace(JsonTypeInfo contract, IPropertyBase member, JsonPropertyInfo? old)
@@ -103,15 +135,5 @@ internal static class EntityJson
         else
             contract.Properties[contract.Properties.IndexOf(old)] = property;
         return property;
-    }
-
-    /// <summary>Writes a value object that JSON cannot restore as the value of its column.</summary>
-    private sealed class ColumnConverter<T>(ValueConverter converter) : JsonConverter<T>
-    {
-        public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            (T?)converter.ConvertFromProvider(JsonSerializer.Deserialize(ref reader, converter.ProviderClrType, options));
-
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
-            JsonSerializer.Serialize(writer, converter.ConvertToProvider(value), converter.ProviderClrType, options);
     }
 }

@@ -8,17 +8,22 @@ using Microsoft.EntityFrameworkCore.Metadata;
 namespace Grid.EntityFrameworkCore.Values;
 
 /// <summary>Derives the rules that the primaries apply to a keyspace's writes from its entity type. Thread-safe.</summary>
-internal sealed class EntityRules<TKey, TEntity>(EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec) : IRowRules
+internal sealed class EntityRules<TKey, TEntity>(
+    EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, Func<IEntityType, bool> hasKeyspace)
+    : IRowRules
     where TKey : notnull
     where TEntity : class
 {
     /// <summary>The members whose intermediate values can decide whether another write succeeds.</summary>
     private readonly IPropertyBase[] _ordered = Array.FindAll(table.Members, IsOrdered);
 
+    private readonly IEntityType[] _cascaded = table.Type.Cascades().Any() ? [.. table.Type.Dependents()] : [];
+
     public byte[] Model { get; } =
         SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', Describe(table.Type).Order(StringComparer.Ordinal))));
 
-    public bool DeletesCascade { get; } = table.Type.Cascades().Any();
+    /// <remarks>Tables without keyspaces have no unsaved writes to wait for, and no entries to evict.</remarks>
+    public bool DeletesCascade => _cascaded.Any(hasKeyspace);
 
     public bool HasConcurrencyTokens => table.Tokens.Length > 0;
 

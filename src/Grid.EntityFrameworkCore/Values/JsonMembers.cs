@@ -44,9 +44,17 @@ internal static class JsonMembers
         {
             bool hasOriginal = TryGet(original, member.Key, out JsonNode? before);
             if (TryGet(rewritten, member.Key, out JsonNode? kept) && kept is not JsonArray { Count: 0 })
-                return kept is JsonObject ? FindDropped(member.Value, kept, before) : [];
+                return FindDroppedWithin(member.Value, kept, before);
             return (hasOriginal ? JsonNode.DeepEquals(member.Value, before) : IsDefault(member.Value)) ? [] : [member.Key];
         });
+
+    private static IEnumerable<string> FindDroppedWithin(JsonNode? value, JsonNode? rewritten, JsonNode? original) => rewritten switch
+    {
+        JsonObject => FindDropped(value, rewritten, original),
+        JsonArray kept => (value as JsonArray ?? []).Zip(kept)
+            .SelectMany((pair, index) => FindDroppedWithin(pair.First, pair.Second, (original as JsonArray)?.ElementAtOrDefault(index))),
+        _ => [],
+    };
 
     private static bool IsDefault(JsonNode? value) => value is JsonObject members
         ? members.All(static member => IsDefault(member.Value))

@@ -5,10 +5,11 @@ using Microsoft.EntityFrameworkCore.Metadata;
 namespace Grid.EntityFrameworkCore.Writing;
 
 /// <summary>Gives a tracked row the members in which a written value differs from its original, and leaves all others alone.</summary>
-internal static class ChangeMerger
+/// <param name="hasHooks">The result of <see cref="SaveHooks.Exist"/>.</param>
+internal sealed class ChangeMerger(bool hasHooks)
 {
     /// <returns>Whether the writer has changed any member.</returns>
-    public static bool Merge(EntityEntry row, IEnumerable<IPropertyBase> members, object original, object value)
+    public bool Merge(EntityEntry row, IEnumerable<IPropertyBase> members, object original, object value)
     {
         bool isChanged = false;
         foreach (IPropertyBase member in members)
@@ -24,14 +25,19 @@ internal static class ChangeMerger
         return isChanged;
     }
 
-    /// <summary>A timestamp that is still unset comes from a value that was created or read before a hook or the database set it.</summary>
-    private static bool IsChanged(IPropertyBase member, object original, object value) =>
+    private bool IsChanged(IPropertyBase member, object original, object value) =>
         (member as IProperty)?.GetAfterSaveBehavior() != PropertySaveBehavior.Ignore
         && !member.IsSameIn(original, value)
-        && member.ValueIn(value) is not (DateTime { Ticks: 0 } or DateTimeOffset { Ticks: 0 });
+        && !IsUnsetTimestamp(member, value);
+
+    /// <summary>A timestamp that is still unset comes from a value that was created or read before a hook or the database set it.</summary>
+    private bool IsUnsetTimestamp(IPropertyBase member, object value) =>
+        (hasHooks || member is IProperty { ValueGenerated: not ValueGenerated.Never })
+        && Nullable.GetUnderlyingType(member.ClrType) is null
+        && member.ValueIn(value) is DateTime { Ticks: 0 } or DateTimeOffset { Ticks: 0 };
 
     /// <summary>Changes owned entities in place, which keeps their shadow properties. Returns false if they must be replaced.</summary>
-    private static bool TryMergeOwned(EntityEntry owner, INavigation navigation, object original, object value)
+    private bool TryMergeOwned(EntityEntry owner, INavigation navigation, object original, object value)
     {
         object[] rows = TargetsIn(owner.Entity);
         object[] originals = TargetsIn(original);
@@ -56,7 +62,7 @@ internal static class ChangeMerger
     }
 
     /// <summary>Returns a member's new value. A complex one gets the row's values for the members that the writer has not changed.</summary>
-    private static object? Merged(IPropertyBase member, object row, object original, object value)
+    private object? Merged(IPropertyBase member, object row, object original, object value)
     {
         object? written = member.ValueIn(value);
         if (member is IComplexProperty { IsCollection: false } complex

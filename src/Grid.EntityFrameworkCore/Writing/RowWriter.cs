@@ -13,9 +13,10 @@ namespace Grid.EntityFrameworkCore.Writing;
 /// <param name="table">The table.</param>
 /// <param name="codec">Converts its keys and entities.</param>
 /// <param name="dialect">The database's SQL.</param>
+/// <param name="merger">Applies updates to tracked rows.</param>
 /// <param name="isSynchronous">The result of <see cref="SaveHooks.AreSynchronous"/>.</param>
 internal sealed class RowWriter<TKey, TEntity>(
-    EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, SqlDialect dialect, bool isSynchronous)
+    EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, SqlDialect dialect, ChangeMerger merger, bool isSynchronous)
     where TKey : notnull
     where TEntity : class
 {
@@ -107,7 +108,7 @@ internal sealed class RowWriter<TKey, TEntity>(
             stale = tokens.FindStale(row.Entity, codec.Read(current), codec.Read(codec.Complete(known, current) ?? known), original, value);
         }
 
-        if (ChangeMerger.Merge(row, table.Members, original, value) && stale is not null)
+        if (merger.Merge(row, table.Members, original, value) && stale is not null)
             throw ConcurrencyCheck.Stale(stale);
     }
 

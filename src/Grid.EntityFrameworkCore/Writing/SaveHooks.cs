@@ -8,14 +8,17 @@ namespace Grid.EntityFrameworkCore.Writing;
 /// <summary>Finds out which of the two <c>SaveChanges</c> methods runs an application's hooks, because neither calls the other.</summary>
 internal static class SaveHooks
 {
+    /// <summary>Returns whether a context overrides or intercepts either method.</summary>
+    public static bool Exist(DbContext context) => InterceptorsOf(context).Any()
+        || IsImplemented(context.GetType().GetMethods(), nameof(context.SaveChanges))
+        || IsImplemented(context.GetType().GetMethods(), nameof(context.SaveChangesAsync));
+
     /// <summary>Returns whether only <c>SaveChanges</c> runs them all. If neither method does, the context's own override decides.</summary>
     public static bool AreSynchronous(DbContext context)
     {
-        IEnumerable<IInterceptor> interceptors =
-            context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>()?.Interceptors ?? [];
         bool?[] needs =
         [
-            .. from interceptor in interceptors.OfType<ISaveChangesInterceptor>()
+            .. from interceptor in InterceptorsOf(context)
                let methods = interceptor.GetType().GetInterfaceMap(typeof(ISaveChangesInterceptor)).TargetMethods
                from name in (string[])[nameof(interceptor.SavingChanges), nameof(interceptor.SavedChanges)]
                select NeedsSynchronous(methods, name),
@@ -25,11 +28,13 @@ internal static class SaveHooks
     }
 
     /// <returns>Null if the application implements both forms of a method, or neither.</returns>
-    private static bool? NeedsSynchronous(MethodInfo[] methods, string name)
-    {
-        return IsImplemented(name) == IsImplemented($"{name}Async") ? null : IsImplemented(name);
+    private static bool? NeedsSynchronous(MethodInfo[] methods, string name) =>
+        IsImplemented(methods, name) == IsImplemented(methods, $"{name}Async") ? null : IsImplemented(methods, name);
 
-        bool IsImplemented(string form) => Array.Exists(methods, method =>
-            method.IsVirtual && method.Name.Split('.')[^1] == form && method.DeclaringType!.Assembly != typeof(DbContext).Assembly);
-    }
+    private static bool IsImplemented(MethodInfo[] methods, string name) => Array.Exists(methods, method =>
+        method.IsVirtual && method.Name.Split('.')[^1] == name && method.DeclaringType!.Assembly != typeof(DbContext).Assembly);
+
+    private static IEnumerable<ISaveChangesInterceptor> InterceptorsOf(DbContext context) =>
+        context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>()?.Interceptors?.OfType<ISaveChangesInterceptor>()
+            ?? [];
 }

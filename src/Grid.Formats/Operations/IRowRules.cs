@@ -7,7 +7,7 @@ internal interface IRowRules
     /// <summary>A fingerprint that changes when entries that were loaded earlier must be loaded again.</summary>
     byte[] Model { get; }
 
-    /// <summary>Whether a delete can change other rows. It is then written through in every mode.</summary>
+    /// <summary>Whether a delete can change the rows of other entries. It is then written through in every mode.</summary>
     bool DeletesCascade { get; }
 
     /// <summary>Whether each write must be checked against the row that the previous one has left.</summary>
