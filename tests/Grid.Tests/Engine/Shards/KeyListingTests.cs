@@ -50,7 +50,8 @@ public sealed class KeyListingTests : IDisposable
     }
 
     [Theory]
-    [InlineData("redis.call('FLUSHDB') return redis.call('EXISTS', '1k')", ":0\r\n")]
+    [InlineData("redis.call('FLUSHDB') return redis.call('EXISTS', '1k')",
+        ">3\r\n-__grid__:audit\r\n$29\r\nFLUSHDB on keyspace 'default'\r\n:0\r\n")]
     [InlineData("return redis.call('KEYS', '*')", "*1\r\n$2\r\n1k\r\n")]
     [InlineData("return redis.call('RANDOMKEY')", "$2\r\n1k\r\n")]
     [InlineData("redis.call('INCR', '2n') return redis.call('DBSIZE')", ":2\r\n")]
