@@ -248,6 +248,9 @@ public static class GridSiloExtensions
         builder.AddDistributedGrainDirectory();
 #pragma warning restore ORLEANSEXP003
         builder.Services.Configure<GrainDirectoryOptions>(static directory => directory.RangeLeaseDuration = TimeSpan.Zero);
+
+        // A placement timeout contains an exception of Polly. Without this, its caller would get a serialization error, and would not retry.
+        builder.Services.Configure<ExceptionSerializationOptions>(static exceptions => exceptions.SupportedNamespacePrefixes.Add("Polly."));
         builder.Services.Configure<ClusterMembershipOptions>(static membership =>
         {
             // Require a majority of the live silos, up to this many votes. With only two votes, both sides of a partition could declare
