@@ -89,13 +89,13 @@ public interface IPrimaryOutput
 
     /// <summary>
     /// Waits until the replica has processed every item on the link's command stream. The host then reports
-    /// <see cref="ShardPrimary.OnCommandStreamDrained"/> once, or <see cref="ShardPrimary.OnLinkFailed"/>.
+    /// <c>OnCommandStreamDrained</c> once, or <see cref="ShardPrimary.OnLinkFailed"/>.
     /// </summary>
-    /// <remarks>Only a host that sets <see cref="AttachRequest.AcceptsSharedLink"/> implements this and the next effect.</remarks>
-    internal void DrainCommandStream(string silo, long attach) => throw new NotSupportedException();
+    /// <remarks>Only a host with a link that all shards share implements this and the next effect.</remarks>
+    void DrainCommandStream(string silo, long attach) => throw new NotSupportedException();
 
     /// <summary>Sends the link's further items on the link that all shards share, instead of on its command stream.</summary>
-    internal void UseSharedLink(string silo, long attach) => throw new NotSupportedException();
+    void UseSharedLink(string silo, long attach) => throw new NotSupportedException();
 
     /// <summary>
     /// Reports the end of a handover. If <paramref name="surrendered"/> is true, <paramref name="receiver"/> holds exactly the same data,
