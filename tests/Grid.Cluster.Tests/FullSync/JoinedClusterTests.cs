@@ -2,7 +2,6 @@ using System.Net;
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
-using Grid.Cluster.Tests.Deploy;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Links;
