@@ -45,7 +45,7 @@ internal sealed class ChangeMerger(bool hasHooks)
         if (rows.Length == 0 || rows.Length != originals.Length || rows.Length != values.Length)
             return false;
 
-        // Positions identify the elements only if nobody else has changed the collection.
+        // Positions identify the elements only if no other writer has changed the collection.
         if (navigation.IsCollection && !navigation.IsSameIn(owner.Entity, original))
             return false;
         for (int i = 0; i < rows.Length; i++)
