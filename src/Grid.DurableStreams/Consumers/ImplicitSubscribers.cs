@@ -19,7 +19,6 @@ internal sealed class ImplicitSubscribers(IServiceProvider services, string prov
     private readonly GrainBindingsResolver _resolver = services.GetRequiredService<GrainBindingsResolver>();
     private volatile Dictionary<GrainType, GrainBindings> _stored = [];
     private volatile Table? _table;
-    private (MajorMinorVersion Manifest, ulong Store)? _synchronized;
 
     public Subscription[] Of(StreamId stream)
     {
@@ -57,28 +56,14 @@ internal sealed class ImplicitSubscribers(IServiceProvider services, string prov
         return subscription.Consumer.Key.AsSpan().IsEmpty ? FindKey(subscription.Stream, type, out obstacle) : subscription;
     }
 
-    /// <summary>Stores the bindings of the running silos, and reads those of the others. One loop calls it, first before any delivery.</summary>
-    public async Task SynchronizeAsync(GrainTypeStore store, CancellationToken token)
+    /// <summary>Returns the stream bindings of the running silos' types, and the version of their manifest.</summary>
+    public (MajorMinorVersion Manifest, IEnumerable<GrainBindings> Types) GetHosted()
     {
-        ulong version = await store.GetVersionAsync(token).ConfigureAwait(false);
         (MajorMinorVersion manifest, ImmutableDictionary<GrainType, GrainBindings> hosted) = _resolver.GetAllBindings();
-        if (_synchronized == (manifest, version))
-            return;
-        Dictionary<GrainType, GrainBindings> stored = await store.GetAllAsync(token).ConfigureAwait(false);
-        foreach (GrainBindings grain in hosted.Values.Select(OnlyStreams))
-        {
-            // During a deployment, silos can disagree about a type. Each replaces its bindings only once for a manifest.
-            GrainBindings known = stored.GetValueOrDefault(grain.GrainType) ?? new GrainBindings(grain.GrainType, []);
-            bool mayReplace = known.Bindings.IsEmpty || _synchronized?.Manifest != manifest;
-            if (!mayReplace || GrainTypeStore.Encode(known).AsSpan().SequenceEqual(GrainTypeStore.Encode(grain)))
-                continue;
-            await store.SetAsync(grain, token).ConfigureAwait(false);
-            stored[grain.GrainType] = grain;
-        }
-
-        _stored = stored;
-        _synchronized = (manifest, version);
+        return (manifest, hosted.Values.Select(OnlyStreams));
     }
+
+    public void SetStored(Dictionary<GrainType, GrainBindings> stored) => _stored = stored;
 
     private static GrainBindings OnlyStreams(GrainBindings grain) => new(grain.GrainType, grain.Bindings.RemoveAll(static binding =>
         binding.GetValueOrDefault(WellKnownGrainTypeProperties.BindingTypeKey) != WellKnownGrainTypeProperties.StreamBindingTypeValue));

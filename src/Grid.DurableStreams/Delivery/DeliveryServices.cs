@@ -5,7 +5,8 @@ using Grid.DurableStreams.Storage;
 namespace Grid.DurableStreams.Delivery;
 
 /// <summary>The services that the partitions of one silo share.</summary>
-internal sealed record DeliveryServices(ProviderContext Context, ImplicitSubscribers Subscribers, ConsumerCalls Calls, SiloWatch Silos)
+internal sealed record DeliveryServices(
+    ProviderContext Context, ImplicitSubscribers Subscribers, GrainTypeSynchronizer GrainTypes, ConsumerCalls Calls, SiloWatch Silos)
 {
     public Quarantine Quarantine { get; } = new(Context, Silos);
 }

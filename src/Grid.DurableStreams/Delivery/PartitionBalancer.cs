@@ -75,7 +75,7 @@ internal sealed class PartitionBalancer(ProviderContext context, SiloWatch silos
             await store.RegisterAsync(_self, context.Options.Durability, token).ConfigureAwait(false);
         }
 
-        await services.Subscribers.SynchronizeAsync(store.GrainTypes, token).ConfigureAwait(false);
+        await services.GrainTypes.RefreshAsync(token).ConfigureAwait(false);
         string[] gone = Array.FindAll(registered, silo => silo != _self && !silos.IsAlive(silo));
         await store.Silos.RemoveManyAsync(gone, default, token).ConfigureAwait(false);
         return registered;

@@ -84,6 +84,7 @@ internal sealed class PartitionOwner(DeliveryServices services, PartitionStore p
         CursorTable table = owned.Table;
         GridStreamEntry<byte[]>[] page =
             await partition.WaitAndReadAsync(table.ReadThrough, Context.Options.Durability, token).ConfigureAwait(false);
+        await services.GrainTypes.CatchUpAsync(token).ConfigureAwait(false);
         foreach ((int index, GridStreamEntry<byte[]> stored) in page.Index())
         {
             LogEntry entry;

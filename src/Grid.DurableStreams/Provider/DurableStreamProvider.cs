@@ -34,8 +34,11 @@ internal sealed class DurableStreamProvider : IStreamProvider, IStreamSubscripti
             return;
         ConsumerCalls calls = new(Context, grains, services.GetKeyedService<IStreamFilter>(name));
         SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
-        SiloWatch silos = new(self, services.GetRequiredService<IClusterMembershipService>());
-        _balancer = new PartitionBalancer(Context, silos, new DeliveryServices(Context, implicitSubscribers, calls, silos));
+        IClusterMembershipService membership = services.GetRequiredService<IClusterMembershipService>();
+        IClusterManifestProvider manifests = services.GetRequiredService<IClusterManifestProvider>();
+        GrainTypeSynchronizer types = new(implicitSubscribers, Context.Store.GrainTypes, manifests, membership);
+        SiloWatch silos = new(self, membership);
+        _balancer = new PartitionBalancer(Context, silos, new DeliveryServices(Context, implicitSubscribers, types, calls, silos));
     }
 
     public string Name => Context.Name;

@@ -219,12 +219,17 @@ internal sealed class FaultyConsumerScenario(IGrid grid, int seed) : IAsyncDispo
         foreach (Consumer consumer in consumers)
         {
             int[] dead = [];
-            await Until.AnswersAsync($"rule 1: {consumer} has all its events", IsSettledAsync, () => string.Join(' ', consumer.Probe.Attempts));
+            IReadOnlyList<StreamSubscriptionStatus> subscriptions = [];
+            await Until.AnswersAsync($"rule 1: {consumer} has all its events", IsSettledAsync, Describe);
             Assert.Equal(consumer.Acknowledged.Where(consumer.IsPoison), dead.Distinct());
             Assert.Equal(consumer.Acknowledged.Except(dead), consumer.Probe.Numbers.Where(static number => number >= 0).Distinct());
 
+            string Describe() => $"Acknowledged: {consumer.Acknowledged.Count}. Attempted: {string.Join(' ', consumer.Probe.Attempts)}. " +
+                $"Dead letters: {string.Join(' ', dead)}. Subscriptions: {string.Join(' ', subscriptions)}";
+
             async Task<bool> IsSettledAsync()
             {
+                subscriptions = await Admin.GetSubscriptionsAsync(consumer.Stream.StreamId);
                 dead = [.. (await Admin.GetDeadLettersAsync())
                     .Where(letter => letter.StreamId == consumer.Stream.StreamId)
                     .Select(letter => (int)serializer.Deserialize<object>(letter.Payload.Span)!)];

@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using System.Net;
+using Grid.DurableStreams;
+using Grid.DurableStreams.Consumers;
+using Grid.DurableStreams.Delivery;
+using Grid.DurableStreams.Provider;
+using Grid.DurableStreams.Storage;
+using Grid.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
+using Orleans.Serialization;
+using Xunit;
+
+namespace Grid.Cluster.Tests.DurableStreams;
+
+/// <summary>Runs a partition's owner without the periodic refresh of grain types, which would hide a stale decision.</summary>
+/// <remarks>The owner has no mapper, so an event that it assigns to the type stays in the subscription's backlog.</remarks>
+public sealed class GrainTypeChangeTests
+{
+    private static readonly SiloAddress Self = SiloAddress.New(IPAddress.Loopback, 1, 1);
+    private static readonly SiloAddress Other = SiloAddress.New(IPAddress.Loopback, 2, 1);
+    private static readonly GrainType Subscriber = GrainType.Create("subscriber");
+    private static readonly Dictionary<string, string> Binding = new() { ["type"] = "stream", ["pattern"] = "namespace:orders" };
+
+    private readonly ScriptedCluster _cluster = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public Task An_event_waits_for_a_type_whose_silo_has_just_come_and_gone() => ExpectBacklogAsync(Until.Limit, store =>
+    {
+        _cluster.SetOther(SiloStatus.Dead);
+        return StoreTypeAsync(store);
+    });
+
+    [Fact]
+    public Task An_event_waits_for_a_type_whose_manifest_is_late() => ExpectBacklogAsync(Until.Limit, _ =>
+    {
+        _cluster.SetOther(SiloStatus.Active, readsUntilManifest: 10);
+        return Task.CompletedTask;
+    });
+
+    [Fact]
+    public Task The_stored_type_replaces_a_manifest_that_never_arrives() => ExpectBacklogAsync(TimeSpan.Zero, store =>
+    {
+        _cluster.SetOther(SiloStatus.Active);
+        return StoreTypeAsync(store);
+    });
+
+    private static Task StoreTypeAsync(GrainTypeStore store) => store.SetAsync(new(Subscriber, [Binding.ToImmutableDictionary()]), Token);
+
+    private async Task ExpectBacklogAsync(TimeSpan manifestTimeout, Func<GrainTypeStore, Task> change)
+    {
+        await using InProcessGrid grid = new(configureClient: static client => client.Timeout = Until.Limit);
+        await using ServiceProvider services =
+            new ServiceCollection().AddLogging().AddSerializer().AddSingleton(new GrainBindingsResolver(_cluster)).BuildServiceProvider();
+        ProviderContext context = new(services, grid, StreamApp.Events, new DurableStreamOptions { PartitionCount = 1 });
+        ImplicitSubscribers subscribers = new(services, context.Name);
+        GrainTypeSynchronizer types = new(subscribers, context.Store.GrainTypes, _cluster, _cluster) { ManifestTimeout = manifestTimeout };
+        DeliveryServices delivery = new(context, subscribers, types, Calls: null!, new SiloWatch(Self, _cluster));
+        PartitionStore partition = context.Partitions[0];
+        (ulong claim, _) = await delivery.Silos.ClaimAsync(partition.Owner, Until.Limit, Token);
+        await types.RefreshAsync(Token);
+        using CancellationTokenSource stop = new();
+        Task owning = new PartitionOwner(delivery, partition, claim, wasReleased: true).RunAsync(static () => false, stop.Token);
+
+        await change(context.Store.GrainTypes);
+        await partition.AppendAsync([new LogEntry(LogEntryKind.Events, StreamId.Create("orders", "1")) { Events = [new byte[1]] }.Encode()]);
+
+        await Until.AnswersAsync("the event has been read", async () => (await partition.ReadCheckpointAsync(Token)).Read.Events == 1);
+        await stop.CancelAsync();
+        await owning;
+        Assert.Equal(Subscriber, Assert.Single((await partition.ReadCheckpointAsync(Token)).Cursors).Subscription.Consumer.Type);
+    }
+
+    private sealed class ScriptedCluster : IClusterManifestProvider, IClusterMembershipService
+    {
+        private int _readsUntilManifest = int.MaxValue;
+
+        public ClusterMembershipSnapshot CurrentSnapshot { get; private set; } = new([], new MembershipVersion(1));
+
+        public ClusterManifest Current => Interlocked.Decrement(ref _readsUntilManifest) > 0
+            ? new(new MajorMinorVersion(CurrentSnapshot.Version.Value, 0), [])
+            : new(new MajorMinorVersion(CurrentSnapshot.Version.Value, 1), [new(Other, OtherManifest)]);
+
+        public GrainManifest LocalGrainManifest { get; } = new([], []);
+
+        public IAsyncEnumerable<ClusterManifest> Updates => throw new NotSupportedException();
+
+        public IAsyncEnumerable<ClusterMembershipSnapshot> MembershipUpdates => throw new NotSupportedException();
+
+        private static GrainManifest OtherManifest => new(
+            [new(Subscriber, new(Binding.ToImmutableDictionary(one => $"binding.1.{one.Key}", one => one.Value, StringComparer.Ordinal)))], []);
+
+        public void SetOther(SiloStatus status, int readsUntilManifest = int.MaxValue)
+        {
+            _readsUntilManifest = readsUntilManifest;
+            CurrentSnapshot = new([new(Other, new ClusterMember(Other, status, "other"))], new MembershipVersion(2));
+        }
+
+        public ValueTask Refresh(MembershipVersion minimumVersion = default, CancellationToken cancellationToken = default) => default;
+
+        public Task<bool> TryKill(SiloAddress siloAddress) => throw new NotSupportedException();
+    }
+}
