@@ -106,7 +106,7 @@ public sealed class WorkQueue<T> : WorkQueue
             batch.Add(Store.Jobs, jobs => jobs.AppendAsync(job.Encode()));
         else
             batch.Add(Store.Delayed, delayed => delayed.AddAsync(job.Encode(), due));
-        batch.Add(marker, fields => fields.SetAsync(JobKeys.DueField, (long)due));
+        batch.Add(marker, fields => fields.SetManyAsync(Store.Keys.CreateMarker(due)));
         batch.Add(marker, fields => fields.ExpireAsync(JobKeys.LifetimeOf(delay)));
         return (await batch.ExecuteAsync(default, cancellationToken).ConfigureAwait(false)).Applied;
     }
@@ -130,8 +130,10 @@ public sealed class WorkQueue<T> : WorkQueue
             using Activity? span = _telemetry.StartSend();
             StoredJob job = CreateJob(value, delay, span, GetJobId(key));
             GridHash<string, long> marker = transaction.Enlist(Store.Keys.MarkerOf(job.Id));
-            if (!await marker.TryAddAsync(JobKeys.DueField, (long)QueueStore.ScoreOf(job.EnqueuedAt + delay)).ConfigureAwait(false))
+            double due = QueueStore.ScoreOf(job.EnqueuedAt + delay);
+            if (!await marker.TryAddAsync(JobKeys.DueField, (long)due).ConfigureAwait(false))
                 return false;
+            transaction.Add(marker, fields => fields.SetManyAsync(Store.Keys.CreateMarker(due)));
             transaction.Add(marker, fields => fields.ExpireAsync(JobKeys.LifetimeOf(delay)));
             Add(transaction, job, delay);
             return true;

@@ -19,6 +19,7 @@ public sealed record WorkQueueOptions
 
     /// <summary>
     /// The time after a job's completion for which its key still prevents duplicates: zero, or from 1 ms to 365 days. The default is 1 day.
+    /// Each job keeps the period of the queue object that enqueued it.
     /// </summary>
     public TimeSpan DeduplicationPeriod { get; init; } = TimeSpan.FromDays(1);
 }

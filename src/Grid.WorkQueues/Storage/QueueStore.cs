@@ -60,9 +60,7 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         {
             if (outcome == JobOutcome.Retried)
                 batch.Add(Delayed, delayed => delayed.AddAsync(job.Encode(), ScoreOf(due)));
-            else if (outcome == JobOutcome.Completed)
-                Keys.Release(batch, job.Id, hasCompleted: true);
-            else
+            else if (outcome != JobOutcome.Completed)
                 batch.Add(outcome == JobOutcome.Requeued ? Jobs : DeadLetters, stream => stream.AppendAsync(job.Encode()));
         }
     }
@@ -108,7 +106,7 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
             if (replay)
                 move.Add(Jobs, jobs => jobs.AppendAsync(StoredJob.From(entry).EncodeForReplay()));
             else
-                Keys.Release(move, StoredJob.From(entry).Id, hasCompleted: false);
+                Keys.Release(move, StoredJob.From(entry).Id);
             if (await guard.TryCommitAsync(move, version.Value, token).ConfigureAwait(false))
                 return true;
         }

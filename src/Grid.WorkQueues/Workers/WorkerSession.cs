@@ -114,6 +114,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
 
         GridBatch batch = new();
         Store.Settle(batch, _sending);
+        await Store.Keys.ReleaseCompletedAsync(batch, _sending, token).ConfigureAwait(false);
         GridBatchValue<GridStreamEntry<byte[]>[]>? received = null;
         if (wanted > 0)
         {

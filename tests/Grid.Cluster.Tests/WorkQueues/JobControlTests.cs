@@ -24,6 +24,31 @@ public sealed class JobControlTests : QueueTest
         Assert.False(await TryEnqueueAsync("order-1"));
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(72, false)]
+    [InlineData(72, true)]
+    public async Task A_job_keeps_the_deduplication_period_of_its_producer(int hours, bool isInTransaction)
+    {
+        WorkQueue<Mail> producer = Store.GetWorkQueue<Mail>(Queue.Name, new() { DeduplicationPeriod = TimeSpan.FromHours(hours) });
+        if (isInTransaction)
+            await Store.RunTransactionAsync(tx => producer.TryEnqueueAsync(tx, "order-1", new Mail("ada")), null, Token);
+        else
+            await producer.TryEnqueueAsync("order-1", new Mail("ada"), default, Token);
+        _ = StartWorker();
+        (await NextAsync()).Outcome.SetResult();
+        await UntilStatusAsync();
+
+        if (hours > 0)
+        {
+            Time.Advance(TimeSpan.FromHours(hours - 1));
+            Assert.False(await TryEnqueueAsync("order-1"));
+            Time.Advance(TimeSpan.FromHours(2));
+        }
+
+        Assert.True(await TryEnqueueAsync("order-1"));
+    }
+
     [Fact]
     public async Task Jobs_are_found_in_every_state_and_only_waiting_ones_are_canceled()
     {
