@@ -85,6 +85,13 @@ public sealed class AdminApiTests
     [InlineData("follow", """{ "source": "redis://:secret@a", "name": "b", "replace": true }""", "replace the keyspaces of link 'b'")]
     [InlineData("follow/promote", """{ "name": "b", "force": true }""", "promote link 'b' by force")]
     [InlineData("data/discard", """{ "keyspace": "k", "id": "1-0" }""", "run the queue action 'discard' on keyspace 'k'")]
+    [InlineData("data/skip", """{ "keyspace": "k" }""", "run the queue action 'skip' on keyspace 'k'")]
+    [InlineData("data/rewind", """{ "keyspace": "k" }""", "run the queue action 'rewind' on keyspace 'k'")]
+    [InlineData("data/unsubscribe", """{ "keyspace": "k" }""", "run the queue action 'unsubscribe' on keyspace 'k'")]
+    [InlineData("data/retire", """{ "keyspace": "k" }""", "run the queue action 'retire' on keyspace 'k'")]
+    [InlineData("data/cancel", """{ "keyspace": "k" }""", "run the queue action 'cancel' on keyspace 'k'")]
+    [InlineData("data/unschedule", """{ "keyspace": "k" }""", "run the queue action 'unschedule' on keyspace 'k'")]
+    [InlineData("data/pause", """{ "keyspace": "k" }""", "run the queue action 'pause' on keyspace 'k'")]
     [InlineData("data/dead-letters", """{ "keyspace": "k" }""", null)]
     public async Task A_destructive_action_is_audited_with_its_user_and_address(string action, string request, string? operation)
     {
