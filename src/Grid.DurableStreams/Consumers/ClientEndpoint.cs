@@ -34,7 +34,7 @@ internal sealed class ClientEndpoint(SubscriptionEndpoint endpoint) : IClientCon
     /// <summary>A result counts leading events, and a stream filter can select other ones for the repeated call.</summary>
     private bool RepeatsUnreported(EventDelivery delivery) =>
         _unreported?.Id == delivery.Id
-        && _unreported.Events.Zip(delivery.Events).All(static pair => pair.First.Position == pair.Second.Position);
+        && _unreported.GetAllEvents().Zip(delivery.GetAllEvents()).All(static pair => pair.First.Position == pair.Second.Position);
 
     private async ValueTask<bool> HasFinishedAsync()
     {

@@ -47,19 +47,36 @@ internal sealed record EventDelivery
     [Id(5)]
     public required EventPosition RewoundAt { get; init; }
 
+    /// <summary>The leading events, in whose request context the call is made.</summary>
     [Id(6)]
     public required DeliveredEvent[] Events { get; init; }
 
     /// <summary>An error for the observer, which precedes the events.</summary>
     [Id(7)]
     public Exception? Error { get; init; }
+
+    /// <summary>Further events, with other request contexts. A consumer with call filters or of version 0.4.0 leaves them undone.</summary>
+    [Id(8)]
+    public DeliveredEvent[]? MixedEvents { get; init; }
+
+    public DeliveredEvent[] GetAllEvents() => MixedEvents is null ? Events : [.. Events, .. MixedEvents];
 }
 
 [GenerateSerializer]
 [Immutable]
 [Alias("Grid.DurableStreams.DeliveredEvent")]
 internal readonly record struct DeliveredEvent(
-    [property: Id(0)] EventPosition Position, [property: Id(1)] ReadOnlyMemory<byte> Payload, [property: Id(2)] EventContext? Context);
+    [property: Id(0)] EventPosition Position, [property: Id(1)] ReadOnlyMemory<byte> Payload, [property: Id(2)] EventContext? Context)
+{
+    /// <summary>Counts the leading events that share a request context.</summary>
+    public static int CountSameContext(ReadOnlySpan<DeliveredEvent> events)
+    {
+        int count = 0;
+        while (count < events.Length && EventContext.HaveSameRequestContext(events[0].Context, events[count].Context))
+            count++;
+        return count;
+    }
+}
 
 /// <summary>The reply to a delivery.</summary>
 /// <param name="Handled">The number of leading events that are done. The sender delivers the others again.</param>
@@ -88,6 +105,10 @@ internal readonly record struct DeliveryResult([property: Id(0)] int Handled)
     /// <summary>The exception of a failure with its stack trace, the reason for a deferral, or null.</summary>
     [Id(4)]
     public string? Details { get; init; }
+
+    /// <summary>Whether the consumer handles <see cref="EventDelivery.MixedEvents"/>, so that they are worth sending.</summary>
+    [Id(5)]
+    public bool AcceptsMixedEvents { get; init; }
 
     public static DeliveryResult Fail(string reason, int handled = 0, int failed = 1) =>
         new(handled) { Failure = Cut(reason, MaxFailureLength), Failed = failed };

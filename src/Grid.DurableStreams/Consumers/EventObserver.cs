@@ -50,13 +50,7 @@ internal sealed class BatchObserver<T>(ProviderContext context, StreamId stream,
     : EventObserver(context, stream)
 {
     /// <summary>The events of a call share one request context.</summary>
-    public override int CountNext(ReadOnlySpan<DeliveredEvent> events)
-    {
-        int count = 1;
-        while (count < events.Length && EventContext.HaveSameRequestContext(events[0].Context, events[count].Context))
-            count++;
-        return count;
-    }
+    public override int CountNext(ReadOnlySpan<DeliveredEvent> events) => DeliveredEvent.CountSameContext(events);
 
     public override Task OnErrorAsync(Exception error) => observer.OnErrorAsync(error);
 

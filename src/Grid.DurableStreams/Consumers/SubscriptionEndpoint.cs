@@ -43,6 +43,8 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
     /// <summary>Whether a call is being handled.</summary>
     public bool IsBusy => Volatile.Read(ref _isBusy);
 
+    private bool AcceptsMixedEvents => !context.HasCallFilters && grain?.GrainInstance is not IIncomingGrainCallFilter;
+
     private GrainId ConsumerName => grain?.GrainId ?? GrainId.Create("client", context.Name);
 
     /// <summary>Replaces the observer, or removes it. The subscription keeps its position.</summary>
@@ -117,7 +119,9 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
 
     private async Task<DeliveryResult> HandleAsync(EventDelivery delivery)
     {
-        DeliveredEvent[] events = delivery.Events;
+        DeliveredEvent[] events = AcceptsMixedEvents ? delivery.GetAllEvents() : delivery.Events;
+        if (events != delivery.Events)
+            EventSerializer.ClearRequestContext();
         int handled = 0;
         EventPosition rewoundAt;
         lock (_lock)
@@ -167,7 +171,7 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
                 break;
         }
 
-        return new DeliveryResult(handled);
+        return new DeliveryResult(handled) { AcceptsMixedEvents = AcceptsMixedEvents };
     }
 
     /// <summary>Returns whether an event may come from a newer version of the application, which is about to replace this one.</summary>

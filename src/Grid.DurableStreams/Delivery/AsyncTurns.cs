@@ -4,10 +4,15 @@ namespace Grid.DurableStreams.Delivery;
 internal sealed class AsyncTurns
 {
     private Task _last = Task.CompletedTask;
+    private int _steps;
+
+    /// <summary>Whether a step waits for the running one.</summary>
+    public bool HasWaiting => Volatile.Read(ref _steps) > 1;
 
     public async Task RunAsync(Func<Task> step)
     {
         TaskCompletionSource turn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Interlocked.Increment(ref _steps);
         try
         {
             await Interlocked.Exchange(ref _last, turn.Task).ConfigureAwait(false);
@@ -15,6 +20,7 @@ internal sealed class AsyncTurns
         }
         finally
         {
+            Interlocked.Decrement(ref _steps);
             turn.SetResult();
         }
     }

@@ -10,18 +10,22 @@ namespace Grid.DurableStreams.Delivery;
 /// <summary>Selects the events of a call, and sends them to grains and clients. Thread-safe.</summary>
 internal sealed class ConsumerCalls(ProviderContext context, IGrainFactory grains, IStreamFilter? filter)
 {
-    /// <summary>Returns the next events that pass the filter and share a request context, and the end of those examined.</summary>
+    /// <summary>Returns the next events that pass the filter, and the end of those examined.</summary>
     /// <param name="subscription">The subscription.</param>
     /// <param name="work">The step.</param>
     /// <param name="entries">The contents of the step's leading entries.</param>
     /// <param name="limit">The maximum number of events to examine.</param>
-    public (DeliveredEvent[] Events, EventPosition End) Select(Subscription subscription, CursorWork work, LogEntry[] entries, int limit)
+    /// <param name="mixesContexts">Whether the events can have different request contexts.</param>
+    public (DeliveredEvent[] Events, EventPosition End) Select(
+        Subscription subscription, CursorWork work, LogEntry[] entries, int limit, bool mixesContexts)
     {
         List<DeliveredEvent> events = new(Math.Min(limit, entries.Length));
         EventPosition end = work.Next;
-        for (int i = 0; i < entries.Length && EventContext.HaveSameRequestContext(entries[0].Context, entries[i].Context); i++)
+        for (int i = 0; i < entries.Length; i++)
         {
             LogEntry entry = entries[i];
+            if (!mixesContexts && !EventContext.HaveSameRequestContext(entries[0].Context, entry.Context))
+                break;
             for (int index = i == 0 ? work.Next.Index : 0; index < entry.Events.Length && limit-- > 0; index++)
             {
                 var position = EventPosition.At(work.Entries[i].Id, index);

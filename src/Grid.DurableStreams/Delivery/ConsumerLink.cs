@@ -19,6 +19,9 @@ internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition par
     /// <summary>The number of consecutive steps that were deferred.</summary>
     public int Deferrals { get; set; }
 
+    /// <summary>Whether the next call can have events with different request contexts, because no filter has seen the last one.</summary>
+    public bool MixesContexts { get; private set; }
+
     private ProviderContext Context => services.Context;
 
     /// <summary>Keeps the consumer from answering the next call with the result of an earlier one.</summary>
@@ -26,6 +29,7 @@ internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition par
 
     public async Task<DeliveryResult> CallAsync(CursorWork work, DeliveredEvent[] events, Exception? error, CancellationToken token)
     {
+        int leading = DeliveredEvent.CountSameContext(events);
         EventDelivery delivery = new()
         {
             Id = _deliveryId,
@@ -34,7 +38,8 @@ internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition par
             Subscription = Subscription.Id,
             ReadThrough = EventPosition.At(work.ReadThrough),
             RewoundAt = EventPosition.At(work.RewoundAt),
-            Events = events,
+            Events = leading == events.Length ? events : events[..leading],
+            MixedEvents = leading == events.Length ? null : events[leading..],
             Error = error,
         };
         try
@@ -42,7 +47,11 @@ internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition par
             bool isBehind = Deferrals > 0 || work.StreamBytes >= Context.Options.MaxBacklogBytes / 2;
             DeliveryResult result = await services.Calls.DeliverAsync(Subscription.Consumer, delivery, isBehind).ConfigureAwait(false);
             if (!result.IsDeferred || result.Handled > 0)
+            {
                 StartNewDelivery();
+                MixesContexts = result.AcceptsMixedEvents && !Context.HasCallFilters;
+            }
+
             _unreachableSince = null;
 
             // A reentrant grain defers a call without a reason while its handler is still running.

@@ -113,7 +113,7 @@ internal sealed class CursorPump(
     private Task<(DeliveryResult, DeliveredEvent[])> SendAloneAsync(CursorWork work, LogEntry[] entries)
     {
         ReleasePermit();
-        return services.Quarantine.RunAsync(SendAndFlushAsync, token);
+        return services.Quarantine.RunAsync(SendAndFlushAsync, work.Failures.IsLastAttempt(Context.Options.MaxAttempts), token);
 
         async Task<(DeliveryResult, DeliveredEvent[])> SendAndFlushAsync()
         {
@@ -136,7 +136,7 @@ internal sealed class CursorPump(
         }
 
         int limit = isSingle ? 1 : CursorTable.MaxDeliveryEvents;
-        (DeliveredEvent[] events, EventPosition end) = services.Calls.Select(Subscription, work, entries, limit);
+        (DeliveredEvent[] events, EventPosition end) = services.Calls.Select(Subscription, work, entries, limit, _link.MixesContexts);
         DeliveryResult result = default;
         if (events.Length > 0 || work.HasGap)
             result = await _link.CallAsync(work, events, work.HasGap ? GapAt(work.Next) : null, token).ConfigureAwait(false);

@@ -8,7 +8,7 @@ namespace Grid.DurableStreams.Delivery;
 internal sealed record DeliveryServices(
     ProviderContext Context, ImplicitSubscribers Subscribers, GrainTypeSynchronizer GrainTypes, ConsumerCalls Calls, SiloWatch Silos)
 {
-    public Quarantine Quarantine { get; } = new(Context, Silos);
+    public Quarantine Quarantine { get; } = new(Context, Silos, TimeProvider.System);
 }
 
 /// <summary>The state that the pumps of one partition share under one claim.</summary>

@@ -25,6 +25,13 @@ internal sealed class EventSerializer(Serializer serializer)
     private readonly Serializer<object?> _events = serializer.GetSerializer<object?>();
     private readonly Serializer<Dictionary<string, object>> _contexts = serializer.GetSerializer<Dictionary<string, object>>();
 
+    /// <summary>Removes a producer's entries from the request context.</summary>
+    public static void ClearRequestContext()
+    {
+        foreach (string key in RequestContext.Keys.Where(IsApplicationKey).ToArray())
+            RequestContext.Remove(key);
+    }
+
     /// <summary>Includes the event's type, so that a filter or a consumer of a base type can read it.</summary>
     public ReadOnlyMemory<byte> Serialize<T>(T item) => _events.SerializeToArray(item);
 
@@ -54,8 +61,7 @@ internal sealed class EventSerializer(Serializer serializer)
         Dictionary<string, object>? entries = null;
         foreach ((string key, object value) in RequestContext.Entries)
         {
-            // Orleans' own entries describe the producer's call chain.
-            if (key is not (['#', ..] or "traceparent" or "tracestate"))
+            if (IsApplicationKey(key))
                 (entries ??= [])[key] = value;
         }
 
@@ -78,6 +84,9 @@ internal sealed class EventSerializer(Serializer serializer)
                 RequestContext.Set(key, value);
         }
     }
+
+    /// <summary>Orleans' own entries describe the current call chain.</summary>
+    private static bool IsApplicationKey(string key) => key is not (['#', ..] or "traceparent" or "tracestate");
 
     private static T Read<T>(Serializer<T> reader, ReadOnlyMemory<byte> bytes)
     {

@@ -41,12 +41,11 @@ internal sealed class DurableStream<T> : IAsyncStream<T>, IOnDeserialized
 
     public Task OnNextAsync(T item, StreamSequenceToken? token = null) => OnNextBatchAsync([item], token);
 
+    /// <summary>Ignores the token, as memory streams do, so that a handler can forward an event with its own.</summary>
     public Task OnNextBatchAsync(IEnumerable<T> batch, StreamSequenceToken? token = null)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        return token is null
-            ? Provider.Publisher.PublishAsync(StreamId, batch, transaction: null)
-            : throw new ArgumentException("A durable stream assigns the tokens of its events. Publish without a token.", nameof(token));
+        return Provider.Publisher.PublishAsync(StreamId, batch, transaction: null);
     }
 
     public Task OnCompletedAsync() => throw new NotSupportedException("A durable stream cannot be completed. Publish a final event instead.");

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Grid.Client;
+using Grid.DurableStreams.Consumers;
 using Grid.DurableStreams.Producers;
 using Grid.DurableStreams.Storage;
 using Grid.DurableStreams.Telemetry;
@@ -26,11 +27,13 @@ internal sealed class ProviderContext
     private static readonly Backoff Backoff = Backoff.FromMilliseconds(20, 2000);
 
     private readonly CancellationToken _hostStopping;
+    private readonly Lazy<bool> _hasCallFilters;
     private volatile bool _arePartitionsChecked;
 
     public ProviderContext(IServiceProvider services, IGrid grid, string name, DurableStreamOptions options)
     {
         _hostStopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
+        _hasCallFilters = new Lazy<bool>(() => CallFilters.ExistIn(services));
         Name = name;
         Options = options;
         Time = grid.TimeProvider;
@@ -56,6 +59,9 @@ internal sealed class ProviderContext
     public StreamTelemetry Telemetry { get; }
 
     public ILogger Logger { get; }
+
+    /// <summary>See <see cref="CallFilters"/>. They are resolved late, because a filter can depend on the provider.</summary>
+    public bool HasCallFilters => _hasCallFilters.Value;
 
     /// <summary>Whether the host is shutting down, which can make any handler fail.</summary>
     public bool IsStopping => _hostStopping.IsCancellationRequested;

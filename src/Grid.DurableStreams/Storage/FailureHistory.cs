@@ -39,7 +39,10 @@ internal sealed record FailureHistory
         Error = reader.ReadString(),
     };
 
-    public bool HasCrashedTooOften(int maxAttempts) => Crashes >= SharedCrashes + Math.Clamp(maxAttempts - 1, 1, MaxOwnCrashes);
+    public bool HasCrashedTooOften(int maxAttempts) => Crashes >= MaxCrashes(maxAttempts);
+
+    /// <summary>Returns whether one more crash would make the event a dead letter.</summary>
+    public bool IsLastAttempt(int maxAttempts) => Crashes + 1 >= MaxCrashes(maxAttempts);
 
     public FailureHistory WithError(string error) => this with { Error = error.Length > MaxErrorLength ? error[..MaxErrorLength] : error };
 
@@ -77,6 +80,8 @@ internal sealed record FailureHistory
         writer.Write(IsSkipRequested);
         writer.Write(Error);
     }
+
+    private static int MaxCrashes(int maxAttempts) => SharedCrashes + Math.Clamp(maxAttempts - 1, 1, MaxOwnCrashes);
 
     private FailureHistory At(EventPosition position) => position == Position
         ? this

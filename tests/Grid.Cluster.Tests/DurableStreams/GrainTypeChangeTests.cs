@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Net;
 using Grid.DurableStreams;
 using Grid.DurableStreams.Consumers;
 using Grid.DurableStreams.Delivery;
@@ -10,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Serialization;
 using Xunit;
+using static Grid.Cluster.Tests.DurableStreams.ScriptedCluster;
 
 namespace Grid.Cluster.Tests.DurableStreams;
 
@@ -17,11 +17,6 @@ namespace Grid.Cluster.Tests.DurableStreams;
 /// <remarks>The owner has no mapper, so an event that it assigns to the type stays in the subscription's backlog.</remarks>
 public sealed class GrainTypeChangeTests
 {
-    private static readonly SiloAddress Self = SiloAddress.New(IPAddress.Loopback, 1, 1);
-    private static readonly SiloAddress Other = SiloAddress.New(IPAddress.Loopback, 2, 1);
-    private static readonly GrainType Subscriber = GrainType.Create("subscriber");
-    private static readonly Dictionary<string, string> Binding = new() { ["type"] = "stream", ["pattern"] = "namespace:orders" };
-
     private readonly ScriptedCluster _cluster = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -47,7 +42,7 @@ public sealed class GrainTypeChangeTests
         return StoreTypeAsync(store);
     });
 
-    private static Task StoreTypeAsync(GrainTypeStore store) => store.SetAsync(new(Subscriber, [Binding.ToImmutableDictionary()]), Token);
+    private static Task StoreTypeAsync(GrainTypeStore store) => store.SetAsync(new(SubscriberType, [Binding.ToImmutableDictionary()]), Token);
 
     private async Task ExpectBacklogAsync(TimeSpan manifestTimeout, Func<GrainTypeStore, Task> change)
     {
@@ -70,36 +65,6 @@ public sealed class GrainTypeChangeTests
         await Until.AnswersAsync("the event has been read", async () => (await partition.ReadCheckpointAsync(Token)).Read.Events == 1);
         await stop.CancelAsync();
         await owning;
-        Assert.Equal(Subscriber, Assert.Single((await partition.ReadCheckpointAsync(Token)).Cursors).Subscription.Consumer.Type);
-    }
-
-    private sealed class ScriptedCluster : IClusterManifestProvider, IClusterMembershipService
-    {
-        private int _readsUntilManifest = int.MaxValue;
-
-        public ClusterMembershipSnapshot CurrentSnapshot { get; private set; } = new([], new MembershipVersion(1));
-
-        public ClusterManifest Current => Interlocked.Decrement(ref _readsUntilManifest) > 0
-            ? new(new MajorMinorVersion(CurrentSnapshot.Version.Value, 0), [])
-            : new(new MajorMinorVersion(CurrentSnapshot.Version.Value, 1), [new(Other, OtherManifest)]);
-
-        public GrainManifest LocalGrainManifest { get; } = new([], []);
-
-        public IAsyncEnumerable<ClusterManifest> Updates => throw new NotSupportedException();
-
-        public IAsyncEnumerable<ClusterMembershipSnapshot> MembershipUpdates => throw new NotSupportedException();
-
-        private static GrainManifest OtherManifest => new(
-            [new(Subscriber, new(Binding.ToImmutableDictionary(one => $"binding.1.{one.Key}", one => one.Value, StringComparer.Ordinal)))], []);
-
-        public void SetOther(SiloStatus status, int readsUntilManifest = int.MaxValue)
-        {
-            _readsUntilManifest = readsUntilManifest;
-            CurrentSnapshot = new([new(Other, new ClusterMember(Other, status, "other"))], new MembershipVersion(2));
-        }
-
-        public ValueTask Refresh(MembershipVersion minimumVersion = default, CancellationToken cancellationToken = default) => default;
-
-        public Task<bool> TryKill(SiloAddress siloAddress) => throw new NotSupportedException();
+        Assert.Equal(SubscriberType, Assert.Single((await partition.ReadCheckpointAsync(Token)).Cursors).Subscription.Consumer.Type);
     }
 }

@@ -23,6 +23,9 @@ public sealed class StreamApp : IAsyncLifetime
     /// <summary>Orleans' own provider, for comparison.</summary>
     public const string Memory = "memory";
 
+    /// <summary>Orleans' provider with a short time for retries.</summary>
+    public const string BriefMemory = "brief-memory";
+
     public const int MaxAttempts = 3;
 
     public StreamApp() => Grid = new InProcessGrid(Time, configureClient: static client => client.Timeout = Until.Limit);
@@ -40,6 +43,9 @@ public sealed class StreamApp : IAsyncLifetime
     /// <summary>A consumer whose calls time out.</summary>
     public GrainId Frozen { get; set; }
 
+    /// <summary>Whether the silo has Orleans' filters for tracing instead of one of its own.</summary>
+    public bool OnlyTracesCalls { get; init; }
+
     public static string NewKey() => Guid.NewGuid().ToString("N");
 
     public async ValueTask InitializeAsync() => await StartAsync(partitions: 1);
@@ -49,22 +55,34 @@ public sealed class StreamApp : IAsyncLifetime
         InProcessTestClusterBuilder builder = new(1);
         builder.Options.ConfigureFileLogging = false;
         builder.ConfigureHost(host => host.Services.AddSingleton<IGrid>(Grid).AddSingleton(Probes).UseTestCaches());
-        builder.ConfigureSilo((_, silo) => silo
+        builder.ConfigureSilo((_, silo) => AddCallFilter(silo)
             .Configure<SiloMessagingOptions>(static messaging => messaging.ResponseTimeout = Until.Limit)
             .AddGridGrainStorageAsDefault()
-            .AddOutgoingGrainCallFilter(call => call.TargetId == Frozen ? throw new TimeoutException() : call.Invoke())
             .AddGridGrainStorage("PubSubStore")
             .AddMemoryStreams(Memory, static memory => memory.ConfigurePartitioning(1))
             .AddGridDurableStreams(Events, ConfigureEvents)
+            .AddMemoryStreams(BriefMemory, ConfigureBrief)
+            .AddStreamFilter<MultipleFilter>(Memory)
             .AddStreamFilter<MultipleFilter>(Events)
             .AddGridDurableStreams(Small, ConfigureSmall));
         builder.ConfigureClient(client => client
             .Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = Until.Limit)
+            .AddMemoryStreams(BriefMemory, static memory => memory.ConfigurePartitioning(1))
             .AddMemoryStreams(Memory, static memory => memory.ConfigurePartitioning(1))
             .AddGridDurableStreams(Events, ConfigureEvents)
             .AddGridDurableStreams(Small, ConfigureSmall));
         Cluster = builder.Build();
         await Cluster.DeployAsync();
+
+        ISiloBuilder AddCallFilter(ISiloBuilder silo) => OnlyTracesCalls
+            ? silo.AddActivityPropagation()
+            : silo.AddOutgoingGrainCallFilter(call => call.TargetId == Frozen ? throw new TimeoutException() : call.Invoke());
+
+        static void ConfigureBrief(ISiloMemoryStreamConfigurator memory)
+        {
+            memory.ConfigurePartitioning(1);
+            memory.ConfigurePullingAgent(static agent => agent.Configure(static one => one.MaxEventDeliveryTime = TimeSpan.FromSeconds(2)));
+        }
 
         void ConfigureEvents(DurableStreamOptions options)
         {

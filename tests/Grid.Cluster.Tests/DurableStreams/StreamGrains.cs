@@ -69,6 +69,9 @@ public interface ISubscriberGrain : IGrainWithStringKey
 
     Task UnsubscribeAsync();
 
+    /// <summary>Ends the subscriptions that the provider lists, and returns their number.</summary>
+    Task<int> UnsubscribeAllAsync(IAsyncStream<int> stream);
+
     Task<int> CountHandlesAsync();
 
     Task DeactivateAsync(bool resumes = true);
@@ -104,6 +107,13 @@ public sealed class SubscriberGrain(Probes probes, [PersistentState("subscriber"
     public Task RewindAsync(StreamSequenceToken token) => state.State.Handle!.ResumeAsync((IAsyncObserver<int>)Probe, token);
 
     public Task UnsubscribeAsync() => state.State.Handle!.UnsubscribeAsync();
+
+    public async Task<int> UnsubscribeAllAsync(IAsyncStream<int> stream)
+    {
+        IList<StreamSubscriptionHandle<int>> handles = await stream.GetAllSubscriptionHandles();
+        await Task.WhenAll(handles.Select(static handle => handle.UnsubscribeAsync()));
+        return handles.Count;
+    }
 
     public async Task<int> CountHandlesAsync() => (await state.State.Stream!.GetAllSubscriptionHandles()).Count(state.State.Handle!.Equals);
 
