@@ -62,7 +62,7 @@ internal sealed class ConsumerCalls(ProviderContext context, IGrainFactory grain
         }
 
         return consumer.IsClient()
-            ? grains.GetGrain<IClientConsumer>(consumer).DeliverAsync(delivery)
+            ? ClientRelay.DeliverAsync(grains, consumer, delivery)
             : grains.GetGrain<IGrainConsumer>(consumer).DeliverAsync(delivery);
     }
 
