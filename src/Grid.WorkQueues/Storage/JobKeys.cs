@@ -43,7 +43,7 @@ internal sealed class JobKeys(IKeyspace keyspace, string queue, TimeSpan period)
             batch.Add(MarkerOf(job), static marker => marker.DeleteAsync());
     }
 
-    /// <summary>Adds the steps that free the keys of completed jobs after their producers' periods. Jobs without a key need no request.</summary>
+    /// <summary>Adds the steps that free the keys of completed jobs after their producers' periods.</summary>
     public async ValueTask ReleaseCompletedAsync(GridBatch batch, List<Settlement> settlements, CancellationToken token)
     {
         if (!settlements.Exists(IsCompletedWithKey))
@@ -59,5 +59,6 @@ internal sealed class JobKeys(IKeyspace keyspace, string queue, TimeSpan period)
         }
     }
 
-    private static bool IsCompletedWithKey(Settlement settlement) => settlement is { Outcome: JobOutcome.Completed, Job.Id.Version: KeyedVersion };
+    private static bool IsCompletedWithKey(Settlement settlement) =>
+        settlement is { Outcome: JobOutcome.Completed, Job.Id.Version: KeyedVersion };
 }

@@ -61,12 +61,13 @@ public sealed class StoredFormatTests(StreamApp app)
             ["subscription"] = Subscription.Encode(),
             ["checkpoint"] = checkpoint.Encode(),
             ["dead-letter"] = new StoredDeadLetter(Subscription, Position, 3, "error", Context, payload).Encode(),
-            ["delivery"] = serializer.SerializeToArray(delivery),
+            ["delivery-2"] = serializer.SerializeToArray(delivery),
             ["implicit-id"] = new ImplicitSubscribers(Services, "events").Of(Stream)[0].Id.ToByteArray(bigEndian: true),
             ["partition"] = BitConverter.GetBytes(ProviderStore.PartitionOf(Stream, 1000)),
             ["token"] = BitConverter.GetBytes(Position.ToToken().SequenceNumber),
         };
         Assert.Equal(DeliveryResult.Fail("error", 1, 2), serializer.Deserialize<DeliveryResult>(Golden["result"]));
+        Assert.Equal(Golden["delivery-2"], serializer.SerializeToArray(serializer.Deserialize<EventDelivery>(Golden["delivery"])));
         Assert.Equal(written.Select(LineOf), written.Keys.Select(static name => LineOf(new(name, Golden[name]))));
 
         static string LineOf(KeyValuePair<string, byte[]> record) => $"{record.Key} {Convert.ToHexString(record.Value)}";
