@@ -7,7 +7,7 @@ namespace Grid.Formats.Lz4;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The content is held in a window that slides by multiples of 64 KiB. The window holds several blocks, so it rarely slides.
+/// The content is held in a window of several blocks, which slides when it has no space for another one.
 /// </para>
 /// <para>
 /// Incompressible content costs as much CPU time as other content. After a run of it, the encoder stores blocks uncompressed and samples a
@@ -16,8 +16,8 @@ namespace Grid.Formats.Lz4;
 /// </remarks>
 internal sealed class Lz4BlockEncoder : IDisposable
 {
-    private const int SlideBytes = 64 << 10;
-    private const int WindowBytes = 4 * SlideBytes;
+    private const int WindowBytes = 256 << 10;
+    private const int MaxBlockStart = WindowBytes - Lz4FrameHeader.OwnBlockBytes - Lz4BlockCompressor.PaddingBytes;
 
     // A block must shrink by at least one sixteenth to count as compressible.
     private const int SavingShift = 4;
@@ -47,9 +47,9 @@ internal sealed class Lz4BlockEncoder : IDisposable
     {
         if (_window.Length == 0)
             _window = BytePool.Instance.Rent(WindowBytes);
-        if (_end == WindowBytes)
+        if (_start > MaxBlockStart)
             Slide();
-        int taken = Math.Min(content.Length, Math.Min(Lz4FrameHeader.OwnBlockBytes - BytesReady, WindowBytes - _end));
+        int taken = Math.Min(content.Length, Lz4FrameHeader.OwnBlockBytes - BytesReady);
         content[..taken].CopyTo(_window.AsSpan(_end));
         _end += taken;
         return taken;
@@ -68,7 +68,7 @@ internal sealed class Lz4BlockEncoder : IDisposable
         }
         else if (effort != Lz4Effort.None)
         {
-            length = _compressor.Encode(_window.AsSpan(0, _end), _start, target);
+            length = _compressor.Encode(_window, _start, raw, target);
             if (effort == Lz4Effort.Normal)
                 NoteSaving(raw, length);
         }
@@ -124,11 +124,12 @@ internal sealed class Lz4BlockEncoder : IDisposable
         }
     }
 
-    /// <summary>Discards content beyond the match distance, in multiples of 64 KiB as the compressor requires.</summary>
+    /// <summary>Discards content beyond the match distance.</summary>
     private void Slide()
     {
-        int gone = (_start - SlideBytes) / SlideBytes * SlideBytes;
+        int gone = _start - Lz4BlockCompressor.HistoryBytes;
         _window.AsSpan(gone, _end - gone).CopyTo(_window);
+        _compressor.OnSlid(gone);
         _start -= gone;
         _end -= gone;
     }
