@@ -55,11 +55,17 @@ internal sealed class AnsweringProcess : IAsyncDisposable
 
     /// <summary>Runs in the child: signals readiness, then responds to each line until the input closes.</summary>
     /// <param name="answer">Returns the one-line response to a request.</param>
-    public static async Task ServeAsync(Func<string, string> answer)
+    /// <remarks>Reading the console always blocks, so this has a thread of its own, and leaves the thread pool to the measured work.</remarks>
+    public static Task ServeAsync(Func<string, string> answer)
     {
-        await Console.Out.WriteLineAsync(Ready);
-        while (await Console.In.ReadLineAsync() is { } question)
-            await Console.Out.WriteLineAsync(answer(question));
+        return Task.Factory.StartNew(Serve, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+        void Serve()
+        {
+            Console.WriteLine(Ready);
+            while (Console.ReadLine() is { } question)
+                Console.WriteLine(answer(question));
+        }
     }
 
     /// <summary>Sends a request and returns the response. Not thread-safe.</summary>

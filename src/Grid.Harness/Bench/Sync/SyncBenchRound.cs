@@ -9,8 +9,7 @@ namespace Grid.Harness.Bench.Sync;
 
 /// <summary>Triggers a full sync, by starting the replica silo or by dropping its replicas, and measures it.</summary>
 /// <remarks>
-/// It polls counters of the primary silo, which cost as little as <c>INFO</c> does in Redis. A cluster status examines every copy, and
-/// polling it would take CPU time from the sync.
+/// The primary silo reports when the sync is complete. Polling a cluster status would take CPU time from the sync.
 /// </remarks>
 internal sealed class SyncBenchRound(
     SyncBenchOptions options, HarnessClient cluster, AnsweringProcess primary, int shards, SyncForeground foreground, Action<string> progress)

@@ -26,7 +26,7 @@ internal static class SyncBenchSilo
     /// <summary>The request for <see cref="SyncSiloMeter.JoinedAt"/>.</summary>
     public const string JoinedRequest = "joined";
 
-    /// <summary>The request for <see cref="SyncSiloMeter.SyncedReplicas"/>.</summary>
+    /// <summary>The request for <see cref="SyncSiloMeter.WaitForReplicas"/>.</summary>
     public const string SyncedRequest = "synced";
 
     /// <summary>The request for the <see cref="DeltaCounts"/>.</summary>
@@ -83,7 +83,7 @@ internal static class SyncBenchSilo
         if (question == JoinedRequest)
             return meter.JoinedAt.ToString(CultureInfo.InvariantCulture);
         if (question == SyncedRequest)
-            return meter.SyncedReplicas.ToString(CultureInfo.InvariantCulture);
+            return meter.WaitForReplicas().ToString(CultureInfo.InvariantCulture);
         if (question == DeltasRequest)
             return JsonSerializer.Serialize(deltas.Counts);
         if (question == BeginRequest)

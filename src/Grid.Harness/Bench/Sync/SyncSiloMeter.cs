@@ -8,6 +8,7 @@ using Grid.Silo;
 using Grid.Storage;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Harness.Bench.Sync;
 
@@ -16,9 +17,11 @@ internal sealed class SyncSiloMeter : IDisposable
 {
     private static readonly TimeSpan SampleEvery = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan CountLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     private readonly PagePool _pages;
     private readonly CopyHost _copies;
+    private readonly int _replicasPerShard;
     private readonly SyncSlots _syncs;
     private readonly IGridStreamControl _streams;
     private readonly IClusterMembershipService _membership;
@@ -42,6 +45,7 @@ internal sealed class SyncSiloMeter : IDisposable
     {
         _pages = silo.GetRequiredService<PagePool>();
         _copies = silo.GetRequiredService<CopyHost>();
+        _replicasPerShard = silo.GetRequiredService<IOptions<GridOptions>>().Value.Replicas;
         _syncs = silo.GetRequiredService<SyncSlots>();
         _streams = silo.GetRequiredKeyedService<IGridStreamControl>(GridConstants.StreamProvider);
         _membership = silo.GetRequiredService<IClusterMembershipService>();
@@ -61,8 +65,21 @@ internal sealed class SyncSiloMeter : IDisposable
     /// <summary>The <see cref="Stopwatch"/> timestamp at which a second silo joined, or 0. The counters restart then.</summary>
     public long JoinedAt => Volatile.Read(ref _joinedAt);
 
-    /// <summary>The number of replicas that have joined the in-sync sets of this silo's primaries since <see cref="Begin"/>.</summary>
-    public int SyncedReplicas => InSyncReplicas().Count(replica => !_replicasBefore.Contains(replica));
+    /// <summary>
+    /// Waits up to a second for new replicas of all shards, and returns the number that have joined the in-sync sets of this silo's
+    /// primaries since <see cref="Begin"/>.
+    /// </summary>
+    public int WaitForReplicas()
+    {
+        long began = Stopwatch.GetTimestamp();
+        foreach (HostedCopy hosted in _copies.All)
+        {
+            while (CountNewReplicas(hosted) < _replicasPerShard && Stopwatch.GetElapsedTime(began) < MaxWait)
+                Thread.Sleep(SyncBench.StatusPause);
+        }
+
+        return _copies.All.Sum(CountNewReplicas);
+    }
 
     /// <summary>Starts a new measurement.</summary>
     public void Begin()
@@ -128,6 +145,8 @@ internal sealed class SyncSiloMeter : IDisposable
     }
 
     private IEnumerable<CopyName> InSyncReplicas() => _copies.All.SelectMany(static hosted => hosted.Primary?.Record.Members ?? []);
+
+    private int CountNewReplicas(HostedCopy hosted) => hosted.Primary?.Record.Members.Count(copy => !_replicasBefore.Contains(copy)) ?? 0;
 
     private Memory Sample() => new(
         Environment.WorkingSet,
