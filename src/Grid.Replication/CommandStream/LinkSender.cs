@@ -39,7 +39,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
 
             // Only a heartbeat proves the copy's freshness, so a link that streams gets one even if it is never silent.
             long lastMs = link.Streams ? link.HeartbeatAtMs : link.SentAtMs;
-            bool isDue = now.MonotonicMs - lastMs >= term.Options.HeartbeatMs - term.Options.EarlyMs;
+            bool isDue = now.MonotonicMs - lastMs >= HeartbeatMs(link) - term.Options.EarlyMs;
             if (isDue || LacksCommit(link) || IsToBeAskedToPersist(link))
                 SendHeartbeat(link, now);
         }
@@ -72,7 +72,11 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
         term.Output.Send(link.Silo, link.Attach, item);
     }
 
-    private bool LacksCommit(PrimaryLink link) => link.Streams && link.CommittedSent < term.Committed;
+    /// <summary>Until a replica has loaded its snapshot, heartbeats only prevent its timeout.</summary>
+    private int HeartbeatMs(PrimaryLink link) =>
+        link.Phase == LinkPhase.Online ? term.Options.HeartbeatMs : Math.Max(term.Options.HeartbeatMs, term.Options.ReplicaTimeoutMs / 4);
+
+    private bool LacksCommit(PrimaryLink link) => link is { Phase: LinkPhase.Online, Streams: true } && link.CommittedSent < term.Committed;
 
     private void SendHeartbeat(PrimaryLink link, Instant now)
     {

@@ -156,7 +156,7 @@ internal sealed partial class InSyncSet
 
     /// <summary>
     /// Returns whether the record certainly needs no change: its members are healthy and not too many, their disks are as it lists them,
-    /// and no other copy is linked. Every tick checks this, so it does not allocate.
+    /// and no other copy is online. Every tick checks this, so it does not allocate.
     /// </summary>
     private bool IsSettled(Instant now)
     {
@@ -165,7 +165,7 @@ internal sealed partial class InSyncSet
             return false;
         foreach (PrimaryLink link in _links)
         {
-            if (!IsRequired(link.Copy))
+            if (link.Phase == LinkPhase.Online && !IsRequired(link.Copy))
                 return false;
         }
 
