@@ -39,7 +39,7 @@ processors:
         type: string_attribute
         string_attribute:
           key: grid.sync.kind
-          values: [full, partial]
+          values: [full, delta, partial]
       - name: some
         type: probabilistic
         probabilistic:
