@@ -12,6 +12,9 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
 {
     private const int MaxResolutionMs = 50;
 
+    /// <summary>Limits the heartbeat interval during a sync, because the replica's silo may have a shorter timeout than this one.</summary>
+    private const int MaxHeartbeatFactor = 3;
+
     public void SendMutations(PrimaryLink link, Instant now)
     {
         if (!link.Streams)
@@ -73,8 +76,13 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     }
 
     /// <summary>Until a replica has loaded its snapshot, heartbeats only prevent its timeout.</summary>
-    private int HeartbeatMs(PrimaryLink link) =>
-        link.Phase == LinkPhase.Online ? term.Options.HeartbeatMs : Math.Max(term.Options.HeartbeatMs, term.Options.ReplicaTimeoutMs / 4);
+    private int HeartbeatMs(PrimaryLink link)
+    {
+        int onlineMs = term.Options.HeartbeatMs;
+        if (link.Phase == LinkPhase.Online)
+            return onlineMs;
+        return Math.Clamp(term.Options.ReplicaTimeoutMs / 4, onlineMs, MaxHeartbeatFactor * onlineMs);
+    }
 
     private bool LacksCommit(PrimaryLink link) => link is { Phase: LinkPhase.Online, Streams: true } && link.CommittedSent < term.Committed;
 

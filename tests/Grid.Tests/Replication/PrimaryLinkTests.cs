@@ -25,6 +25,21 @@ public sealed class PrimaryLinkTests
     }
 
     [Fact]
+    public void A_waiting_replica_gets_heartbeats_in_time_when_only_the_primary_has_a_long_timeout()
+    {
+        PrimaryRig rig = new(new PrimaryOptions { ReplicaTimeoutMs = 20_000 }) { HasPlace = false };
+        rig.Do(Op.Set("k1"));
+        rig.AttachEmpty("b");
+
+        for (int second = 0; second < 5; second++)
+        {
+            rig.Sent.Clear();
+            rig.Wait(1000);
+            Assert.NotEmpty(rig.To("b", LinkItemKind.Heartbeat));
+        }
+    }
+
+    [Fact]
     public void A_tail_that_parted_is_cut_where_it_parted()
     {
         PrimaryRig rig = SecondTerm(out long ended);
