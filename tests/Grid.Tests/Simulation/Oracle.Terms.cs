@@ -80,7 +80,7 @@ internal sealed partial class Oracle
             CheckLink(primary, link);
         PrimaryOptions options = primary.Options;
         Require(primary.Copy.Log.FirstOffset <= Math.Max(core.Committed + 1, term.LogBegan), $"11: the log begins at {primary.Copy.Log.FirstOffset}, behind the committed {core.Committed}");
-        long slack = ChunkBytes + (2 * world.Plan.ValueBytesMax) + 4096;
+        long slack = ChunkBytes + (2 * world.Plan.ValueBytesMax) + 4096 + term.LastResults.Bytes;
         long uncommitted = primary.Copy.Log.BytesFrom(core.Committed + 1);
         Require(uncommitted <= options.UncommittedBytesMax + slack, $"12: {uncommitted} bytes of the log are not committed, at most {options.UncommittedBytesMax} may be");
         long logMax = options.BacklogBytesMax + options.UncommittedBytesMax + options.SyncPinBytesMax + ChunkBytes + slack;
@@ -167,6 +167,8 @@ internal sealed partial class Oracle
                 Require(_truth.TryAdd(mutation.At, mutation), $"3: {mutation.At} was appended twice");
                 string? wrong = term.Model.Apply(mutation);
                 Require(wrong is null, $"10: {wrong}");
+                if (mutation.IsResult)
+                    term.AddResult(mutation);
                 rest = rest[mutation.Bytes.Length..];
             }
 
@@ -203,6 +205,12 @@ internal sealed partial class Oracle
         public PathModel Model { get; } = new() { Times = new Timeline() };
 
         public Timeline Times => Model.Times!;
+
+        /// <summary>The results that the last write logged before it overtook them. They are admitted with that write.</summary>
+        public (long End, long Bytes) LastResults { get; private set; }
+
+        public void AddResult(TrueMutation result) =>
+            LastResults = (result.At.Offset, result.Bytes.Length + (result.At.Offset == LastResults.End + 1 ? LastResults.Bytes : 0));
 
         public void Extend(long newEnd) => End = newEnd;
 

@@ -16,6 +16,9 @@ internal sealed record TrueMutation(LogPosition At, byte[] Bytes, MutationKind K
     /// <summary>The recorded reply of a compound mutation.</summary>
     public string Reply { get; private init; } = "";
 
+    /// <summary>Whether it only logs a result. That starts with its status, and a command's reply with a printable character.</summary>
+    public bool IsResult => this is { Kind: MutationKind.Compound, Value: "", Reply: [< ' ', ..] };
+
     /// <summary>The low bits of the hash of the operation's key, or 0 for a clear.</summary>
     public uint KeyHash { get; private init; }
 

@@ -55,9 +55,8 @@ internal sealed class SessionModel
             session.Settle(origin.Floor);
         if (origin.Number >= session.Floor)
             session.Applied[origin.Number] = mutation;
-        if (mutation is { Kind: MutationKind.Compound, Value: "", Reply: [< ' ', ..] })
+        if (mutation.IsResult)
         {
-            // An encoded result starts with its status, and a command's reply with a printable character.
             _results[(session.Client, origin.Number)] = mutation;
             return null;
         }
