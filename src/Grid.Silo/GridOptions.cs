@@ -170,7 +170,7 @@ public sealed partial class GridOptions
     [Setting(Least = 1 << 20, OrZero = true)]
     public long SyncBytesPerSecondMax { get; set; }
 
-    /// <summary>The size of a snapshot chunk, in bytes.</summary>
+    /// <summary>The size of a snapshot chunk, in bytes. Chunks above 1 MiB travel as Orleans messages, which is slower.</summary>
     [Setting(Least = 128 << 10, Most = 4 << 20)]
     public int SnapshotChunkBytes { get; set; } = 512 << 10;
 

@@ -42,7 +42,7 @@ public sealed partial class ShardPrimary
         _hasActivity = true;
         _inSync.OnSilosChanged(alive);
         foreach (PrimaryLink link in _links.Where(link => !_inSync.Alive.Contains(link.Silo)).ToArray())
-            EndLink(link, LinkEndReason.SiloDead, "its silo is dead", now);
+            EndLink(link, LinkEndReason.SiloDead, "its silo is dead or suspended", now);
         ForgetDeadSilos();
         UpdateInSync(now);
         AskForReplicas(now);

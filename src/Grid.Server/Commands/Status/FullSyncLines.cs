@@ -9,7 +9,7 @@ internal static class FullSyncLines
     /// <summary>Returns one line for each step, or none before a snapshot is complete.</summary>
     public static string[] Of(ClusterStatus status)
     {
-        ShardStatus[] synced = [.. status.Shards.Where(static shard => shard.Window?.RawBytes > 0)];
+        ShardStatus[] synced = [.. status.Shards.Where(HasCurrentSnapshot)];
         if (synced.Length == 0)
             return [];
         SyncWindowStatus[] windows = [.. synced.Select(static shard => shard.Window!)];
@@ -26,4 +26,8 @@ internal static class FullSyncLines
             $"  Handoff:         {handedOff} of {links.Length} replicas are on the shared link",
         ];
     }
+
+    /// <summary>While a replica waits for the next snapshot, the shard's window still describes an earlier sync.</summary>
+    private static bool HasCurrentSnapshot(ShardStatus shard) =>
+        shard.Window?.RawBytes > 0 && !shard.Links.Any(static link => link.Phase is "Waiting" or "Leaving");
 }

@@ -132,7 +132,8 @@ public sealed class StatusViewTests
 
         string text = Render(
             Shard(0, window) with { Links = [link, link with { Silo = C }] },
-            Shard(1, window with { Members = [B, C] }) with { Links = [link, link with { Silo = C, Channel = "command_stream" }] });
+            Shard(1, window with { Members = [B, C] }) with { Links = [link, link with { Silo = C, Channel = "command_stream" }] },
+            Shard(2, window) with { Links = [link with { Phase = "Waiting", Channel = "command_stream" }] });
 
         Assert.Matches(@"at most 12 ms\s+Snapshot stream: 12 MiB sent as 3 MiB, 75% saved", text);
         Assert.Matches(@"Command stream: +15 mutations.*\s+Handoff: +2 of 3 replicas", text);
