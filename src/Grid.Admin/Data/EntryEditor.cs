@@ -99,7 +99,8 @@ internal sealed class EntryEditor(IKeyspace keyspace, DataRequest request, Cance
         switch (await _entry.TypeAsync())
         {
             case "hash":
-                return [["HSET", Key, Item, Replace((await IfUnchangedAsync(["HGET", Key, Item]))[0].Bytes)]];
+                byte[] value = Replace((await IfUnchangedAsync(["HGET", Key, Item]))[0].Bytes);
+                return [["HSETEX", Key, "KEEPTTL", "FIELDS", 1, Item, value]];
             case "list":
                 return [["LSET", Key, Item, Replace((await IfUnchangedAsync(["LINDEX", Key, Item]))[0].Bytes)]];
             case "zset":

@@ -175,6 +175,10 @@ public sealed class DataApiTests(OneSilo shared) : IAsyncLifetime
         await hash.SetAsync("mug", 8.25m, cancellationToken: Token);
         await ChangeAsync("mug", "9");
         Assert.Equal(9m, (await hash.GetAsync("mug", cancellationToken: Token)).Value);
+        await hash.ExpireFieldAsync("mug", TimeSpan.FromHours(1), cancellationToken: Token);
+        GridExpiry expiry = await hash.GetFieldExpiryAsync("mug", cancellationToken: Token);
+        await ChangeAsync("mug", "10");
+        Assert.Equal(expiry, await hash.GetFieldExpiryAsync("mug", cancellationToken: Token));
         await ChangeAsync(null, null);
 
         await PostAsync("create", Element("set", 1, timeToLiveMs: 3_600_000));

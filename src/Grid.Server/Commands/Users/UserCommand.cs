@@ -49,11 +49,18 @@ internal static class UserCommand
             Description = "Also change the password, like 'grid user password'. If no permissions are listed, the user keeps all.",
         };
         Option<bool> add = new("--add") { Description = "Add the permissions, and keep the user's other ones." };
+        Option<bool> replace = new("--replace") { Description = "Replace all of the user's permissions, also on other keyspaces." };
         ConnectOptions connect = new();
         Command grant = new("grant",
-            "Replace all of a user's permissions, or add some. The change applies from the user's next request.")
-        { name, grants, add, password };
+            "Set a user's permissions, from the user's next request. If the user has permissions on keyspaces that are not listed, it " +
+            "needs --add or --replace.")
+        { name, grants, add, replace, password };
         connect.AddTo(grant);
+        grant.Validators.Add(result =>
+        {
+            if (result.GetValue(add) && result.GetValue(replace))
+                result.AddError("Specify only one of --add and --replace.");
+        });
         grant.SetAction(async (parsed, cancellation) =>
         {
             UserRecord user = Make(parsed, name, grants);
@@ -64,10 +71,10 @@ internal static class UserCommand
             UserEdit edit = new(user.Name) { Password = hash, Granted = [.. user.Grants] };
             if (parsed.GetValue(add))
                 return await EditAsync(cluster, edit, $"User '{user.Name}' now also has {Describe(user.Grants)}.");
-            if (hash is not null && user.Grants.Count == 0)
+            if (hash is not null && user.Grants.Count == 0 && !parsed.GetValue(replace))
                 return await EditAsync(cluster, edit, $"User '{user.Name}' has a new password.");
             user.Password = hash ?? "";
-            return await ReplaceGrantsAsync(cluster, user);
+            return await ReplaceGrantsAsync(cluster, user, replacesAll: parsed.GetValue(replace));
         });
         return grant;
     }
@@ -91,9 +98,6 @@ internal static class UserCommand
             return await EditAsync(cluster, edit, $"User '{user.Name}' no longer has {Describe(user.Grants)}.");
         });
         return revoke;
-
-        static IEnumerable<UserGrant> Parse(List<string> texts) =>
-            texts.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>();
     }
 
     private static Command CreatePassword()
@@ -210,9 +214,24 @@ internal static class UserCommand
         _ => "certificate",
     };
 
-    private static async Task<int> ReplaceGrantsAsync(ClusterConnection cluster, UserRecord user)
+    private static IEnumerable<UserGrant> Parse(IEnumerable<string> texts) =>
+        texts.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>();
+
+    /// <summary>
+    /// Neither outcome is a safe default for a keyspace that is not listed: a script for version 0.4.0 expects its permissions to be
+    /// removed, and other callers expect them to stay.
+    /// </summary>
+    private static async Task<int> ReplaceGrantsAsync(ClusterConnection cluster, UserRecord user, bool replacesAll)
     {
         string[] removed = [.. (await GrantsOfAsync(cluster, user.Name) ?? []).Except(user.Grants)];
+        UserGrant[] unlisted = [.. Parse(removed).Where(held => !Parse(user.Grants).Any(listed => listed.Supersedes(held)))];
+        if (unlisted.Length > 0 && !replacesAll)
+        {
+            throw new CommandException(ExitCode.Usage,
+                $"nothing was changed: user '{user.Name}' also has {string.Join<UserGrant>(' ', unlisted)}. Use --add to keep these " +
+                "permissions, or --replace to remove them.");
+        }
+
         UserAnswer answer = await UsersOf(cluster).SetUserAsync(user, isNew: false);
         if (answer.Problem is null && removed.Length > 0)
             Terminal.Note($"this replaced {string.Join(' ', removed)}. To keep a user's other permissions, use --add.");
