@@ -33,7 +33,7 @@ internal sealed class CallGate(
         if (!IsFree(call))
             return CheckFrontAsync(call);
         if (IsOfClient(call) && call.Request.GetArgumentCount() == 1 && call.Request.GetArgument(0) is BatchBundle bundle)
-            Audit(caller: null, bundle);
+            AuditAnonymous(bundle);
         return limits.FrontAsync(call);
     }
 
@@ -72,8 +72,7 @@ internal sealed class CallGate(
 
         if (caller is null || callers.Users.Find(caller.User) is not { } user)
             return new ValueTask<string?>(NotLoggedIn);
-        Mark(user, batch);
-        batches.Record(user.Name, from, batch);
+        Inspect(user, from, batch);
         Task<bool> mayUse = numbers.MayUseAsync(caller, RequestHeader.ReadClient(batch.Span));
         return mayUse is { IsCompletedSuccessfully: true, Result: true } ? default : DenialAsync(user, mayUse);
 
@@ -97,10 +96,10 @@ internal sealed class CallGate(
         return contract == typeof(IKeyspaceGrain) ? limits.KeyspaceAsync(call) : call.Invoke();
     }
 
-    private void Audit(Caller? caller, BatchBundle bundle)
+    private void AuditAnonymous(BatchBundle bundle)
     {
         for (int i = 0; i < bundle.Count; i++)
-            batches.Record(caller?.User ?? "", caller?.Address, bundle[i].Blob);
+            batches.Record("", from: null, bundle[i].Blob);
     }
 
     private async Task CheckFrontAsync(IIncomingGrainCallContext call)
@@ -113,8 +112,8 @@ internal sealed class CallGate(
         switch (call.Request.GetArgumentCount() == 1 ? call.Request.GetArgument(0) : null)
         {
             case BatchBundle bundle:
-                Mark(user, bundle);
-                Audit(caller, bundle);
+                for (int i = 0; i < bundle.Count; i++)
+                    Inspect(user, caller.Address, bundle[i].Blob);
                 break;
             case long ticket when !caller.Take(ticket):
                 throw new InvalidOperationException($"Ticket {ticket:x} is unknown to this silo.");
@@ -125,17 +124,13 @@ internal sealed class CallGate(
             caller.Give(answer.Ticket);
     }
 
-    /// <summary>Marks the operations in a bundle that the user has no permission for.</summary>
-    private void Mark(KnownUser user, BatchBundle bundle)
+    /// <summary>Marks the operations that the user has no permission for, and audits the destructive ones among the others.</summary>
+    private void Inspect(KnownUser user, EndPoint? from, PooledBuffer batch)
     {
-        for (int i = 0; i < bundle.Count; i++)
-            Mark(user, bundle[i].Blob);
-    }
-
-    private void Mark(KnownUser user, PooledBuffer batch)
-    {
-        if (BatchPermissions.Refuse(user, batch) is { } refused)
+        if (BatchPermissions.Refuse(user, batch, out bool needsAudit) is { } refused)
             audit.Denied(user.Name, $"run {refused.Kind} on keyspace '{refused.Keyspace}'");
+        if (needsAudit)
+            batches.Record(user.Name, from, batch);
     }
 
     private async Task CheckRightAsync(IIncomingGrainCallContext call, Type contract)

@@ -27,9 +27,11 @@ internal static class BatchPermissions
     /// <summary>Marks the operations that a user has no permission for, and overwrites the principal of each command.</summary>
     /// <param name="user">The user.</param>
     /// <param name="blob">The batch. No other thread may be reading it yet.</param>
+    /// <param name="needsAudit">False if the batch is known to have none of the <see cref="DestructiveOperations"/>.</param>
     /// <returns>The first rejected operation, or null if there is none.</returns>
-    public static RefusedOperation? Refuse(KnownUser user, PooledBuffer blob)
+    public static RefusedOperation? Refuse(KnownUser user, PooledBuffer blob, out bool needsAudit)
     {
+        needsAudit = user.HasAllData;
         if (user.HasAllData)
             return null;
         RefusedOperation? first = null;
@@ -41,6 +43,7 @@ internal static class BatchPermissions
             GridPermissions permissions = GridPermissions.None;
             while (reader.TryRead(out Operation operation))
             {
+                needsAudit |= DestructiveOperations.Describe(operation) is not null;
                 if (operation.IsCommand)
                 {
                     reader.SetPrincipal(blob.WritableSpan, user.Principal);

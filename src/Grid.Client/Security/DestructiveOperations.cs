@@ -30,9 +30,9 @@ internal static class DestructiveOperations
         {
             RequestHeader header = RequestHeader.Read(batch.Span, out int count);
             OperationReader reader = new(batch.Span, count);
-            while (reader.TryRead(out Operation operation))
+            while (reader.TryReadAfterPlain(out Operation operation))
             {
-                if (operation is { Kind: OperationKind.Clear or OperationKind.WriteCommand, IsRefused: false } && Describe(operation) is { } what)
+                if (!operation.IsRefused && Describe(operation) is { } what)
                     (found ??= []).Add(new(what, header.Client, header.Shard, operation.IsCommand ? 0 : operation.Number));
             }
         }
@@ -44,10 +44,16 @@ internal static class DestructiveOperations
         return found;
     }
 
-    private static string? Describe(in Operation operation)
+    /// <summary>Returns the text for the audit log, or null if the operation is not destructive.</summary>
+    public static string? Describe(in Operation operation) => operation.Kind switch
     {
-        if (operation.Kind == OperationKind.Clear)
-            return DescribeClear(Encoding.UTF8.GetString(operation.Keyspace));
+        OperationKind.Clear => DescribeClear(Encoding.UTF8.GetString(operation.Keyspace)),
+        OperationKind.WriteCommand => DescribeCommand(operation),
+        _ => null,
+    };
+
+    private static string? DescribeCommand(in Operation operation)
+    {
         if (operation.Value.StartsWith(StoreDiscard))
             return $"discard unsaved changes of keyspace '{Encoding.UTF8.GetString(operation.Keyspace)}'";
         bool isQueue = operation.Keyspace.StartsWith("grid-queue:"u8) || operation.Keyspace.StartsWith("orleans:streams:"u8);

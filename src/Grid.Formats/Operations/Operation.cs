@@ -252,6 +252,32 @@ public ref struct OperationReader
         _number += _number == 0 ? 0 : operations;
     }
 
+    /// <summary>Skips gets and sets without modifiers by their lengths alone, and reads the next operation; false at the end.</summary>
+    /// <exception cref="MalformedException">The blob is corrupt, and the rest of it cannot be read.</exception>
+    internal bool TryReadAfterPlain(out Operation operation)
+    {
+        if (_read < _count)
+            ReadMarks();
+        ReadOnlySpan<byte> rest = _reader.Rest;
+        int position = 0;
+        int skipped = 0;
+        for (int left = Left; skipped < left; skipped++)
+        {
+            int keyStart = position + 2;
+            if (PlainSet.TryRead(rest, position, out PlainSet set))
+                position = set.End;
+            else if (rest[position..] is not [(byte)OperationKind.Get, 0, ..])
+                break;
+            else if (ShortFields.TryReadLength(rest, ref keyStart, out int keyLength) && keyLength <= rest.Length - keyStart)
+                position = keyStart + keyLength;
+            else
+                break;
+        }
+
+        Skip(skipped, position);
+        return TryRead(out operation);
+    }
+
     /// <summary>Reads the next operation; false at the end.</summary>
     /// <exception cref="MalformedException">The blob is corrupt, and the rest of it cannot be read.</exception>
     public bool TryRead(out Operation operation)

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Security;
@@ -63,6 +64,45 @@ public sealed class BatchAuditTests
         for (int i = 0; i < EventRing.EventsMax; i++)
             _events.Add(EventKind.Move, EventSeverity.Info, "moved");
         Assert.Single(Audits);
+    }
+
+    [Fact]
+    public void Clears_are_found_among_any_other_operations()
+    {
+        Random random = new(1);
+        KnownUser user = new(new UserRecord { Name = "anna", Grants = ["k*=data"] });
+        for (int round = 0; round < 200; round++)
+        {
+            PooledBuffer batch = PooledBuffer.Rent(256);
+            List<(string, long)> clears = WriteRandomOperations(batch, random);
+            BatchPermissions.Refuse(user, batch, out bool needsAudit);
+            Assert.Equal(clears.Count > 0, needsAudit);
+            Assert.Equal(clears, (DestructiveOperations.Find(batch) ?? []).Select(static found => (found.What, found.Number)));
+            batch.Truncate(random.Next(batch.Length));
+            Assert.All(DestructiveOperations.Find(batch) ?? [], found => Assert.Contains((found.What, found.Number), clears));
+            batch.Release();
+        }
+    }
+
+    /// <returns>The description and the number of each clear.</returns>
+    private static List<(string, long)> WriteRandomOperations(PooledBuffer batch, Random random)
+    {
+        const int Count = 8;
+        OperationKind[] kinds = [OperationKind.Get, OperationKind.Set, OperationKind.Delete, OperationKind.Clear];
+        new RequestHeader(0, 1, 1, 0, 0, 1000, WriteDurability.Replicated, false) { FirstOperation = 1 }.Write(batch);
+        OperationWriter writer = new(batch);
+        List<(string, long)> clears = [];
+        for (int number = 1; number <= Count; number++)
+        {
+            string keyspace = random.Next(5) == 0 ? "k1" : "k2";
+            OperationKind kind = kinds[random.Next(kinds.Length)];
+            writer.Write(keyspace, new Operation { Kind = kind, Key = new byte[random.Next(1, 300)], Value = new byte[random.Next(20_000)] });
+            if (kind == OperationKind.Clear)
+                clears.Add((DestructiveOperations.DescribeClear(keyspace), number));
+        }
+
+        RequestHeader.PatchCount(batch, Count);
+        return clears;
     }
 
     private void Send(Operation operation, int shard, long number, string keyspace = "orders")
