@@ -16,6 +16,9 @@ internal interface IShardRules
     {
     }
 
+    /// <summary>Whether a call may rely on validation alone. It is false for a while after that has led to a conflict.</summary>
+    bool MaySkipFetch => false;
+
     /// <summary>Returns the shards that can have keys of a keyspace. There are none if calls cannot use it.</summary>
     ShardRange ShardsOf(string keyspace) => ShardRange.Only;
 

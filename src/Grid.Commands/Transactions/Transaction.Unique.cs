@@ -19,6 +19,12 @@ internal sealed partial class Transaction
     public bool HasProbedOthers =>
         UniqueIndexes is not null && _remoteEntries.Exists(static entry => UniqueProbe.IsProbe(entry.Keyspace, entry.Key));
 
+    /// <summary>Whether the call may skip the fetch of its probes, and have the other shards only confirm that its values are free.</summary>
+    /// <remarks>
+    /// Such a call is serialized at its last confirmation. An unlocked read of another shard could be stale by then, so it must have none.
+    /// </remarks>
+    internal bool MayAssumeFreeValues => _remoteEntries.Count == 0 && Remote is not { HasFetched: true } && rules.MaySkipFetch;
+
     /// <summary>Returns the reader of one of the <see cref="UniqueIndexes"/>.</summary>
     internal UniqueValueReader ReaderOf(IndexDefinition index)
     {
@@ -50,12 +56,19 @@ internal sealed partial class Transaction
     }
 
     /// <summary>Returns the entry of a probe on its shard.</summary>
-    internal Entry OpenProbe(UniqueProbe probe)
+    /// <param name="probe">The probe.</param>
+    /// <param name="assumesFree">Whether to skip the fetch. <see cref="MayAssumeFreeValues"/> must have held before the first probe.</param>
+    internal Entry OpenProbe(UniqueProbe probe, bool assumesFree)
     {
         byte[] key = probe.ToKey();
-        return probe.Shard == ShardsOf(probe.Keyspace).Own
-            ? OpenStaged(key)
-            : OpenRemote(FindRemote(probe.Shard, StagingKeyspace.Name, key, KeyHash.Compute(key)));
+        if (probe.Shard == ShardsOf(probe.Keyspace).Own)
+            return OpenStaged(key);
+        RemoteEntry remote = FindRemote(probe.Shard, StagingKeyspace.Name, key, KeyHash.Compute(key));
+        if (!assumesFree)
+            remote.DropLocal();
+        else if (remote.Version == 0)
+            UniqueProbe.AssumeFree(remote);
+        return OpenRemote(remote);
     }
 
     /// <summary>Returns whether a keyspace has a unique index that another shard did not know when it evaluated a call.</summary>

@@ -18,6 +18,8 @@ internal sealed class UniqueCheck(CommandContext context)
     /// <summary>The values that entries get and did not have before.</summary>
     private readonly List<NewValue> _newValues = [];
 
+    private bool _assumesFree;
+
     private bool IsVoid => _transaction.Remote is { IsComplete: false };
 
     /// <summary>Checks a call whose commands have run, unless it changes no keyspace with a unique index.</summary>
@@ -48,12 +50,13 @@ internal sealed class UniqueCheck(CommandContext context)
         if (IsVoid)
             return;
         RejectRepeatedValues();
+        _assumesFree = _transaction.MayAssumeFreeValues && _newValues.TrueForAll(IsFreeInOwnShard);
         _newValues.ForEach(RejectIfHeld);
         if (IsVoid)
             return;
         foreach (NewValue value in _newValues)
         {
-            Entry probe = _transaction.OpenProbe(ProbeOf(value, ShardOf(value.Entry)));
+            Entry probe = _transaction.OpenProbe(ProbeOf(value, ShardOf(value.Entry)), _assumesFree);
             probe.SetString([]);
             probe.SetExpiry(_transaction.NowMs + ProbeLifetimeMs);
         }
@@ -110,6 +113,8 @@ internal sealed class UniqueCheck(CommandContext context)
         }
     }
 
+    private bool IsFreeInOwnShard(NewValue value) => ProbeOf(value, ShardOf(value.Entry)).FindHolders(_transaction) is [];
+
     /// <summary>Reads each holder as the call leaves it, because it may have expired or may get another value in this call.</summary>
     private void RejectIfHeld(NewValue value)
     {
@@ -135,7 +140,7 @@ internal sealed class UniqueCheck(CommandContext context)
     private List<ValueHolder> HoldersOf(NewValue value, int shard)
     {
         UniqueProbe probe = ProbeOf(value, shard);
-        Entry entry = _transaction.OpenProbe(probe);
+        Entry entry = _transaction.OpenProbe(probe, _assumesFree);
         _transaction.Spend(1);
         List<ValueHolder>? holders = null;
         if (entry.Shard == Entry.ThisShard)

@@ -35,6 +35,11 @@ internal sealed record UniqueProbe(int Shard, long IndexId, string Keyspace, str
     /// <summary>A keyspace with at most this many entries in the shard is scanned while its index is not built.</summary>
     private const int MaxScannedEntries = 256;
 
+    /// <summary>The version of an assumed answer. A silo of version 0.4.0 reports a conflict for it, and the call then fetches.</summary>
+    private const ulong AssumedVersion = ulong.MaxValue;
+
+    private static readonly byte[] NoHolders = [1];
+
     private static ReadOnlySpan<byte> Prefix => "unique-value"u8;
 
     /// <summary>Returns whether a key of a fetch or a part is that of a probe.</summary>
@@ -44,13 +49,19 @@ internal sealed record UniqueProbe(int Shard, long IndexId, string Keyspace, str
     public static ulong IssueVersion(Transaction transaction, Entry probe) =>
         InEpoch(transaction, probe.Exists ? probe.Version : transaction.AbsentKeys.Fetch(probe.Keyspace, probe.Key, probe.Hash));
 
+    /// <summary>Gives a probe of another shard the answer that no entry has the value, in place of a fetch.</summary>
+    public static void AssumeFree(RemoteEntry probe) => probe.AcceptLocal(AssumedVersion, expiry: 0, NoHolders);
+
     /// <summary>
-    /// Returns whether no entry has taken the value since a fetch, and makes the answer wait for the commit of the whole log.
+    /// Returns whether no entry has taken the value since a fetch, or whether none has it if the call has assumed that. It makes the answer
+    /// wait for the commit of the whole log.
     /// </summary>
     /// <remarks>A write that frees the value leaves the probe unchanged, so the fetch may have seen one that is not committed.</remarks>
     public static bool Validate(Transaction transaction, Entry probe, ulong version)
     {
         transaction.Scan(StagingKeyspace.Name, out _);
+        if (version == AssumedVersion)
+            return Parse(probe.Key).FindHolders(transaction) is [];
         ulong current = probe.Exists ? probe.Version : transaction.AbsentKeys.VersionOf(probe.Keyspace, probe.Key, probe.Hash);
         return InEpoch(transaction, current) == version;
     }

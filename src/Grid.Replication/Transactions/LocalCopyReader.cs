@@ -25,10 +25,13 @@ internal sealed class LocalCopyReader(Outbox outbox)
     private int _pauseCalls;
     private int _remainingPauseCalls;
 
+    /// <summary>Whether calls must fetch because of a recent conflict.</summary>
+    public bool IsPaused => _remainingPauseCalls > 0;
+
     /// <summary>Fills a new entry if its key is a small, unexpired and unlocked string in a local copy. It takes no lock.</summary>
     public void Read(RemoteEntry entry, Instant now)
     {
-        if (_remainingPauseCalls > 0 || outbox.Messenger?.FindLocalCopy(entry.Shard) is not { } copy || !IsUsable(copy, now))
+        if (IsPaused || outbox.Messenger?.FindLocalCopy(entry.Shard) is not { } copy || !IsUsable(copy, now))
             return;
         if (copy.Store.WriteLocks.MayContain(entry.Hash) || copy.Store.Find(entry.Keyspace) is not { } keyspace)
             return;

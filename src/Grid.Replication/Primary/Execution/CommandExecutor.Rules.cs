@@ -14,6 +14,8 @@ internal sealed partial class CommandExecutor
         return KeyCheck.ShardOf(keyspace, key);
     }
 
+    bool IShardRules.MaySkipFetch => Coordinator is { LocalReads.IsPaused: false };
+
     void IShardRules.ReadLocalCopy(RemoteEntry entry) => Coordinator?.LocalReads.Read(entry, _now);
 
     ShardRange IShardRules.ShardsOf(string keyspace) =>

@@ -17,7 +17,7 @@ namespace Grid.Tests.Replication.Transactions;
 public sealed class RealClientTests
 {
     private const int StepMs = 50;
-    private const int Entries = 120;
+    private const int Entries = 240;
 
     private readonly ShardGroup _shards = new();
     private readonly SimulatedCluster _cluster;

@@ -38,6 +38,21 @@ public sealed class UniqueIndexTests
     }
 
     [Fact]
+    public void A_free_value_costs_one_request_to_each_other_shard()
+    {
+        Assert.Equal(OperationStatus.Ok, _shards.Do(Op.Set("0a", Json("x"))).Status);
+        Assert.Equal([Validate, Validate, Validated, Validated], _shards.Sent.Select(static message => message.Kind));
+        _shards.AssertNothingRemains();
+    }
+
+    [Fact]
+    public void A_call_that_uses_a_key_of_another_shard_fetches_its_probes()
+    {
+        _shards.Do(Batch($"SET 0a {Json("x")}", "SET 1other {}"));
+        Assert.Contains(_shards.Sent, static message => message is { Kind: Fetch, Shard: 2 });
+    }
+
+    [Fact]
     public void A_write_that_keeps_its_value_asks_no_other_shard()
     {
         _shards.Do(Op.Set("0a", Json("x")));
@@ -73,7 +88,7 @@ public sealed class UniqueIndexTests
         // The probe is stored and keeps its version, but the delete could be missing in another copy of the shard.
         _shards.Do(Op.Set("1a", Json("x")));
         _shards.Do(Op.Delete("1a"));
-        Ticket writer = _shards.Begin(Op.Set("0b", Json("x")));
+        Ticket writer = _shards.Begin(Batch($"SET 0b {Json("x")}", "GET 2other"));
         _shards.DeliverExcept(Validate);
         _shards.Restart(1);
         _shards.Sent.Clear();
