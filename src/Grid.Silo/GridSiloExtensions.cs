@@ -99,6 +99,7 @@ public static class GridSiloExtensions
         services.AddLoop<ShardSupervisor>();
         services.AddSingleton<CrashDetector>();
         CrashDetector.AddTo(services);
+        SuccessorConnections.AddTo(services);
         services.AddOptions<GridZoneOptions>();
         services.AddOptions<GridGraceOptions>();
         services.AddSingleton<SiloExaminer>();

@@ -1,0 +1,62 @@
+using System.Reflection;
+using Grid.Client.Security;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+
+namespace Grid.Silo.Membership.Peers;
+
+/// <summary>Keeps Orleans from closing a connection to a restarted silo because of the death of its predecessor.</summary>
+/// <remarks>
+/// <para>
+/// If Orleans connects to a silo and reaches its successor on the same port, it registers the connection for both. It closes the
+/// predecessor's connections 10 s after its death. The messages in flight are then lost, and their callers wait for the response timeout.
+/// </para>
+/// <para>
+/// Refusing the connection would lose messages too, because the successor uses it as soon as it has identified itself. This class therefore
+/// removes the predecessor's registration. It needs internal members of Orleans, and does nothing if one is missing, which a test detects.
+/// </para>
+/// </remarks>
+internal static class SuccessorConnections
+{
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(500);
+    private static readonly Type? Connection = Type.GetType("Orleans.Runtime.Messaging.Connection, Orleans.Core");
+    private static readonly Type? Manager = Type.GetType("Orleans.Runtime.Messaging.ConnectionManager, Orleans.Core");
+
+    public static void AddTo(IServiceCollection services) => services.ConfigureLast<SiloConnectionOptions>(static options =>
+        options.ConfigureSiloOutboundConnection(static connections =>
+            connections.Use(next => context => RunAsync(connections.ApplicationServices, next, context))));
+
+    private static Task RunAsync(IServiceProvider services, ConnectionDelegate next, ConnectionContext context)
+    {
+        // Grid's direct connections pass through this middleware too.
+        if (Connection is null || context.Features[Connection] is not { } connection || PeerOf(connection) is not { } intended)
+            return next(context);
+        Task running = next(context);
+        WatchAsync(services, connection, intended, running).Ignore();
+        return running;
+    }
+
+    private static async Task WatchAsync(IServiceProvider services, object connection, SiloAddress intended, Task running)
+    {
+        if (Read(connection, "Initialized") is not Task handshake || Manager?.GetMethod("OnConnectionTerminated") is not { } unregister)
+            return;
+        await handshake.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (intended.Equals(PeerOf(connection)))
+            return;
+
+        // The first delay lets Orleans register the connection. Until the death is known, it would replace a removed one.
+        ISiloStatusOracle silos = services.GetRequiredService<ISiloStatusOracle>();
+        do
+            await Task.Delay(PollPeriod).ConfigureAwait(false);
+        while (!running.IsCompleted && !silos.IsDeadSilo(intended));
+        if (!running.IsCompleted)
+            unregister.Invoke(services.GetRequiredService(Manager), [intended, connection, null]);
+    }
+
+    /// <summary>Returns the intended silo before the handshake, and the actual one after it.</summary>
+    private static SiloAddress? PeerOf(object connection) => Read(connection, "RemoteSiloAddress") as SiloAddress;
+
+    private static object? Read(object connection, string property) =>
+        connection.GetType().GetProperty(property, BindingFlags.Instance | BindingFlags.Public)?.GetValue(connection);
+}
