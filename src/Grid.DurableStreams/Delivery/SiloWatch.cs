@@ -6,6 +6,8 @@ namespace Grid.DurableStreams.Delivery;
 /// <summary>Follows the cluster's membership, to count crashes and to take over the claims of dead silos. Thread-safe.</summary>
 internal sealed class SiloWatch(SiloAddress self, IClusterMembershipService membership)
 {
+    private const int MaxClaimTimeouts = 4;
+
     private static readonly TimeSpan ClaimPollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
@@ -38,18 +40,21 @@ internal sealed class SiloWatch(SiloAddress self, IClusterMembershipService memb
     public SiloStatus StatusOf(string silo) => membership.CurrentSnapshot.GetSiloStatus(SiloAddress.FromParsableString(silo));
 
     /// <summary>Claims a key when its holder has released it, has died, or has kept it for a timeout.</summary>
+    /// <remarks>Other silos can keep claiming it first, so the whole wait ends after <see cref="MaxClaimTimeouts"/> timeouts.</remarks>
     /// <returns>The claim, and whether the previous holder had released the key.</returns>
     public async Task<(ulong Claim, bool WasReleased)> ClaimAsync(ClaimKey key, TimeSpan timeout, CancellationToken token)
     {
         long start = Stopwatch.GetTimestamp();
+        long heldSince = start;
         ulong awaited = 0;
         while (true)
         {
             (string? holder, ulong previous) = await key.ReadAsync(token).ConfigureAwait(false);
             if (previous != awaited)
-                start = Stopwatch.GetTimestamp();
+                heldSince = Stopwatch.GetTimestamp();
             awaited = previous;
-            bool isFree = holder is null || holder == Self || !IsAlive(holder) || Stopwatch.GetElapsedTime(start) > timeout;
+            bool isOverdue = Stopwatch.GetElapsedTime(heldSince) > timeout || Stopwatch.GetElapsedTime(start) > MaxClaimTimeouts * timeout;
+            bool isFree = holder is null || holder == Self || !IsAlive(holder) || isOverdue;
             if (isFree && await key.TryClaimAsync(Self, previous, token).ConfigureAwait(false) is { } claim)
                 return (claim, holder is null);
             await Task.Delay(ClaimPollInterval, token).ConfigureAwait(false);

@@ -68,7 +68,7 @@ internal sealed partial class DirectSockets(
     public void Dispose()
     {
         foreach (SocketListener listener in _listeners)
-            listener.DisposeAsync().AsTask().GetAwaiter().GetResult();
+            listener.Dispose();
     }
 
     public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)

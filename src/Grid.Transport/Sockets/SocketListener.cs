@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Connections;
 namespace Grid.Transport.Sockets;
 
 /// <summary>Accepts <see cref="SocketConnection"/> instances on a port.</summary>
-public sealed class SocketListener : IConnectionListener
+public sealed class SocketListener : IConnectionListener, IDisposable
 {
     private const int Backlog = 512;
 
@@ -73,9 +73,12 @@ public sealed class SocketListener : IConnectionListener
 
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => DisposeAsync();
 
+    /// <summary>Releases the port. Accepted connections stay open.</summary>
+    public void Dispose() => _socket.Dispose();
+
     public ValueTask DisposeAsync()
     {
-        _socket.Dispose();
+        Dispose();
         return ValueTask.CompletedTask;
     }
 }
