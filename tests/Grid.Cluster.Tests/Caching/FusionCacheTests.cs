@@ -296,7 +296,7 @@ public sealed class FusionCacheTests(EmbeddedSilo silo) : IClassFixture<Embedded
         return node.Services.GetRequiredService<IFusionCacheProvider>().GetCache(cache);
     }
 
-    private sealed class JsonForm : IFusionCacheSerializer
+    internal sealed class JsonForm : IFusionCacheSerializer
     {
         public byte[] Serialize<T>(T? obj) => JsonSerializer.SerializeToUtf8Bytes(obj);
 

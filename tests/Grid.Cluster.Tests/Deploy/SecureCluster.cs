@@ -80,6 +80,9 @@ internal sealed class SecureCluster : IAsyncDisposable
     /// <summary>Returns the directory with a silo's settings and certificate.</summary>
     public string DirectoryOf(int silo) => Path.Combine(Root, "silos", HostOf(silo));
 
+    /// <summary>Returns a silo's data directory.</summary>
+    public string DataOf(int silo) => Path.Combine(Root, "data", HostOf(silo));
+
     /// <summary>Returns the latest process of a silo.</summary>
     public ChildProcess Silo(int silo) => _silos[silo] ?? throw new InvalidOperationException($"Silo {silo} was never started.");
 
@@ -88,6 +91,14 @@ internal sealed class SecureCluster : IAsyncDisposable
     {
         string[] arguments = ["serve", $"--Grid:RespPort={_ports[2]}", $"--Grid:RespAddress={HostOf(silo)}", .. _settings, .. settings];
         return _silos[silo] = Track(ChildProcess.Start(GridBinary.Path, arguments, DirectoryOf(silo)));
+    }
+
+    /// <summary>Starts a fourth silo from the settings of the first, without waiting for it.</summary>
+    public ChildProcess StartExtraSilo()
+    {
+        string host = HostOf(SiloCount);
+        string[] own = [$"--Silo:Name={host}", $"--Silo:Address={host}", "--Silo:HttpPort=0", $"--Grid:DataDirectory={DataOf(SiloCount)}"];
+        return Track(ChildProcess.Start(GridBinary.Path, ["serve", .. _settings, .. own], DirectoryOf(0)));
     }
 
     /// <summary>Sends SIGKILL to a silo and waits for its exit.</summary>

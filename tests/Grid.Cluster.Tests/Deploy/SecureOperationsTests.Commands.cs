@@ -13,8 +13,12 @@ namespace Grid.Cluster.Tests.Deploy;
 /// <content>Runs every <c>grid</c> command. Add a new command to <see cref="Scripts"/>.</content>
 public sealed partial class SecureOperationsTests
 {
-    /// <summary>The fixture runs the first two, and the others have their own tests in this class.</summary>
-    private static readonly string[] CoveredElsewhere = ["init", "serve", "watch", "doctor", "user password"];
+    /// <summary>The fixture runs the first two, and the others have tests in this class or <see cref="SecureStoreTests"/>.</summary>
+    private static readonly string[] CoveredElsewhere =
+    [
+        "init", "serve", "watch", "doctor", "user password",
+        "store list", "store flush", "store set-aside", "store retry", "store discard", "store evict", "store remove",
+    ];
 
     /// <summary>These commands start their own silos, and cannot connect to a cluster.</summary>
     private static readonly string[] SelfContained =
@@ -60,12 +64,17 @@ public sealed partial class SecureOperationsTests
         [
             new("user add clerk orders=data") { Audits = "add user 'clerk'" },
             new("user grant clerk --password") { Audits = "change user 'clerk'" },
+            new("user grant clerk stock=read", ExitCode.Usage) { Prints = "also has orders=data" },
             new("user grant clerk stock=read --add"),
             new("user revoke clerk orders=delete,scan"),
             new("user list") { Prints = "orders=read,write stock=read" },
+            new("user grant clerk stock=read --replace") { Prints = "replaced orders=read,write" },
+            new("user grant clerk stock=data") { Prints = "has stock=data" },
             new("user remove clerk") { Audits = "remove user 'clerk'" },
             new("events --audit") { Prints = "requested to remove user 'clerk'" },
         ],
+
+        // SecureRecoveryTests drains a silo, and runs the recovery commands after a real loss.
         ["cluster"] =
         [
             new("status") { Prints = "127.0.0.3" },
@@ -97,18 +106,6 @@ public sealed partial class SecureOperationsTests
             new($"queue rewind scans {StuckSubscription.Id} --to 2020-01-01") { Audits = "rewind a subscription" },
             new($"queue unsubscribe scans {StuckSubscription.Id}") { Audits = "remove a subscription" },
             new("queue retire scans deleted") { Audits = "remove the subscriptions of a grain type" },
-        ],
-
-        // Only an application can register a store, so these commands end after they have asked the cluster for its stores.
-        ["stores"] =
-        [
-            new("store list"),
-            new("store flush"),
-            new("store set-aside rows", ExitCode.No) { Prints = "has no backing store" },
-            new("store retry rows", ExitCode.No) { Prints = "has no backing store" },
-            new("store discard rows a", ExitCode.No) { Prints = "has no backing store" },
-            new("store evict rows a", ExitCode.No) { Prints = "has no backing store" },
-            new("store remove rows", ExitCode.No) { Prints = "has no backing store" },
         ],
         ["links"] =
         [

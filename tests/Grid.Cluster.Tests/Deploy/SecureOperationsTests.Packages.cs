@@ -1,6 +1,7 @@
 using System.Threading.RateLimiting;
 using Grid.Caching;
 using Grid.Client;
+using Grid.Cluster.Tests.Caching;
 using Grid.Cluster.Tests.WorkQueues;
 using Grid.FusionCache;
 using Grid.WorkQueues;
@@ -26,7 +27,11 @@ public sealed partial class SecureOperationsTests
         {
             services.AddGridDistributedCache().AddGridOutputCache().AddGridHybridCache();
             services.AddDataProtection().PersistKeysToGrid();
-            services.AddFusionCache().WithGridBackplane().WithGridDistributedLocker();
+            services.AddFusionCache()
+                .WithSerializer(new FusionCacheTests.JsonForm())
+                .WithRegisteredDistributedCache()
+                .WithGridBackplane()
+                .WithGridDistributedLocker();
         });
 
         await Get<IDistributedCache>().SetStringAsync("session", "1", Token);
@@ -43,7 +48,12 @@ public sealed partial class SecureOperationsTests
         IDataProtector protector = Get<IDataProtectionProvider>().CreateProtector("cookies");
         Assert.Equal("secret", protector.Unprotect(protector.Protect("secret")));
 
-        FusionCacheEntryOptions strict = new() { AllowBackgroundBackplaneOperations = false, ReThrowBackplaneExceptions = true };
+        FusionCacheEntryOptions strict = new()
+        {
+            AllowBackgroundBackplaneOperations = false,
+            ReThrowBackplaneExceptions = true,
+            ReThrowDistributedCacheExceptions = true,
+        };
         Assert.Equal(3, await Get<IFusionCache>().GetOrSetAsync("fused", static _ => Task.FromResult(3), strict, Token));
 
         GridRateLimiterOptions window = GridRateLimiterOptions.SlidingWindow(permitLimit: 1, TimeSpan.FromHours(1), segmentsPerWindow: 6);
