@@ -17,13 +17,13 @@ public sealed class AdminPage
 {
     [Fact]
     public Task The_page_shows_the_applications_silo() => Program.RunAsync(
-        PrintedProgram, [.. Program.FreePorts, "--environment=Development", "--Silo:Name=shop-1"], static async host =>
+        PrintedProgram, ["--environment=Development"], static async host =>
     {
         using HttpClient http = Program.HttpOf(host);
         Assert.Contains("assets/app.js", await http.GetStringAsync("/grid"), StringComparison.Ordinal);
         JsonElement overview = await http.GetFromJsonAsync<JsonElement>("/grid/api/overview");
-        Assert.Equal(("grid", "shop-1"), (overview.GetProperty("cluster").GetString(), overview.GetProperty("servedBy").GetString()));
-        Assert.Equal(8, overview.GetProperty("shards").GetArrayLength());
+        Assert.Equal(("grid", "127.0.0.1"), (overview.GetProperty("cluster").GetString(), overview.GetProperty("servedBy").GetString()));
+        Assert.Equal(4, overview.GetProperty("shards").GetArrayLength());
         Assert.Equal(HttpStatusCode.Forbidden, (await http.PostAsJsonAsync("/grid/api/actions/check", new { })).StatusCode);
         Assert.Equal(HttpStatusCode.Forbidden, (await http.PostAsJsonAsync("/grid/api/actions/renew", new { })).StatusCode);
         await Recovery.RecoverAsync(host.Services);

@@ -31,7 +31,7 @@ public sealed class BackingStores : IDisposable
         database.AddRange(new Product("tea", "Green tea", 4), new Product("old", "Sold out", 1));
         await database.SaveChangesAsync();
 
-        await Program.RunAsync(PrintedProgram, [.. Program.FreePorts, $"--ConnectionStrings:shop={Connection}"], async host =>
+        await Program.RunAsync(PrintedProgram, [$"--ConnectionStrings:shop={Connection}"], async host =>
         {
             using HttpClient http = Program.HttpOf(host);
             IKeyspace<string, Product> products = host.Services.GetRequiredService<IGrid>().GetKeyspace<string, Product>("products");

@@ -17,7 +17,7 @@ namespace Grid.Examples;
 public sealed class Caching
 {
     [Fact]
-    public Task Sessions_pages_and_keys_are_in_the_grid() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
+    public Task Sessions_pages_and_keys_are_in_the_grid() => Program.RunAsync(PrintedProgram, static async host =>
     {
         using HttpClient http = Program.HttpOf(host);
         Assert.Equal("1", await http.GetStringAsync("/visits"));
@@ -29,7 +29,10 @@ public sealed class Caching
         Assert.NotEqual(prices, await http.GetStringAsync("/prices"));
 
         Assert.Equal("Product 7", await http.GetStringAsync("/products/7"));
-        Assert.Equal(1, (await host.Services.GetRequiredService<Grid.Client.IGrid>().GetKeyspace("data-protection-keys").GetStatisticsAsync()).Entries);
+
+        // Each instance that finds the key ring empty at startup adds a key.
+        Client.IKeyspace keyRing = host.Services.GetRequiredService<Client.IGrid>().GetKeyspace("data-protection-keys");
+        Assert.InRange((await keyRing.GetStatisticsAsync()).Entries, 1, 3);
     });
 
     private static async Task PrintedProgram(string[] args)

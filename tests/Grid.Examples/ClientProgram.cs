@@ -13,7 +13,7 @@ public sealed class ClientProgram(RunningGrid running)
     [Fact]
     public async Task A_console_program_counts_in_a_grid_that_runs_elsewhere()
     {
-        await Program.RunToEndAsync(PrintedProgram, [$"--ConnectionStrings:grid={running.ConnectionString}", .. InitFiles.ClientArguments]);
+        await Program.RunToEndAsync(PrintedProgram, running.ClientArguments);
         Assert.Equal("1", (await running.Grid.GetKeyspace<string, string>("counters").GetAsync("visits")).Value);
     }
 

@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Grid.Client;
 #region durable-streams
 using Grid.DurableStreams;
@@ -22,10 +23,10 @@ using Xunit;
 namespace Grid.Examples;
 
 /// <summary>Orleans streams whose events are stored in the grid.</summary>
-public sealed class DurableStreamExamples
+public sealed class DurableStreamExamples(RunningGrid running)
 {
     [Fact]
-    public Task Posted_scans_reach_the_parcel_grain_in_order() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
+    public Task Posted_scans_reach_the_parcel_grain_in_order() => Program.RunAsync(PrintedProgram, static async host =>
     {
         using HttpClient http = Program.HttpOf(host);
         (await http.PostAsync("/parcels/p1/Lyon", null)).EnsureSuccessStatusCode();
@@ -35,6 +36,17 @@ public sealed class DurableStreamExamples
 
     [Fact]
     public async Task Transactions_publish_and_a_subscriber_rewinds()
+    {
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(InitFiles.ClientArguments);
+        builder.UseOrleansClient(orleans => OrleansClient.Connect(orleans, running.Gateways).AddGridClient().AddGridDurableStreams("events"));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        await PublishAndRewindAsync(host.Services.GetRequiredService<IClusterClient>(), host.Services.GetRequiredService<IGrid>());
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task The_same_works_in_a_test_cluster()
     {
         #region durable-streams-test
         FakeTimeProvider time = new();
@@ -52,9 +64,14 @@ public sealed class DurableStreamExamples
             client.Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = Program.WaitLimit));
         await using InProcessTestCluster cluster = builder.Build();
         await cluster.DeployAsync();
-        IAsyncStream<string> scans = cluster.Client.GetStreamProvider("events").GetStream<string>("scans", "p1");
+        await PublishAndRewindAsync(cluster.Client, grid);
+    }
+
+    private static async Task PublishAndRewindAsync(IClusterClient client, IGrid grid)
+    {
+        IAsyncStream<string> scans = client.GetStreamProvider("events").GetStream<string>("scans", "p1");
         IKeyspace<string, string> locations = grid.GetKeyspace<string, string>("locations");
-        await cluster.Client.GetGrain<IDepotGrain>("Lyon").ReceiveAsync("p1");
+        await client.GetGrain<IDepotGrain>("Lyon").ReceiveAsync("p1");
 
         #region durable-streams-transaction
         await grid.RunTransactionAsync(async tx =>
@@ -64,8 +81,8 @@ public sealed class DurableStreamExamples
         });
         #endregion
 
-        await UntilRouteAsync(cluster.Client, "Lyon Paris");
-        TaskCompletionSource<string> first = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await UntilRouteAsync(client, "Lyon Paris");
+        Channel<string> shown = Channel.CreateUnbounded<string>();
 
         #region durable-streams-rewind
         StreamSubscriptionHandle<string> handle = await scans.SubscribeAsync(
@@ -73,7 +90,12 @@ public sealed class DurableStreamExamples
             DurableStreamTokens.Earliest);                                  // Or the token of any retained event.
         #endregion
 
-        Assert.Equal("Lyon", await first.Task.WaitAsync(Program.WaitLimit));
+        using CancellationTokenSource limit = new(Program.WaitLimit);
+        Assert.Equal(["Lyon", "Paris"], await shown.Reader.ReadAllAsync(limit.Token).Take(2).ToArrayAsync());
+
+        // This event is delivered only after the silo has received the client's reply for the others.
+        await scans.OnNextAsync("Lille");
+        Assert.Equal("Lille", await shown.Reader.ReadAsync(limit.Token));
         await handle.UnsubscribeAsync();
 
         #region durable-streams-dead-letters
@@ -84,7 +106,7 @@ public sealed class DurableStreamExamples
 
         Assert.Equal(0, (await admin.GetStatusAsync()).DeadLetters);
 
-        Task ShowAsync(string place) => Task.FromResult(first.TrySetResult(place));
+        Task ShowAsync(string place) => shown.Writer.WriteAsync(place).AsTask();
     }
 
     private static async Task UntilRouteAsync(IGrainFactory grains, string route)

@@ -12,7 +12,7 @@ namespace Grid.Examples;
 public sealed class Grains
 {
     [Fact]
-    public Task A_basket_keeps_what_was_put_into_it() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
+    public Task A_basket_keeps_what_was_put_into_it() => Program.RunAsync(PrintedProgram, static async host =>
     {
         using HttpClient http = Program.HttpOf(host);
         (await http.PostAsync("/baskets/ada/tea", null)).EnsureSuccessStatusCode();

@@ -12,7 +12,7 @@ namespace Grid.Examples;
 public sealed class HealthChecks
 {
     [Fact]
-    public Task The_application_is_healthy_once_its_silo_is_ready() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
+    public Task The_application_is_healthy_once_its_silo_is_ready() => Program.RunAsync(PrintedProgram, static async host =>
     {
         using HttpClient http = Program.HttpOf(host);
         using CancellationTokenSource deadline = new(Program.WaitLimit);

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using Grid.Client;
-using Grid.Testing;
 using Grid.WorkQueues;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -9,7 +8,7 @@ using Xunit;
 namespace Grid.Examples;
 
 /// <summary>The examples of the jobs page.</summary>
-public sealed class Jobs : IReceiptSender
+public sealed class Jobs(RunningGrid running) : IReceiptSender
 {
     private readonly Channel<string> _sent = Channel.CreateUnbounded<string>();
 
@@ -20,8 +19,7 @@ public sealed class Jobs : IReceiptSender
         #region jobs-register
         builder.Services.AddGridWorker<Receipt, ReceiptHandler>("receipts", new WorkerOptions { MaxConcurrency = 20 });
         #endregion
-        builder.Services.AddInProcessGrid().AddSingleton<IReceiptSender>(this);
-        builder.Services.Configure<GridClientOptions>(static client => client.Timeout = TimeSpan.FromMinutes(1));
+        builder.Services.AddSingleton(running.Grid).AddSingleton<IReceiptSender>(this);
         using IHost host = builder.Build();
         await host.StartAsync();
         IGrid grid = host.Services.GetRequiredService<IGrid>();

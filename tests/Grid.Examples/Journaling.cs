@@ -22,7 +22,7 @@ namespace Grid.Examples;
 public sealed class Journaling
 {
     [Fact]
-    public Task An_invoice_becomes_overdue_when_its_job_runs() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
+    public Task An_invoice_becomes_overdue_when_its_job_runs() => Program.RunAsync(PrintedProgram, static async host =>
     {
         using HttpClient http = Program.HttpOf(host);
         using CancellationTokenSource limit = new(Program.WaitLimit);

@@ -19,7 +19,7 @@ public sealed class Metrics
     public async Task The_application_sends_the_grids_metrics_with_its_own()
     {
         using Collector collector = new();
-        string[] args = [.. Program.FreePorts, $"--OTEL_EXPORTER_OTLP_ENDPOINT={collector.Address}", "--OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf", "--OTEL_METRIC_EXPORT_INTERVAL=200"];
+        string[] args = [$"--OTEL_EXPORTER_OTLP_ENDPOINT={collector.Address}", "--OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf", "--OTEL_METRIC_EXPORT_INTERVAL=200"];
         await Program.RunAsync(PrintedProgram, args, async host =>
         {
             await host.Services.GetRequiredService<Client.IGrid>().GetKeyspace<string, int>("metered").SetAsync("a", 1);

@@ -22,7 +22,7 @@ public sealed class MovedGrains
     {
         Assert.SkipUnless(Redis.IsInstalled, "redis-server is not installed: apt-get install redis-server");
         await using Redis redis = await Redis.StartAsync();
-        await Program.RunAsync(PrintedProgram, [.. Program.FreePorts, $"--ConnectionStrings:redis={redis.ConnectionString}"], static async host =>
+        await Program.RunAsync(PrintedProgram, [$"--ConnectionStrings:redis={redis.ConnectionString}"], static async host =>
         {
             IGrainStorage old = host.Services.GetRequiredKeyedService<IGrainStorage>("redis");
             GrainId ada = GrainId.Create("cart", "ada");

@@ -21,7 +21,8 @@ public sealed class OrleansClustering
     {
         Assert.SkipUnless(Redis.IsInstalled, "redis-server is not installed: apt-get install redis-server");
         await using Redis redis = await Redis.StartAsync();
-        await Program.RunAsync(PrintedProgram, [.. Program.FreePorts, $"--ConnectionStrings:redis={redis.ConnectionString}"], static async host =>
+        string[] args = ["--ConnectionStrings:grid=", $"--ConnectionStrings:redis={redis.ConnectionString}"];
+        await Program.RunAsync(PrintedProgram, args, static async host =>
         {
             IGrid grid = host.Services.GetRequiredService<IGrid>();
             await grid.GetKeyspace<string, int>("a").SetAsync("a", 1);

@@ -10,11 +10,11 @@ using Xunit;
 
 namespace Grid.Examples;
 
-/// <summary>A web application that is a grid of one silo.</summary>
+/// <summary>A web application whose instances are the silos of a grid.</summary>
 public sealed class QuickStart
 {
     [Fact]
-    public Task A_web_application_keeps_orders_in_its_own_grid() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
+    public Task A_web_application_keeps_orders_in_its_own_grid() => Program.RunAsync(PrintedProgram, static async host =>
     {
         using HttpClient http = Program.HttpOf(host);
         Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("/orders/17")).StatusCode);

@@ -13,15 +13,25 @@ using Xunit;
 namespace Grid.Examples;
 
 /// <summary>The example of the rate limiting page.</summary>
-public sealed class RateLimiting
+public sealed class RateLimiting(RunningGrid running)
 {
     [Fact]
     public async Task The_middleware_counts_each_request_once()
     {
+        await using InProcessGrid grid = new(new FakeTimeProvider(), configureClient: Program.UseLongTimeout);
+        Assert.Equal(20, await CountAcceptedAsync(grid));
+    }
+
+    /// <summary>The window can slide while a busy machine sends the requests.</summary>
+    [Fact]
+    public async Task The_middleware_limits_requests_on_a_cluster() => Assert.InRange(await CountAcceptedAsync(running.Grid), 20, 99);
+
+    private static async Task<int> CountAcceptedAsync(IGrid grid)
+    {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseTestServer();
         builder.Logging.ClearProviders();
-        builder.Services.AddSingleton<IGrid>(static _ => new InProcessGrid(new FakeTimeProvider(), configureClient: Program.UseLongTimeout));
+        builder.Services.AddSingleton(grid);
 
         #region rate-limiting
         GridRateLimiterOptions perUser = GridRateLimiterOptions.SlidingWindow(permitLimit: 20, TimeSpan.FromMinutes(1), segmentsPerWindow: 6);
@@ -42,8 +52,12 @@ public sealed class RateLimiting
         {
             await app.StartAsync();
             using HttpClient client = app.GetTestClient();
-            for (int request = 1; request <= 21; request++)
-                Assert.Equal(request <= 20 ? HttpStatusCode.OK : HttpStatusCode.TooManyRequests, (await client.GetAsync("/search")).StatusCode);
+            int accepted = 0;
+            HttpStatusCode status;
+            while ((status = (await client.GetAsync("/search")).StatusCode) == HttpStatusCode.OK && accepted < 100)
+                accepted++;
+            Assert.Equal(HttpStatusCode.TooManyRequests, status);
+            return accepted;
         }
     }
 }

@@ -10,18 +10,8 @@ namespace Grid.Examples;
 public sealed class Settings
 {
     [Fact]
-    public async Task Settings_change_while_the_silo_runs()
+    public Task Settings_change_while_the_silo_runs() => Program.RunAsync(PrintedProgram, static async host =>
     {
-        HostApplicationBuilder builder = Host.CreateApplicationBuilder(Program.FreePorts);
-
-        #region settings
-        builder.AddGrid(grid => grid.Replicas = 2);
-        #endregion
-
-        builder.Services.Configure<GridClientOptions>(Program.UseLongTimeout);
-        using IHost host = builder.Build();
-        await host.StartAsync();
-
         #region settings-change
         IReadOnlyList<string> faults = host.Services.GetRequiredService<GridSettings>().Change(grid => grid.Compression = ReplicationCompression.None);
         #endregion
@@ -29,6 +19,16 @@ public sealed class Settings
         Assert.Empty(faults);
         Assert.Equal((2, ReplicationCompression.None), (host.Services.GetRequiredService<GridSettings>().Current.Replicas, host.Services.GetRequiredService<GridSettings>().Current.Compression));
         await host.Services.GetRequiredService<IGrid>().GetKeyspace<string, int>("a").SetAsync("a", 1);
-        await host.StopAsync();
+    });
+
+    private static Task PrintedProgram(string[] args)
+    {
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
+
+        #region settings
+        builder.AddGrid(grid => grid.Replicas = 2);
+        #endregion
+
+        return builder.Build().RunAsync();
     }
 }

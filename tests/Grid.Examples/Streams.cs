@@ -20,7 +20,7 @@ namespace Grid.Examples;
 public sealed class Streams
 {
     [Fact]
-    public Task Posted_messages_reach_the_lamp_grain_in_order() => Program.RunAsync(PrintedProgram, Program.FreePorts, static async host =>
+    public Task Posted_messages_reach_the_lamp_grain_in_order() => Program.RunAsync(PrintedProgram, static async host =>
     {
         // A stream fails after ten seconds without an acknowledgement, and the lamp's grain has yet to be activated.
         host.Services.GetRequiredService<IOptionsMonitor<GridStreamOptions>>().Get("lamps").DeliveryTimeMax = Program.WaitLimit;

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using Grid.Client;
-using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -9,7 +8,7 @@ using Xunit;
 namespace Grid.Examples;
 
 /// <summary>The worker of the collections page.</summary>
-public sealed class Worker : IShipper
+public sealed class Worker(RunningGrid running) : IShipper
 {
     private readonly Channel<string> _started = Channel.CreateUnbounded<string>();
     private readonly TaskCompletionSource _mayFinish = new();
@@ -18,8 +17,7 @@ public sealed class Worker : IShipper
     public async Task A_worker_survives_errors_and_finishes_its_job_at_shutdown()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddInProcessGrid().AddSingleton<IShipper>(this).AddHostedService<ShippingWorker>();
-        builder.Services.Configure<GridClientOptions>(Program.UseLongTimeout);
+        builder.Services.AddSingleton(running.Grid).AddSingleton<IShipper>(this).AddHostedService<ShippingWorker>();
         using IHost host = builder.Build();
         IKeyspace work = host.Services.GetRequiredService<IGrid>().GetKeyspace("work");
         GridList<Order> queue = work.GetList<Order>("orders");

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Grid.Client;
-using Grid.Cluster.Tests.Server;
+using Grid.Client.Contracts.Operator;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,27 +13,45 @@ namespace Grid.Examples.Running;
 /// <summary>Runs an example exactly as printed: a complete program that builds its own host and runs until the host stops.</summary>
 internal static class Program
 {
-    /// <summary>Arguments that make a silo listen on fresh, free loopback ports and delay the end of startup until it is serving.</summary>
-    public static string[] InsecureFreePorts
-    {
-        get
-        {
-            int[] ports = Ports.Free(2);
-            return [$"--Silo:SiloPort={ports[0]}", $"--Silo:GatewayPort={ports[1]}", "--Silo:StartWaitSeconds=300", "--urls=http://127.0.0.1:0", "--Grid:ShardCount=8"];
-        }
-    }
-
-    /// <summary>Like <see cref="InsecureFreePorts"/>, with the TLS and the users of <c>grid init</c>.</summary>
-    public static string[] FreePorts => [.. InsecureFreePorts, .. InitFiles.SiloArguments];
-
     /// <summary>The wait limit. It is long because examples run at a lower priority than concurrent tests.</summary>
     public static TimeSpan WaitLimit { get; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Extends the call timeout (5 s) and the connect timeout (30 s), which a busy machine can exceed.</summary>
     public static void UseLongTimeout(GridClientOptions client) => client.Timeout = client.ConnectTimeout = WaitLimit;
 
-    /// <summary>Starts the program, runs an action once it has started, and stops it.</summary>
+    /// <summary>Runs a program as each silo of a cluster from <c>grid init</c>, uses the first one, and stops them.</summary>
+    public static Task RunAsync(Func<string[], Task> program, Func<IHost, Task> use) => RunAsync(program, [], use);
+
+    /// <summary>The same, with additional arguments for every silo.</summary>
     public static async Task RunAsync(Func<string[], Task> program, string[] args, Func<IHost, Task> use)
+    {
+        RunningProgram[] silos = await StartClusterAsync(program, args);
+        try
+        {
+            await use(silos[0].Host);
+        }
+        finally
+        {
+            await StopClusterAsync(silos);
+        }
+    }
+
+    /// <summary>Starts three silos, waits until each has a copy of every shard, and uses a feature of the newest format level.</summary>
+    public static async Task<RunningProgram[]> StartClusterAsync(Func<string[], Task> program, string[] args)
+    {
+        RunningProgram[] silos = await Task.WhenAll(InitFiles.NewCluster().Select(own => StartAsync(program, [.. own, .. args])));
+        IGridOperatorGrain cluster = silos[0].Host.Services.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0);
+        using CancellationTokenSource limit = new(WaitLimit);
+        while (!await HasCopiesAsync(cluster, silos.Length))
+            await Task.Delay(100, limit.Token);
+        await silos[0].Grid.GetKeyspace<int, decimal>("format-level").IncrementAsync(0, 1m);
+        return silos;
+    }
+
+    public static Task StopClusterAsync(RunningProgram[] silos) => Task.WhenAll(silos.Select(static silo => silo.DisposeAsync().AsTask()));
+
+    /// <summary>Starts a program, and waits until its host has started.</summary>
+    public static async Task<RunningProgram> StartAsync(Func<string[], Task> program, string[] args)
     {
         using HostCatcher hosts = new();
         Task running = hosts.Run(() => program(args));
@@ -43,21 +61,8 @@ internal static class Program
         using CancellationTokenRegistration registration = lifetime.ApplicationStarted.Register(started.SetResult);
         if (await Task.WhenAny(started.Task, running) == running)
             throw await EndOf(running);
-        try
-        {
-            await RaiseFormatLevelAsync(host.Services.GetRequiredService<IGrid>());
-            await use(host);
-        }
-        finally
-        {
-            lifetime.StopApplication();
-        }
-
-        await running;
+        return new RunningProgram(host, running);
     }
-
-    /// <summary>Uses a feature of the newest format level.</summary>
-    public static async Task RaiseFormatLevelAsync(IGrid grid) => await grid.GetKeyspace<int, decimal>("format-level").IncrementAsync(0, 1m);
 
     /// <summary>Runs a program that exits by itself.</summary>
     public static async Task RunToEndAsync(Func<string[], Task> program, string[] args)
@@ -71,6 +76,19 @@ internal static class Program
     {
         IServer server = host.Services.GetRequiredService<IServer>();
         return new HttpClient { BaseAddress = new Uri(server.Features.Get<IServerAddressesFeature>()!.Addresses.First()), Timeout = WaitLimit };
+    }
+
+    private static async Task<bool> HasCopiesAsync(IGridOperatorGrain cluster, int copies)
+    {
+        try
+        {
+            return (await cluster.GetStatusAsync()).Shards.All(shard => shard.InSync.Count == copies);
+        }
+        catch (Exception failure) when (failure is OrleansException or TimeoutException or GridUnavailableException)
+        {
+            // On a busy machine, the first connections between the silos can time out.
+            return false;
+        }
     }
 
     private static async Task<Exception> EndOf(Task running)

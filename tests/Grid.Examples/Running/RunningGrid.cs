@@ -1,25 +1,58 @@
+using System.Net;
+using Grid.Client;
+using Grid.DurableStreams;
+using Grid.OrleansProviders;
+using Microsoft.Extensions.Hosting;
 using Xunit;
 
 [assembly: AssemblyFixture(typeof(RunningGrid))]
 
 namespace Grid.Examples.Running;
 
-/// <summary>The grid that the examples share, with the TLS and the users of <c>grid init</c>.</summary>
-public sealed class RunningGrid : ExampleGrid
+/// <summary>The cluster from <c>grid init</c> that the examples of clients share, and the administrator's client.</summary>
+public sealed class RunningGrid : IAsyncLifetime
 {
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("grid-examples-");
+    private RunningProgram[] _silos = [];
+    private RunningProgram? _client;
 
-    public override async ValueTask InitializeAsync()
+    /// <summary>The client.</summary>
+    public IGrid Grid => _client!.Grid;
+
+    internal IPEndPoint[] Gateways => [.. _silos.Select(static silo => silo.Gateway)];
+
+    /// <summary>The command-line arguments of another client.</summary>
+    internal string[] ClientArguments => [.. InitFiles.ClientArguments, $"--ConnectionStrings:grid={string.Join<IPEndPoint>(',', Gateways)}"];
+
+    public async ValueTask InitializeAsync()
     {
         // Silos remember their peers in this folder by port and cluster name. A private folder keeps out the peers of other tests.
         Environment.SetEnvironmentVariable("XDG_DATA_HOME", _data.FullName);
         await InitFiles.CreateAsync(_data.FullName);
-        await StartAsync(Program.FreePorts, InitFiles.ClientArguments);
+        _silos = await Program.StartClusterAsync(RunSiloAsync, []);
+        _client = await Program.StartAsync(RunClientAsync, ClientArguments);
     }
 
-    public override async ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
-        await base.DisposeAsync();
+        if (_client is not null)
+            await _client.DisposeAsync();
+        await Program.StopClusterAsync(_silos);
         _data.Delete(recursive: true);
+    }
+
+    private static Task RunSiloAsync(string[] args)
+    {
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
+        Transactions.Register(builder);
+        builder.UseOrleans(static silo => silo.AddGridGrainStorageAsDefault().AddGridDurableStreams("events"));
+        return builder.Build().RunAsync();
+    }
+
+    private static Task RunClientAsync(string[] args)
+    {
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
+        builder.AddGridClient();
+        return builder.Build().RunAsync();
     }
 }
