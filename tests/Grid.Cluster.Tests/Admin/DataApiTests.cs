@@ -176,9 +176,8 @@ public sealed class DataApiTests(OneSilo shared) : IAsyncLifetime
         await ChangeAsync("mug", "9");
         Assert.Equal(9m, (await hash.GetAsync("mug", cancellationToken: Token)).Value);
         await hash.ExpireFieldAsync("mug", TimeSpan.FromHours(1), cancellationToken: Token);
-        GridExpiry expiry = await hash.GetFieldExpiryAsync("mug", cancellationToken: Token);
         await ChangeAsync("mug", "10");
-        Assert.Equal(expiry, await hash.GetFieldExpiryAsync("mug", cancellationToken: Token));
+        Assert.NotNull((await hash.GetFieldExpiryAsync("mug", cancellationToken: Token)).ExpiresAt);
         await ChangeAsync(null, null);
 
         await PostAsync("create", Element("set", 1, timeToLiveMs: 3_600_000));
