@@ -42,6 +42,10 @@ public sealed class DurableStreamExamples(RunningGrid running)
         using IHost host = builder.Build();
         await host.StartAsync();
         await PublishAndRewindAsync(host.Services.GetRequiredService<IClusterClient>(), host.Services.GetRequiredService<IGrid>());
+
+        // The streams are delivered by different silos, and the replies pass through different gateways.
+        IStreamProvider events = host.Services.GetRequiredKeyedService<IStreamProvider>("events");
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(key => ReceiveTwoAsync(events.GetStream<int>("numbers", $"{key}"))));
         await host.StopAsync();
     }
 
@@ -92,10 +96,6 @@ public sealed class DurableStreamExamples(RunningGrid running)
 
         using CancellationTokenSource limit = new(Program.WaitLimit);
         Assert.Equal(["Lyon", "Paris"], await shown.Reader.ReadAllAsync(limit.Token).Take(2).ToArrayAsync());
-
-        // This event is delivered only after the silo has received the client's reply for the others.
-        await scans.OnNextAsync("Lille");
-        Assert.Equal("Lille", await shown.Reader.ReadAsync(limit.Token));
         await handle.UnsubscribeAsync();
 
         #region durable-streams-dead-letters
@@ -107,6 +107,19 @@ public sealed class DurableStreamExamples(RunningGrid running)
         Assert.Equal(0, (await admin.GetStatusAsync()).DeadLetters);
 
         Task ShowAsync(string place) => shown.Writer.WriteAsync(place).AsTask();
+    }
+
+    /// <summary>The second event is delivered promptly only if the silo has received the client's reply for the first.</summary>
+    private static async Task ReceiveTwoAsync(IAsyncStream<int> stream)
+    {
+        using CancellationTokenSource limit = new(Program.WaitLimit);
+        Channel<int> received = Channel.CreateUnbounded<int>();
+        await stream.SubscribeAsync((int number, StreamSequenceToken? _) => received.Writer.WriteAsync(number).AsTask());
+        for (int number = 0; number < 2; number++)
+        {
+            await stream.OnNextAsync(number);
+            Assert.True(await received.Reader.ReadAllAsync(limit.Token).ContainsAsync(number));
+        }
     }
 
     private static async Task UntilRouteAsync(IGrainFactory grains, string route)

@@ -1,10 +1,11 @@
 using Orleans.Concurrency;
+using Orleans.Placement;
 
 namespace Grid.DurableStreams.Consumers;
 
 /// <summary>Passes a delivery to an external client.</summary>
 [Alias("Grid.DurableStreams.IClientRelay")]
-internal interface IClientRelay : IGrainWithIntegerKey
+internal interface IClientRelay : IGrainWithStringKey
 {
     /// <summary>The timeout exceeds that of <see cref="IClientConsumer"/>.</summary>
     [ResponseTimeout("00:00:35")]
@@ -12,8 +13,11 @@ internal interface IClientRelay : IGrainWithIntegerKey
     Task<DeliveryResult> RelayAsync(GrainId client, EventDelivery delivery);
 }
 
-/// <summary>Calls clients from a local grain. A cluster with users disconnects a client that responds to any other code of a silo.</summary>
-[StatelessWorker(maxLocalWorkers: 1)]
+/// <summary>Calls clients from a grain. A cluster with users disconnects a client that responds to any other code of a silo.</summary>
+/// <remarks>
+/// Each subscription has its own grain. A stateless worker would not do, because a gateway routes a response by the grain directory.
+/// </remarks>
+[PreferLocalPlacement]
 [Reentrant]
 [GrainType("grid-stream-relay")]
 internal sealed class ClientRelay : Grain, IClientRelay
@@ -22,7 +26,7 @@ internal sealed class ClientRelay : Grain, IClientRelay
     public static Task<DeliveryResult> DeliverAsync(IGrainFactory grains, GrainId client, EventDelivery delivery) =>
         client.Key.AsSpan().StartsWith("hosted-"u8)
             ? grains.GetGrain<IClientConsumer>(client).DeliverAsync(delivery)
-            : grains.GetGrain<IClientRelay>(0).RelayAsync(client, delivery);
+            : grains.GetGrain<IClientRelay>(client.ToString()).RelayAsync(client, delivery);
 
     public Task<DeliveryResult> RelayAsync(GrainId client, EventDelivery delivery) => client.IsClient()
         ? GrainFactory.GetGrain<IClientConsumer>(client).DeliverAsync(delivery)
