@@ -11,7 +11,8 @@ namespace Grid.Harness.Bench.BackingStores;
 /// <param name="Duration">The duration of a measurement.</param>
 /// <param name="WarmUp">The duration of each row's warm-up.</param>
 /// <param name="WriteDuration">The duration of a measurement that writes behind, which spans several write delays.</param>
-internal sealed record DatabaseBenchOptions(int Rounds, TimeSpan Duration, TimeSpan WarmUp, TimeSpan WriteDuration);
+/// <param name="HasOnlyStoredWrites">Whether to skip the gets and the keyspaces without a store.</param>
+internal sealed record DatabaseBenchOptions(int Rounds, TimeSpan Duration, TimeSpan WarmUp, TimeSpan WriteDuration, bool HasOnlyStoredWrites);
 
 /// <summary>The medians of a row's rounds. CPU times are per call, in microseconds.</summary>
 internal sealed record DatabaseRow(string Name, int Outstanding, double PerSecond, double P50Us, double SiloCpuUs, double DatabaseCpuUs)
@@ -47,11 +48,9 @@ internal sealed class DatabaseBench(DatabaseBenchOptions options, Action<string>
     public async Task<DatabaseReport> RunAsync(string folder, CancellationToken cancellation)
     {
         await using HarnessDatabase database = await HarnessDatabase.StartAsync(network: null, cancellation);
-        await using BenchCluster bare = await StartAsync(Path.Combine(folder, "bare"), [], cancellation);
+        await using BenchCluster? bare = options.HasOnlyStoredWrites ? null : await StartAsync(Path.Combine(folder, "bare"), [], cancellation);
         await using BenchCluster backed = await StartAsync(Path.Combine(folder, "backed"), database.SiloArguments, cancellation);
         IKeyspace<long, Item> behind = backed.Grid.GetKeyspace<long, Item>(HarnessDatabase.WriteBehind);
-        GridItems bareItems = new(bare.Grid.GetKeyspace<long, Item>(Plain), firstKey: 0);
-        GridItems plainItems = new(backed.Grid.GetKeyspace<long, Item>(Plain), firstKey: 0);
         GridItems behindItems = new(behind, firstKey: 0);
         GridItems throughItems = new(backed.Grid.GetKeyspace<long, Item>(HarnessDatabase.WriteThrough), firstKey: SkewedItems.Keys);
         DatabaseItems directItems = new(database, firstKey: 2 * SkewedItems.Keys);
@@ -60,19 +59,14 @@ internal sealed class DatabaseBench(DatabaseBenchOptions options, Action<string>
         foreach (string keyspace in (string[])[HarnessDatabase.WriteBehind, HarnessDatabase.WriteThrough])
             await backed.Grid.GetKeyspace<long, Item>(keyspace).GetAsync(-1, cancellationToken: cancellation);
         progress("loading");
-        foreach (ILoadStore items in (ILoadStore[])[bareItems, plainItems, behindItems, directItems])
-            await new LoadBench(items, new LoadBenchOptions { Keys = SkewedItems.Keys, Outstanding = 4 }).PreloadAsync(cancellation);
+        await LoadAsync([behindItems, directItems], cancellation);
         await behind.FlushAsync(cancellation);
 
-        Row bareGet = new("get, cluster without stores", bare, bareItems, Gets);
-        Row plainGet = new("get, keyspace without a store", backed, plainItems, Gets) { Baseline = bareGet };
-        Row hit = new("get, hit", backed, behindItems, Gets) { Baseline = plainGet };
-        Row bareSet = new("set, cluster without stores", bare, bareItems, Sets);
-        Row plainSet = new("set, keyspace without a store", backed, plainItems, Sets) { Baseline = bareSet };
-        Row behindSet = new("set, write-behind", backed, behindItems, Sets) { Baseline = plainSet, Flushed = behind };
+        Row[] plain = bare is null ? [] : await LoadPlainRowsAsync(bare, backed, behindItems, cancellation);
+        Row behindSet = new("set, write-behind", backed, behindItems, Sets) { Baseline = plain.LastOrDefault(), Flushed = behind };
         Row direct = new("update, PostgreSQL alone", backed, directItems, Sets) { Baseline = behindSet };
         Row throughSet = new("set, write-through", backed, throughItems, Sets) { Baseline = direct };
-        Row[] rows = [bareGet, plainGet, hit, bareSet, plainSet, behindSet, direct, throughSet];
+        Row[] rows = [.. plain, behindSet, direct, throughSet];
         progress("warming up");
         await TuneAsync(direct, database, cancellation);
         foreach (Row row in rows)
@@ -97,6 +91,26 @@ internal sealed class DatabaseBench(DatabaseBenchOptions options, Action<string>
         Directory.CreateDirectory(folder);
         (string, object)[] settings = [("Grid:Replicas", Silos - 1), ("Grid:MinInSync", 1), ("Grid:DataDirectory", Path.Combine(folder, "data"))];
         return BenchCluster.StartAsync(new ServedSilos(Silos, folder, settings) { Arguments = arguments }, cancellation);
+    }
+
+    private static async Task LoadAsync(ILoadStore[] stores, CancellationToken cancellation)
+    {
+        foreach (ILoadStore items in stores)
+            await new LoadBench(items, new LoadBenchOptions { Keys = SkewedItems.Keys, Outstanding = 4 }).PreloadAsync(cancellation);
+    }
+
+    /// <summary>Returns the rows that do not reach the database. The last one is the baseline of write-behind.</summary>
+    private static async Task<Row[]> LoadPlainRowsAsync(BenchCluster bare, BenchCluster backed, GridItems hits, CancellationToken cancellation)
+    {
+        GridItems bareItems = new(bare.Grid.GetKeyspace<long, Item>(Plain), firstKey: 0);
+        GridItems plainItems = new(backed.Grid.GetKeyspace<long, Item>(Plain), firstKey: 0);
+        await LoadAsync([bareItems, plainItems], cancellation);
+        Row bareGet = new("get, cluster without stores", bare, bareItems, Gets);
+        Row plainGet = new("get, keyspace without a store", backed, plainItems, Gets) { Baseline = bareGet };
+        Row hit = new("get, hit", backed, hits, Gets) { Baseline = plainGet };
+        Row bareSet = new("set, cluster without stores", bare, bareItems, Sets);
+        Row plainSet = new("set, keyspace without a store", backed, plainItems, Sets) { Baseline = bareSet };
+        return [bareGet, plainGet, hit, bareSet, plainSet];
     }
 
     /// <summary>Gets one key that is not in memory from many callers at once, and returns the number of queries that the database ran.</summary>

@@ -21,10 +21,11 @@ internal static class DatabaseBenchCommand
             DefaultValueFactory = _ => 0.75,
         };
         Option<double> warmUp = new("--warm-up") { Description = "The duration of each row's warm-up, in seconds.", DefaultValueFactory = _ => 5 };
+        Option<bool> writes = new("--writes") { Description = "Measure only the writes that reach the database." };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         Command command = new("database", "Measure read-through, write-behind and write-through with EF Core and PostgreSQL.")
         {
-            rounds, seconds, warmUp, json,
+            rounds, seconds, warmUp, writes, json,
         };
         rounds.Limit(1, 100);
         seconds.Limit(0.1, 3600);
@@ -33,7 +34,8 @@ internal static class DatabaseBenchCommand
         {
             TimeSpan duration = TimeSpan.FromSeconds(parsed.GetValue(seconds));
             DatabaseBenchOptions options = new(
-                parsed.GetValue(rounds), duration, TimeSpan.FromSeconds(parsed.GetValue(warmUp)), WriteFactor * duration);
+                parsed.GetValue(rounds), duration, TimeSpan.FromSeconds(parsed.GetValue(warmUp)), WriteFactor * duration,
+                parsed.GetValue(writes));
             DatabaseReport report = await PostgreSqlComparison.RunAsync(
                 folder => new DatabaseBench(options, Console.Error.WriteLine).RunAsync(folder, cancellation));
             if (parsed.GetValue(json))
