@@ -34,7 +34,7 @@ public sealed class BackingStoreOptions
 
     /// <summary>
     /// Gets or sets how many loads a silo runs at a time, and separately how many batches it stores at a time, from 1 to 1,024. The default
-    /// is 8.
+    /// is 8. An Entity Framework Core store also limits its batches to about 500 rows in flight for each CPU.
     /// </summary>
     public int MaxConcurrency { get; set; } = 8;
 

@@ -6,7 +6,7 @@ namespace Grid.Node.Stores;
 /// <summary>A keyspace's database, in terms of bytes. Its methods run application code, and can block, throw or never complete.</summary>
 internal interface IRowStore
 {
-    /// <summary>The rules of a tracking store, or null. Only such a store gets seals, and more than one batch in a call.</summary>
+    /// <summary>The rules of a tracking store, or null. Only such a store gets more than one batch in a call.</summary>
     IRowRules? Rules => null;
 
     /// <summary>Returns one row for each key, in order. A key can occur more than once.</summary>
@@ -27,7 +27,11 @@ internal readonly record struct LoadedRow(byte[]? Value, string? Error = null);
 /// <param name="MaxBatchSize">The number of keys in one call.</param>
 /// <param name="MaxConcurrency">The number of loads at a time, and separately that of batches.</param>
 /// <param name="Timeout">The duration of one call.</param>
-internal sealed record StoreLimits(int MaxBatchSize, int MaxConcurrency, TimeSpan Timeout);
+internal sealed record StoreLimits(int MaxBatchSize, int MaxConcurrency, TimeSpan Timeout)
+{
+    /// <summary>The number of changes in flight from which further batches wait, before their timeouts begin.</summary>
+    public long MaxChanges { get; init; } = long.MaxValue;
+}
 
 /// <summary>
 /// A finished call of a store, for metrics and logs. A load that succeeds has the outcome <see cref="SaveOutcome.Stored"/>.

@@ -24,6 +24,7 @@ internal sealed class SaveQueue(IRowStore store, StoreLimits limits, TimeProvide
     private readonly List<QueuedBatch> _open = [];
     private int _openChanges;
     private int _running;
+    private long _runningChanges;
     private long _answeredAt = long.MinValue;
 
     /// <inheritdoc cref="StoreCaller.Stop"/>
@@ -44,6 +45,8 @@ internal sealed class SaveQueue(IRowStore store, StoreLimits limits, TimeProvide
 
     private static void Deliver(QueuedBatch queued) =>
         queued.Host.Post(static (primary, ended, now) => primary.OnSaved(ended, now), queued.Batch);
+
+    private static int ChangesOf(QueuedBatch[] group) => group.Sum(static queued => queued.Batch.Changes.Count);
 
     private void AddToGroup(QueuedBatch queued)
     {
@@ -73,11 +76,14 @@ internal sealed class SaveQueue(IRowStore store, StoreLimits limits, TimeProvide
     {
         lock (_lock)
         {
-            if (_running == limits.MaxConcurrency)
+            if (_running == limits.MaxConcurrency || _runningChanges >= limits.MaxChanges)
                 return null;
             if (_running < MaxSmallCalls)
                 CloseGroup();
-            _running += _closed.TryDequeue(out QueuedBatch[]? group) ? 1 : 0;
+            if (!_closed.TryDequeue(out QueuedBatch[]? group))
+                return null;
+            _running++;
+            _runningChanges += ChangesOf(group);
             return group;
         }
     }
@@ -98,7 +104,7 @@ internal sealed class SaveQueue(IRowStore store, StoreLimits limits, TimeProvide
     private void End(QueuedBatch[] group, Exception? exception, long startedAt)
     {
         SaveResult result = group[0].Batch.Result;
-        int keys = group.Sum(static queued => queued.Batch.Changes.Count);
+        int keys = ChangesOf(group);
         report(new StoreCallReport(group[0].Batch.Keyspace, IsLoad: false, keys, result.Outcome, time.GetElapsedTime(startedAt))
         {
             Error = result.Error,
@@ -114,6 +120,7 @@ internal sealed class SaveQueue(IRowStore store, StoreLimits limits, TimeProvide
         lock (_lock)
         {
             _running--;
+            _runningChanges -= keys;
             _answeredAt = result.Outcome == SaveOutcome.TimedOut ? _answeredAt : time.GetTimestamp();
             unsent = _answeredAt < startedAt ? TakeAll() : [];
             foreach (QueuedBatch[] half in isSplit ? group.Chunk((group.Length + 1) / 2) : [])

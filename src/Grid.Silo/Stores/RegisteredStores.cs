@@ -17,6 +17,9 @@ namespace Grid.Silo.Stores;
 internal sealed class RegisteredStores(
     GridSettings settings, IServiceProvider services, Func<IGrid> grid, TimeProvider time, Action<StoreCallReport> report) : IDisposable
 {
+    /// <summary>Change tracking is limited by the CPU. More batches at a time would only delay each other until all of them time out.</summary>
+    private const int MaxTrackedChangesPerCpu = 500;
+
     private static readonly Backoff PreloadBackoff = Backoff.FromMilliseconds(1000, 60_000);
 
     private readonly StoreControl _control = new(grid);
@@ -38,8 +41,12 @@ internal sealed class RegisteredStores(
     public void Add(StoreRegistration registration)
     {
         BackingStoreOptions options = registration.Options;
-        StoreLimits limits = new(options.MaxBatchSize, options.MaxConcurrency, options.Timeout);
-        StoreConnection connection = new(registration.Keyspace, Connect(registration), limits, time, ThreadPoolWorkQueue.Instance, report)
+        IPreloadedStore store = Connect(registration);
+        StoreLimits limits = new(options.MaxBatchSize, options.MaxConcurrency, options.Timeout)
+        {
+            MaxChanges = store.Rules is null ? long.MaxValue : MaxTrackedChangesPerCpu * Math.Max(2, Environment.ProcessorCount),
+        };
+        StoreConnection connection = new(registration.Keyspace, store, limits, time, ThreadPoolWorkQueue.Instance, report)
         {
             Preload = (options.Preload, 0),
         };
