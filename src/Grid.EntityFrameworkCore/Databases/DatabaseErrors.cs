@@ -52,7 +52,8 @@ internal static class DatabaseErrors
         "40001" or "40P01" or "55P03" => SaveOutcome.Locked,
 
         // Invalid data, other constraints, check options, errors of triggers, generated columns and oversized index entries.
-        ['2', '2' or '3' or '7', ..] or ['4', '4' or '5', ..] or ['P', '0', ..] or "428C9" or "54000" => SaveOutcome.Rejected,
+        ['2', '2' or '3' or '7', ..] or ['4', '4' or '5', ..] or ['P', '0', ..] or "09000" or "40002" or "428C9" or "54000" =>
+            SaveOutcome.Rejected,
         _ => null,
     };
 
@@ -71,11 +72,14 @@ internal static class DatabaseErrors
         1022 or 1062 or 1169 or 1586 or 1761 or 1762 or 1859 or 1216 or 1217 or 1451 or 1452 => SaveOutcome.Blocked,
 
         // Lock timeouts and deadlocks.
-        1205 or 1213 => SaveOutcome.Locked,
+        1205 or 1213 or 3572 => SaveOutcome.Locked,
 
         // Nulls, missing defaults, and values that are out of range, too long or malformed.
         1048 or 1364 or 1118 or 1264 or 1265 or 1292 or 1365 or 1366 or 1406 or 1416 or 1690 or 3140 or 3157 or 3988 =>
             SaveOutcome.Rejected,
+
+        // Values without a partition, cascades that are too deep, and values that a character set or an index cannot hold.
+        1526 or 3008 or 3854 or 3903 => SaveOutcome.Rejected,
 
         // Check options, signals of triggers, generated columns, and the check constraints of MySQL and MariaDB.
         1369 or 1644 or 3105 or 3819 or 4025 => SaveOutcome.Rejected,
@@ -93,6 +97,9 @@ internal static class DatabaseErrors
         // Nulls, overflows, failed conversions, truncation, and oversized rows and index entries.
         515 or 681 or 220 or 232 or 241 or 242 or 245 or 8114 or 8115 or 8134 or 2628 or 8152 or 511 or 576 or 611 or 1946 =>
             SaveOutcome.Rejected,
+
+        // Further overflows, rules, computed columns, and invalid arguments in the expressions of triggers and columns.
+        244 or 248 or 517 or 535 or 542 or 513 or 271 or 536 or 537 => SaveOutcome.Rejected,
 
         // Identity inserts and their missing permission, check options, and the rollbacks and errors of triggers.
         544 or 545 or 1088 or 550 or 3609 or >= 50_000 => SaveOutcome.Rejected,
