@@ -40,12 +40,13 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
         _catalog = catalog;
         _control = control;
         _table = new EntityTable<TKey, TEntity>(sample, registration.Keyspace, registration.Options.Mode);
-        _codec = new EntityCodec<TKey, TEntity>(_table, serializer, fields);
+        _codec = new EntityCodec<TKey, TEntity>(_table, serializer);
         _dialect = new SqlDialect(sample);
-        ChangeMerger merger = new(SaveHooks.Exist(sample));
-        _rows = new RowWriter<TKey, TEntity>(_table, _codec, _dialect, merger, SaveHooks.AreSynchronous(sample));
+        WriterCheck<TKey, TEntity> writers = new(_table.Type, _codec, fields);
+        TimestampResets resets = new(_table.Type, SaveHooks.Exist(sample));
+        _rows = new RowWriter<TKey, TEntity>(_table, _codec, _dialect, writers, resets, SaveHooks.AreSynchronous(sample));
         _database = sample.Database.GetConnectionString() ?? "";
-        Rules = new EntityRules<TKey, TEntity>(_table, _codec, catalog.HasKeyspace);
+        Rules = new EntityRules<TKey, TEntity>(_table, _codec, writers, resets, catalog.HasKeyspace);
         EntityKeyspace keyspace = new(registration.Keyspace, _database, _table.Type, registration.Options.Mode, _codec.WriteKey);
         catalog.Add(keyspace, _dialect, registration.Options);
     }
@@ -152,7 +153,7 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
         // The rows that a committed delete has cascaded to can no longer be found.
         if (Rules.DeletesCascade && batch.Changes.Exists(static change => change.Value is null))
             affected.AddAll(_table.Type.Dependents());
-        if (result.Outcome != SaveOutcome.Stored)
+        if (result.Outcome == SaveOutcome.RolledBack)
             return result;
         LoadedRow[] rows = await LoadAsync(context, [.. batch.Changes.Select(static change => change.Key)], cancellation);
         return result with { Rows = Array.ConvertAll(rows, static row => row.Value) };

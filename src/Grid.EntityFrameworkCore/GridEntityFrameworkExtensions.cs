@@ -45,7 +45,7 @@ public static class GridEntityFrameworkExtensions
     /// <summary>Makes a client outside the silos read and write every mapped member of a keyspace's entities.</summary>
     /// <remarks>
     /// That includes private setters, fields and properties with <c>[JsonIgnore]</c>. The client uses only the context's model, and needs no
-    /// connection string. It has no effect on a type with an Orleans codec, or with a custom serializer.
+    /// connection string. It has no effect with a custom serializer, or on a type whose Orleans codec writes every column.
     /// </remarks>
     /// <typeparam name="TContext">The context, which must be a service.</typeparam>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>

@@ -51,9 +51,17 @@ public sealed record ClusterInfo(
     [Id(10)]
     internal long Conversions { get; init; }
 
-    /// <summary>The keyspaces whose writes wait for a database, or null if there are none.</summary>
+    /// <summary>The keyspaces whose writes can wait for a database, or null.</summary>
     [Id(11)]
     internal string[]? WriteThroughKeyspaces { get; init; }
+
+    /// <summary>The keyspaces that have backing stores, or null.</summary>
+    [Id(12)]
+    internal string[]? BackedKeyspaces { get; init; }
+
+    /// <summary>For each keyspace whose store tracks changes, the members that it stores despite <c>[JsonIgnore]</c>. It can be null.</summary>
+    [Id(13)]
+    internal Dictionary<string, string[]>? IgnoredColumns { get; init; }
 
     /// <summary>The maximum shard count that a client accepts.</summary>
     public const int ShardCountMax = 65_536;

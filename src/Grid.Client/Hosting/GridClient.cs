@@ -33,18 +33,13 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     private IKeyspaceSettingsStore Settings => keyspaces ?? throw new NotSupportedException("This client does not support keyspace settings.");
 
     public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) =>
-        new Keyspace(
-            new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache),
-            options?.Serializer ?? OrleansGridSerializer.ForKeyspace(serializer, name))
-        {
-            Indexes = keyspaces,
-            Audit = Audit,
-        };
+        CreateKeyspace(name, options, SerializerOf(name, options));
 
     public IKeyspace<TKey, TValue> GetKeyspace<TKey, TValue>(string name, KeyspaceOptions? options = null)
         where TKey : notnull
     {
-        var bytes = (Keyspace)GetKeyspace(name, options);
+        IGridSerializer own = SerializerOf(name, options);
+        Keyspace bytes = CreateKeyspace(name, options, typeof(TKey) == typeof(TValue) ? own : AdaptToEntities<TValue>(name, own));
         return new TypedKeyspace<TKey, TValue>(bytes.Calls, bytes, bytes.Serializer);
     }
 
@@ -77,6 +72,23 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
         NearCache?.Close();
         transport?.Dispose();
         Topics?.Dispose();
+    }
+
+    private Keyspace CreateKeyspace(string name, KeyspaceOptions? options, IGridSerializer own) =>
+        new(new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache), own) { Indexes = keyspaces, Audit = Audit };
+
+    private IGridSerializer SerializerOf(string name, KeyspaceOptions? options) =>
+        options?.Serializer ?? OrleansGridSerializer.ForKeyspace(serializer, name);
+
+    private IGridSerializer AdaptToEntities<TValue>(string name, IGridSerializer own)
+    {
+        Checks.KeyspaceName(name);
+        EntityKeyspaces? entities = dispatcher.Cluster.Entities;
+        if (entities?.Contains(name) is false || own is not OrleansGridSerializer standard)
+            return own;
+        return Form<TValue>.For(own) is JsonForm<TValue> { HasDefaultContract: true } form
+            ? standard.With(entities?.FormOf(name, form) ?? new EntityForm<TValue>(name, form, () => dispatcher.Cluster.Entities))
+            : own;
     }
 
     /// <summary>Loads a changed routing, so that the caller's next operations need not be rerouted.</summary>

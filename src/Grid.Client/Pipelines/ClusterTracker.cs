@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Client.Operations;
 using Grid.Client.Routes;
+using Grid.Client.Serialization;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
@@ -31,6 +32,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
 
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ShardSet? _shards;
+    private volatile EntityKeyspaces? _entities;
     private volatile ClusterInfo? _recreated;
     private volatile Exception? _lastFault;
     private int _isOpening;
@@ -39,6 +41,9 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
 
     /// <summary>The shards, or null until the cluster is known.</summary>
     public ShardSet? Shards => _shards;
+
+    /// <summary>Null until the cluster is known. It then stays the same, so that a value is written with the members that were read.</summary>
+    public EntityKeyspaces? Entities => _entities;
 
     /// <summary>Starts querying the cluster description, unless that has begun already.</summary>
     public void BeginOpening()
@@ -112,7 +117,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     /// <summary>Switches to the shards of a re-created cluster once the attempts to the old ones have completed.</summary>
     public void SwitchWhenSettled(long now)
     {
-        if (_recreated is null || !Array.TrueForAll(_shards!.Pipelines, pipeline => pipeline.IsSettled(now)))
+        if (_recreated is null || !_shards!.AllPipelines.All(pipeline => pipeline.IsSettled(now)))
             return;
         CompletionRun?[] failed;
         lock (dispatcher.Admission.Lock)
@@ -125,7 +130,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
             ShardSet next = CreateShards(info);
             foreach (QueuedCall held in _shards.CrossShard.TakeHeld())
                 held.Fail(ClusterErrors.Unordered(held.Operation, next.Count), dispatcher.Work);
-            failed = Array.ConvertAll(_shards.Pipelines, pipeline => pipeline.Retire(next.Pipelines));
+            failed = [.. _shards.AllPipelines.Select(pipeline => pipeline.Retire(next))];
             _shards = next;
             _recreated = null;
         }
@@ -185,7 +190,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         {
             if (await TryQueryAsync().ConfigureAwait(false) is not { } info || _shards is not { } shards || info.ShardCount == shards.Count)
                 return;
-            foreach (ShardPipeline pipeline in shards.Pipelines)
+            foreach (ShardPipeline pipeline in shards.AllPipelines)
                 pipeline.BeginRetiring();
             _recreated = info;
             SwitchWhenSettled(dispatcher.Clock.NowMs);
@@ -201,7 +206,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     {
         dispatcher.Rerouting.Reset(info);
         dispatcher.FormatLevel.Reset(info.FormatLevel);
-        return new ShardSet(dispatcher, new BatchAddress(0, info.ShardCount, NewClientId(), dispatcher.Routing.Version));
+        _entities ??= new EntityKeyspaces(info.IgnoredColumns);
+        return new ShardSet(dispatcher, info, NewClientId);
     }
 
     /// <summary>

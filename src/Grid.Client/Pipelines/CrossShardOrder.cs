@@ -16,13 +16,13 @@ namespace Grid.Client.Pipelines;
 /// <para>An operation on a shard without claims only reads one flag. The lock of the admission queue guards all other state.</para>
 /// </remarks>
 /// <param name="dispatcher">The client's dispatcher.</param>
-/// <param name="pipelines">The pipeline of each shard.</param>
-internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipeline[] pipelines) : IThreadPoolWorkItem
+/// <param name="shards">The pipelines. A call with keys in several sessions counts as being on several shards.</param>
+internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardSet shards) : IThreadPoolWorkItem
 {
-    private readonly KeyClaims _claims = new(pipelines.Length);
+    private readonly KeyClaims _claims = new(KeyspaceSessions.KindCount * shards.Count);
     private readonly LinkedList<HeldCall> _held = new();
 
-    /// <summary>By shard, the calls whose claims are granted and that wait for operations in its pipeline.</summary>
+    /// <summary>By slot, the calls whose claims are granted and that wait for operations in its pipeline.</summary>
     private readonly Dictionary<int, List<HeldCall>> _awaiting = [];
 
     /// <summary>Pipelines report these events under their own locks, so they are handled later.</summary>
@@ -34,17 +34,17 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
     /// <summary>The number of held operations.</summary>
     public int HeldCount => Volatile.Read(ref _heldCount);
 
-    /// <summary>Returns whether an operation on a shard may have to wait, so that it must not bypass <see cref="TryTake"/>.</summary>
-    public bool Involves(int shard) => _claims.IsClaimed(shard);
+    /// <summary>Returns whether an operation in a slot may have to wait, so that it must not bypass <see cref="TryTake"/>.</summary>
+    public bool Involves(int slot) => _claims.IsClaimed(slot);
 
     /// <summary>Takes over an admitted operation if it is on several shards or must wait for one that is.</summary>
-    /// <param name="shard">The shard of the operation's own key, or the one that the caller chose.</param>
+    /// <param name="slot">The pipeline of the operation's own key, or of the shard that the caller chose.</param>
     /// <param name="operation">The call.</param>
     /// <param name="index">The operation's index within the call.</param>
     /// <param name="data">The operation.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool TryTake(int shard, PendingOperation operation, int index, in Operation data) =>
-        (operation.Keys is not null || Involves(shard)) && TryOrder(shard, operation, index, data);
+    public bool TryTake(int slot, PendingOperation operation, int index, in Operation data) =>
+        (operation.Keys is not null || Involves(slot)) && TryOrder(slot, operation, index, data);
 
     /// <summary>Claims the key of a read for <see cref="ReadDetours"/>, or returns null if the read must use its pipeline.</summary>
     public KeyClaims.Claim? TryClaimRead(ShardFootprint read, bool isBusy)
@@ -55,7 +55,7 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
         {
             Advance();
             bool isNeeded = isBusy || _claims.Blocks([anyUse]);
-            return isNeeded && !_claims.Blocks([read]) && !pipelines[read.Shard].HasEarlier([anyUse], closesGate: true, out _)
+            return isNeeded && !_claims.Blocks([read]) && !shards.PipelineAt(read.Slot).HasEarlier([anyUse], closesGate: true, out _)
                 ? _claims.Add([read])
                 : null;
         }
@@ -71,9 +71,9 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
     }
 
     /// <summary>Reports that operations for which calls wait have ended. This takes no lock.</summary>
-    public void Wake(int shard)
+    public void Wake(int slot)
     {
-        _woken.Enqueue(shard);
+        _woken.Enqueue(slot);
         AdvanceLater();
     }
 
@@ -91,8 +91,8 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
                     Fail(held, PipelineErrors.WaitedForOrder(operation, held.Pipeline.Shard));
             }
 
-            foreach (int shard in _awaiting.Keys)
-                _woken.Enqueue(shard);
+            foreach (int slot in _awaiting.Keys)
+                _woken.Enqueue(slot);
             Advance();
         }
     }
@@ -120,13 +120,13 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
 
     private static bool IsUnwanted(PendingOperation operation) => operation.IsOver || operation.Recipient?.Interest >= Interest.Withdrawn;
 
-    private bool TryOrder(int shard, PendingOperation operation, int index, in Operation data)
+    private bool TryOrder(int slot, PendingOperation operation, int index, in Operation data)
     {
-        bool crossesShards = CallKey.CrossShards(operation.Keys, dispatcher.Routing, pipelines.Length);
-        if (!crossesShards && (!Involves(shard) || operation.Kind == OperationKind.Statistics))
+        bool crossesShards = shards.CrossesPipelines(operation.Keys);
+        if (!crossesShards && (!Involves(slot) || operation.Kind == OperationKind.Statistics))
             return false;
         ShardFootprint[]? keys = operation.Keys is null ? null : FootprintsOf(operation.Keys);
-        ReadOnlySpan<ShardFootprint> footprints = keys is not null ? keys : [new(shard, Footprint.Of(data, operation.Keyspace, number: 0))];
+        ReadOnlySpan<ShardFootprint> footprints = keys is not null ? keys : [new(slot, Footprint.Of(data, operation.Keyspace, number: 0))];
         KeyClaims.Claim claim;
         lock (dispatcher.Admission.Lock)
         {
@@ -134,11 +134,12 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
             if (!crossesShards && !_claims.Blocks(footprints))
                 return false;
             claim = _claims.Add(footprints);
-            if (!claim.IsGranted || FindBusyShard(operation, footprints, closesGates: true) is not null)
+            if (!claim.IsGranted || FindBusySlot(operation, footprints, closesGates: true) is not null)
             {
-                ShardPipeline? chosen = operation.IsShardBound ? pipelines[shard] : null;
+                ShardPipeline pipeline = shards.PipelineAt(slot);
+                ShardPipeline? chosen = operation.IsShardBound ? pipeline : null;
                 QueuedCall call = QueuedCall.Of(operation, data) with { FirstIndex = index, Shard = chosen };
-                Hold(new HeldCall(call, pipelines[shard], claim, crossesShards ? keys : null) { HasClosedGates = claim.IsGranted });
+                Hold(new HeldCall(call, pipeline, claim, crossesShards ? keys : null) { HasClosedGates = claim.IsGranted });
                 return true;
             }
         }
@@ -149,11 +150,10 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
 
     private ShardFootprint[] FootprintsOf(CallKey[] keys)
     {
-        KeyspaceRouting routing = dispatcher.Routing;
         var footprints = new ShardFootprint[keys.Length];
         for (int i = 0; i < keys.Length; i++)
-            footprints[i] = new(keys[i].ShardIn(routing, pipelines.Length), Footprint.Of(keys[i]));
-        Array.Sort(footprints, static (one, other) => one.Shard.CompareTo(other.Shard));
+            footprints[i] = new(shards.PipelineOf(keys[i]).Slot, Footprint.Of(keys[i]));
+        Array.Sort(footprints, static (one, other) => one.Slot.CompareTo(other.Slot));
         return footprints;
     }
 
@@ -183,9 +183,9 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
     {
         while (_released.TryDequeue(out KeyClaims.Claim? claim))
             _claims.Remove(claim);
-        while (_woken.TryDequeue(out int shard))
+        while (_woken.TryDequeue(out int slot))
         {
-            if (_awaiting.Remove(shard, out List<HeldCall>? calls))
+            if (_awaiting.Remove(slot, out List<HeldCall>? calls))
                 calls.ForEach(held => _claims.Granted.Enqueue(held.Claim));
         }
 
@@ -205,7 +205,7 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
             return;
         }
 
-        if (FindBusyShard(operation, held.CrossShardKeys, closesGates: !held.HasClosedGates) is { } busy)
+        if (FindBusySlot(operation, held.CrossShardKeys, closesGates: !held.HasClosedGates) is { } busy)
         {
             held.HasClosedGates = true;
             if (!_awaiting.TryAdd(busy, [held]))
@@ -228,20 +228,20 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
         held.Call.Request.Release();
     }
 
-    /// <summary>Returns a shard on which an earlier operation that conflicts with the keys can still take effect, or null.</summary>
-    private int? FindBusyShard(PendingOperation operation, ReadOnlySpan<ShardFootprint> keys, bool closesGates)
+    /// <summary>Returns a slot in which an earlier operation that conflicts with the keys can still take effect, or null.</summary>
+    private int? FindBusySlot(PendingOperation operation, ReadOnlySpan<ShardFootprint> keys, bool closesGates)
     {
         int? busy = null;
         for (int from = 0, to = 1; from < keys.Length; from = to++)
         {
-            int shard = keys[from].Shard;
-            while (to < keys.Length && keys[to].Shard == shard)
+            int slot = keys[from].Slot;
+            while (to < keys.Length && keys[to].Slot == slot)
                 to++;
-            if (!pipelines[shard].HasEarlier(keys[from..to], closesGates, out bool needsProbe))
+            if (!shards.PipelineAt(slot).HasEarlier(keys[from..to], closesGates, out bool needsProbe))
                 continue;
-            busy ??= shard;
+            busy ??= slot;
             if (needsProbe)
-                Probe(pipelines[shard], operation);
+                Probe(shards.PipelineAt(slot), operation);
         }
 
         return busy;
@@ -261,28 +261,39 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardPipel
 
     private void SendToHome(PendingOperation operation, in Operation data, KeyClaims.Claim claim, bool mayRunInline)
     {
-        (CallKey home, int shard) = ChooseHome(operation.Keys!);
+        CallKey home = ChooseHome(operation.Keys!);
+        ShardPipeline pipeline = shards.PipelineOf(home);
         Operation sent = data with { Key = home.Key, Scope = OperationScope.Independent };
         dispatcher.Capacity.Add(0, Batch.SizeOf(sent) - Batch.SizeOf(data));
-        operation.Span?.SetTag(GridAttributes.Shard, shard);
-        pipelines[shard].Enqueue(new CrossShardCall(operation, data.Scope, home.Keyspace, this, claim), 0, sent, mayRunInline);
+        operation.Span?.SetTag(GridAttributes.Shard, pipeline.Shard);
+        pipeline.Enqueue(new CrossShardCall(operation, data.Scope, home.Keyspace, this, claim), 0, sent, mayRunInline);
     }
 
     /// <summary>
     /// The home logs the decision together with its own changes, so a written key saves a participant. A primary in this process saves a hop.
     /// </summary>
-    private (CallKey Key, int Shard) ChooseHome(CallKey[] keys)
+    /// <remarks>A key that may be written through must be on the home, and its call must not wait in another session.</remarks>
+    private CallKey ChooseHome(CallKey[] keys)
     {
-        (int best, int bestShard, int bestRank) = (0, 0, -1);
-        for (int i = 0; i < keys.Length; i++)
+        CallKey best = keys[0];
+        if (best.IsWritten && shards.KindOf(best.Keyspace) == SessionKind.Storing)
+            return best;
+        int bestRank = -1;
+        foreach (CallKey key in keys)
         {
-            int shard = keys[i].ShardIn(dispatcher.Routing, pipelines.Length);
-            int rank = (keys[i].IsWritten ? 2 : 0) + (dispatcher.Router.FindLocal(shard) is null ? 0 : 1);
+            int rank = (key.IsWritten ? 2 : 0) + (dispatcher.Router.FindLocal(shards.PipelineOf(key).Shard) is null ? 0 : 1);
             if (rank > bestRank)
-                (best, bestShard, bestRank) = (i, shard, rank);
+                (best, bestRank) = (key, rank);
         }
 
-        return (keys[best], bestShard);
+        foreach (CallKey key in keys)
+        {
+            bool waitsLonger = key.IsWritten == best.IsWritten && shards.KindOf(key.Keyspace) > shards.KindOf(best.Keyspace);
+            if (waitsLonger && shards.PipelineOf(key).Shard == shards.PipelineOf(best).Shard)
+                best = key;
+        }
+
+        return best;
     }
 
     private void Fail(HeldCall held, GridException error)

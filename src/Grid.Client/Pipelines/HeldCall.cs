@@ -13,7 +13,7 @@ internal sealed class HeldCall(QueuedCall call, ShardPipeline pipeline, KeyClaim
 
     public KeyClaims.Claim Claim => claim;
 
-    /// <summary>The keys of a call on several shards, sorted by shard. Null for any other call.</summary>
+    /// <summary>The keys of a call on several shards, sorted by slot. Null for any other call.</summary>
     public ShardFootprint[]? CrossShardKeys => crossShardKeys;
 
     /// <summary>The position among all held calls, or null once the call has started or failed.</summary>

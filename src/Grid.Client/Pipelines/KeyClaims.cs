@@ -4,19 +4,19 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>A key, a keyspace or all keys on one shard, and whether a call writes there.</summary>
-internal readonly record struct ShardFootprint(int Shard, Footprint Footprint);
+/// <summary>A key, a keyspace or all keys in one <see cref="ShardPipeline.Slot"/>, and whether a call writes there.</summary>
+internal readonly record struct ShardFootprint(int Slot, Footprint Footprint);
 
 /// <summary>Grants claims on keys, keyspaces and shards in the order in which they were added.</summary>
 /// <remarks>
 /// This is a lock table with intention locks. A claim joins the lines of all its places at once, so claims never wait for each other in a
 /// cycle. Only <see cref="IsClaimed"/> is thread-safe.
 /// </remarks>
-/// <param name="shards">The number of shards.</param>
-internal sealed class KeyClaims(int shards)
+/// <param name="slots">The number of pipelines.</param>
+internal sealed class KeyClaims(int slots)
 {
     private readonly Dictionary<Place, Line> _lines = [];
-    private readonly bool[] _isClaimed = new bool[shards];
+    private readonly bool[] _isClaimed = new bool[slots];
 
     internal enum Mode : byte
     {
@@ -29,8 +29,8 @@ internal sealed class KeyClaims(int shards)
     /// <summary>The claims that had to wait and have since been granted, in that order. The caller dequeues them.</summary>
     public Queue<Claim> Granted { get; } = new();
 
-    /// <summary>Returns whether any claim involves a shard.</summary>
-    public bool IsClaimed(int shard) => Volatile.Read(ref _isClaimed[shard]);
+    /// <summary>Returns whether any claim involves a pipeline.</summary>
+    public bool IsClaimed(int slot) => Volatile.Read(ref _isClaimed[slot]);
 
     /// <summary>Returns whether a new claim would have to wait.</summary>
     public bool Blocks(ReadOnlySpan<ShardFootprint> footprints)
@@ -53,7 +53,7 @@ internal sealed class KeyClaims(int shards)
         Claim claim = new(footprints.Length);
         foreach (ShardFootprint used in footprints)
         {
-            Volatile.Write(ref _isClaimed[used.Shard], true);
+            Volatile.Write(ref _isClaimed[used.Slot], true);
             for (OperationScope scope = used.Footprint.Scope; scope <= OperationScope.Shard; scope++)
             {
                 (Place place, Mode mode) = (Place.Of(used, scope), ModeOf(used.Footprint, scope));
@@ -80,7 +80,7 @@ internal sealed class KeyClaims(int shards)
                 continue;
             _lines.Remove(line.Place);
             if (line.Place.Scope == OperationScope.Shard)
-                Volatile.Write(ref _isClaimed[line.Place.Shard], false);
+                Volatile.Write(ref _isClaimed[line.Place.Slot], false);
         }
 
         claim.Parts.Clear();
@@ -90,9 +90,9 @@ internal sealed class KeyClaims(int shards)
         ? footprint.IsWrite ? Mode.Writes : Mode.Reads
         : footprint.IsWrite ? Mode.WritesWithin : Mode.ReadsWithin;
 
-    internal readonly record struct Place(int Shard, OperationScope Scope, ulong Hash)
+    internal readonly record struct Place(int Slot, OperationScope Scope, ulong Hash)
     {
-        public static Place Of(in ShardFootprint used, OperationScope scope) => new(used.Shard, scope, used.Footprint.HashOf(scope));
+        public static Place Of(in ShardFootprint used, OperationScope scope) => new(used.Slot, scope, used.Footprint.HashOf(scope));
     }
 
     /// <summary>One call's position in the lines of its places.</summary>

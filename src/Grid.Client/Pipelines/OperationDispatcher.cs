@@ -129,7 +129,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     }
 
     public ShardPipeline PipelineOf(ShardPipeline[] pipelines, PendingOperation operation, ReadOnlySpan<byte> key) =>
-        pipelines[Routing.ShardOf(operation.Keyspace, key, pipelines.Length)];
+        pipelines[Routing.ShardOf(operation.Keyspace, key, pipelines.Length)].For(operation.Keyspace);
 
     /// <summary>
     /// Returns whether to send a new operation inline. If it is the only outstanding one, there is nothing to batch and a thread switch

@@ -1,33 +1,26 @@
-using Grid.Client.Contracts;
 using Grid.Client.Operations;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>Sends gets through a second session while their shard's pipeline waits for the database of a write-through keyspace.</summary>
+/// <summary>Sends the gets of a write-through keyspace through a second client, while their pipeline may wait for the database.</summary>
 /// <remarks>Thread-safe. Such a get claims its key in <see cref="CrossShardOrder"/>, so it keeps its order with all other operations.</remarks>
 internal sealed class ReadDetours(OperationDispatcher dispatcher)
 {
     private readonly Lazy<OperationDispatcher> _session = new(dispatcher.CreateSession);
-    private volatile string[]? _keyspaces;
 
-    /// <summary>Whether the cluster has a write-through keyspace. Other clusters pay only for this test.</summary>
-    public bool AreNeeded => _keyspaces is not null;
-
-    public void Update(ClusterInfo info) => _keyspaces = info.WriteThroughKeyspaces;
-
-    public bool WaitsForDatabase(PendingOperation operation) => operation.IsWrite && _keyspaces?.Contains(operation.Keyspace) is true;
-
-    /// <summary>Starts an admitted read, unless it must follow another operation on its key.</summary>
+    /// <summary>Starts an admitted operation if it is a get that need not follow another operation on its key.</summary>
     /// <param name="order">The claims.</param>
-    /// <param name="shard">The key's shard.</param>
+    /// <param name="slot">The key's pipeline.</param>
     /// <param name="operation">The call.</param>
     /// <param name="index">The read's index within the call.</param>
     /// <param name="data">The read.</param>
     /// <param name="isBusy">Whether the pipeline has operations. Otherwise the read only follows earlier detours of its key.</param>
-    public bool TryStart(CrossShardOrder order, int shard, PendingOperation operation, int index, in Operation data, bool isBusy)
+    public bool TryStart(CrossShardOrder order, int slot, PendingOperation operation, int index, in Operation data, bool isBusy)
     {
-        if (order.TryClaimRead(new ShardFootprint(shard, Footprint.Of(data, operation.Keyspace, number: 0)), isBusy) is not { } claim)
+        if (operation is not { Kind: OperationKind.Get or OperationKind.Peek, CanCompleteInline: true })
+            return false;
+        if (order.TryClaimRead(new ShardFootprint(slot, Footprint.Of(data, operation.Keyspace, number: 0)), isBusy) is not { } claim)
             return false;
 
         // The second session has its own limits.

@@ -5,7 +5,7 @@ using Grid.Formats.Operations;
 namespace Grid.Client.Pipelines;
 
 /// <summary>Decides what a reply or a transport fault means for a pending batch. Runs under the pipeline's lock.</summary>
-internal sealed class ReplyHandler(PipelineState state, WriteParking parking, UnresolvedCommands unresolved)
+internal sealed class ReplyHandler(PipelineState state, WriteParking parking, UnresolvedCommands unresolved, bool expectsStores)
 {
     /// <summary>The reply size from which the shard may have skipped operations.</summary>
     private const int LongReplyBytes = 32 * 1024 * 1024;
@@ -78,6 +78,10 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
         if (state.Retry.Pauses > 1)
             state.Dispatcher.Cluster.ScheduleCheck(isSure: true);
         state.Retry.OnAnswered(state.Window.PendingCount > 0);
+
+        // Only a backing store defers operations. The switch to its session waits for them, so it begins after they have ended.
+        if (!expectsStores && !state.HasBatches && parking.TryEndDeferrals())
+            state.Dispatcher.Rerouting.ScheduleStoreCheck();
         parking.RetryDeferredIfDue();
     }
 

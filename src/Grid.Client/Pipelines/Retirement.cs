@@ -1,5 +1,3 @@
-using Grid.Client.Operations;
-using Grid.Client.Routing;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
@@ -15,7 +13,7 @@ namespace Grid.Client.Pipelines;
 internal static class Retirement
 {
     /// <summary>Moves each pending operation to its key's pipeline in <paramref name="next"/>.</summary>
-    public static void MoveAll(PipelineState state, WriteParking parking, ShardPipeline[] next)
+    public static void MoveAll(PipelineState state, WriteParking parking, ShardSet next)
     {
         KeyOrderTracker answered = state.Window.AnsweredOperations();
         foreach (Batch batch in state.Window.Pending)
@@ -34,7 +32,7 @@ internal static class Retirement
         }
     }
 
-    private static void Move(PipelineState state, Batch batch, ShardPipeline[] next, bool unknown, KeyOrderTracker? answered)
+    private static void Move(PipelineState state, Batch batch, ShardSet next, bool unknown, KeyOrderTracker? answered)
     {
         OperationReader reader = new(batch.Request.Span, batch.Count);
         for (int i = 0; reader.TryRead(out Operation data); i++)
@@ -49,20 +47,20 @@ internal static class Retirement
 
             if (!ClusterErrors.HasKey(operation.Kind))
             {
-                state.Fail(operation, index, ClusterErrors.OtherShards(operation, state.Shard, next.Length));
+                state.Fail(operation, index, ClusterErrors.OtherShards(operation, state.Shard, next.Count));
                 continue;
             }
 
-            if (operation is CrossShardCall || CallKey.CrossShards(operation.Keys, state.Dispatcher.Routing, next.Length))
+            if (operation is CrossShardCall || next.CrossesPipelines(operation.Keys))
             {
-                state.Fail(operation, index, ClusterErrors.Unordered(operation, next.Length));
+                state.Fail(operation, index, ClusterErrors.Unordered(operation, next.Count));
                 continue;
             }
 
             data.Number = 0;
             data.Flags &= ~OperationFlags.OnlyLookUp;
             state.Dispatcher.Capacity.Add(1, Batch.SizeOf(data));
-            next[state.Dispatcher.Routing.ShardOf(operation.Keyspace, data.Key, next.Length)].Enqueue(operation, index, data);
+            state.Dispatcher.PipelineOf(next.Pipelines, operation, data.Key).Enqueue(operation, index, data);
         }
     }
 

@@ -20,12 +20,15 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
     /// <summary>After this long without a new version, rejected operations are resent, because their shard may have been behind.</summary>
     private const int ResendMisroutedMs = 1000;
 
+    private const int MinStoreCheckIntervalMs = 5000;
+
     private static readonly Backoff Polling = Backoff.FromMilliseconds(5, 200);
 
     private readonly List<(QueuedCall Call, OperationScope Scope, long Number, bool IsClaimed)> _misrouted = [];
     private volatile KeyspaceRouting _current = KeyspaceRouting.Initial;
     private volatile RoutingSwitch? _switch;
     private bool _isRefreshing;
+    private long _nextStoreCheckMs = long.MinValue;
 
     /// <summary>The routing that new operations use.</summary>
     public KeyspaceRouting Current => _current;
@@ -41,11 +44,7 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
     };
 
     /// <summary>Adopts the routing of a cluster for which no pipelines exist yet.</summary>
-    public void Reset(ClusterInfo info)
-    {
-        _current = info.ToRouting();
-        dispatcher.Detours.Update(info);
-    }
+    public void Reset(ClusterInfo info) => _current = info.ToRouting();
 
     /// <summary>Loads the cluster's routing and waits until it is in use. After a failure, the client learns it from the shards.</summary>
     public Task RefreshAsync(CancellationToken token) =>
@@ -62,6 +61,15 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
         }
 
         dispatcher.Work.Queue(new BackgroundWork(KeepRefreshingAsync));
+    }
+
+    /// <summary>Checks in the background, at a limited rate, whether a keyspace has got a backing store. This takes no lock.</summary>
+    public void ScheduleStoreCheck()
+    {
+        long now = dispatcher.Clock.NowMs;
+        long due = Volatile.Read(ref _nextStoreCheckMs);
+        if (now >= due && Interlocked.CompareExchange(ref _nextStoreCheckMs, now + MinStoreCheckIntervalMs, due) == due)
+            dispatcher.Work.Queue(new BackgroundWork(() => TrySwitchAsync(resends: false)));
     }
 
     /// <summary>Keeps a rejected operation until the next switch. Call this before its capacity is released.</summary>
@@ -87,16 +95,19 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
     {
         if (_switch is not { } pending)
             return true;
-        CrossShardOrder crossShard = dispatcher.Cluster.Shards!.CrossShard;
+        ShardSet shards = dispatcher.Cluster.Shards!;
+        CrossShardOrder crossShard = shards.CrossShard;
         if (dispatcher.Capacity.Used.Operations != crossShard.HeldCount)
             return false;
         CollectClaimed(crossShard);
         FailTornClears(pending.Routing, pipelines.Length);
-        if (pending.ShardCount == pipelines.Length)
+        if (pending.Cluster.ShardCount == pipelines.Length)
         {
             _current = pending.Routing;
-            foreach (ShardPipeline pipeline in pipelines)
+            foreach (ShardPipeline pipeline in shards.AllPipelines)
                 pipeline.UseRouting(pending.Routing.Version);
+            if (shards.CanAddStores(pending.Cluster))
+                shards.AddStores(pending.Cluster);
         }
 
         admission.PutFirst(OrderMisrouted(pipelines));
@@ -148,15 +159,15 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
             return false;
         }
 
-        dispatcher.Detours.Update(info);
         KeyspaceRouting routing = info.ToRouting();
         TaskCompletionSource done;
         lock (admission.Lock)
         {
-            if (dispatcher.IsClosed || (routing.Version == _current.Version && !resends))
+            bool isNeeded = resends || routing.Version != _current.Version || dispatcher.Cluster.Shards!.CanAddStores(info);
+            if (dispatcher.IsClosed || !isNeeded)
                 return false;
             done = _switch?.Done ?? new(TaskCreationOptions.RunContinuationsAsynchronously);
-            _switch = new RoutingSwitch(routing, info.ShardCount, done);
+            _switch = new RoutingSwitch(routing, info, done);
             admission.Activate();
         }
 
@@ -242,5 +253,5 @@ internal sealed class RoutingTracker(OperationDispatcher dispatcher, AdmissionQu
         return true;
     });
 
-    private sealed record RoutingSwitch(KeyspaceRouting Routing, int ShardCount, TaskCompletionSource Done);
+    private sealed record RoutingSwitch(KeyspaceRouting Routing, ClusterInfo Cluster, TaskCompletionSource Done);
 }

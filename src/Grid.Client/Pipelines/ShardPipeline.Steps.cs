@@ -33,7 +33,7 @@ internal sealed partial class ShardPipeline
     {
         _state.TakeFailed()?.StartElsewhere();
         if (_earlier.TryEndWait(_gate.AwaitsReads))
-            _crossShard.Wake(Shard);
+            _crossShard.Wake(Slot);
         return !_isPumping && (_isPumping = MaySend && _sender.HasWork);
     }
 

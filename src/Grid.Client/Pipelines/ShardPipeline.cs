@@ -42,20 +42,24 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
     private readonly WriteParking _parking;
     private readonly BatchTimeouts _timeouts;
     private readonly EarlierOperations _earlier;
+    private readonly ShardSet _shards;
     private readonly CrossShardOrder _crossShard;
     private PipelineGate _gate;
     private Phase _phase;
     private bool _isPumping;
 
-    public ShardPipeline(OperationDispatcher dispatcher, BatchAddress address, ReadGates gates, CrossShardOrder crossShard)
+    public ShardPipeline(OperationDispatcher dispatcher, BatchAddress address, ReadGates gates, ShardSet shards, int slot)
     {
-        (_dispatcher, _crossShard) = (dispatcher, crossShard);
+        _dispatcher = dispatcher;
+        _shards = shards;
+        _crossShard = shards.CrossShard;
+        Slot = slot;
         _gate = new PipelineGate(gates, address.Shard);
         _state = new PipelineState(dispatcher, address);
         _unresolved = new UnresolvedCommands(this, _state);
         _sender = new BatchSender(this, _state, _unresolved);
         _parking = new WriteParking(_state, _unresolved, RetryDeferred);
-        _replies = new ReplyHandler(_state, _parking, _unresolved);
+        _replies = new ReplyHandler(_state, _parking, _unresolved, expectsStores: slot >= shards.Count);
         _timeouts = new BatchTimeouts(_state, _unresolved);
         _earlier = new EarlierOperations(_state, _parking);
     }
@@ -73,6 +77,19 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
 
     public int Shard => _state.Shard;
 
+    /// <summary>The pipeline's number among those of all sessions.</summary>
+    public int Slot { get; }
+
+    /// <inheritdoc cref="SendWindow.HasAbandonedWrite"/>
+    public bool HasAbandonedWrite
+    {
+        get
+        {
+            lock (_lock)
+                return _state.Window.HasAbandonedWrite;
+        }
+    }
+
     /// <summary>Whether a write that was enqueued so far can still take effect. A read that bypasses the pipeline could overtake it.</summary>
     public bool HasUnsettledWrites
     {
@@ -80,7 +97,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         {
             lock (_lock)
             {
-                bool hasWrites = _phase != Phase.Active || _crossShard.Involves(Shard) || !_parking.IsEmpty || _state.Window.HasUnsettledWrites;
+                bool hasWrites = _phase != Phase.Active || _crossShard.Involves(Slot) || !_parking.IsEmpty || _state.Window.HasUnsettledWrites;
                 for (Batch? queued = _state.Queue.Head; queued is not null && !hasWrites; queued = queued.Next)
                     hasWrites = queued.HasWrites;
                 return hasWrites;
@@ -90,11 +107,15 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
 
     private bool MaySend => _phase == Phase.Active && !_gate.AwaitsReads;
 
-    /// <summary>Appends an admitted operation, unless <see cref="CrossShardOrder"/> takes it.</summary>
+    /// <summary>Returns the pipeline that carries a keyspace's operations to this shard.</summary>
+    public ShardPipeline For(string keyspace) => _shards.SessionOf(keyspace).Pipelines[Shard];
+
+    /// <summary>Appends an admitted operation to the pipeline for its keyspace, unless <see cref="CrossShardOrder"/> takes it.</summary>
     public void Start(PendingOperation operation, int index, in Operation data)
     {
-        if (!_crossShard.TryTake(Shard, operation, index, data))
-            Enqueue(operation, index, data);
+        ShardPipeline own = For(operation.Keyspace);
+        if (!_crossShard.TryTake(own.Slot, operation, index, data))
+            own.Enqueue(operation, index, data);
     }
 
     /// <summary>Appends an operation to the pipeline. A caller that holds a lock must not let it run inline.</summary>
@@ -318,7 +339,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
     }
 
     /// <summary>Moves the pending operations to the new pipelines. Returns the calls that failed, which the caller must complete.</summary>
-    public CompletionRun? Retire(ShardPipeline[] next)
+    public CompletionRun? Retire(ShardSet next)
     {
         lock (_lock)
         {

@@ -1,61 +1,87 @@
 using System.Runtime.CompilerServices;
+using Grid.Client.Contracts;
 using Grid.Client.Operations;
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>The pipelines and direct reads for the shards of one cluster. Passes admitted operations to them. Thread-safe.</summary>
+/// <summary>The sessions with the shards of one cluster. Passes admitted operations to them. Thread-safe.</summary>
 internal sealed class ShardSet
 {
     /// <summary>The number of consecutive writes that are grouped by shard.</summary>
     private const int GroupedWrites = 256;
 
     private readonly OperationDispatcher _dispatcher;
-    private readonly DirectReads _reads;
+    private readonly Func<ulong> _newClientId;
 
-    /// <summary>Whether each shard has had a write-through since it was last seen idle.</summary>
-    private readonly bool[] _hasWriteThrough;
+    /// <summary>The session of each kind, or null if no keyspace needs it.</summary>
+    private readonly ShardSession?[] _sessions = new ShardSession?[KeyspaceSessions.KindCount];
+    private volatile KeyspaceSessions _keyspaces = KeyspaceSessions.None;
 
-    /// <param name="dispatcher">The client's dispatcher.</param>
-    /// <param name="address">The address of every batch, except for its shard.</param>
-    public ShardSet(OperationDispatcher dispatcher, BatchAddress address)
+    public ShardSet(OperationDispatcher dispatcher, ClusterInfo info, Func<ulong> newClientId)
     {
         _dispatcher = dispatcher;
-        _hasWriteThrough = new bool[address.ShardCount];
-        Gates = new ReadGates(address.ShardCount);
-        Pipelines = new ShardPipeline[address.ShardCount];
-        CrossShard = new CrossShardOrder(dispatcher, Pipelines);
-        for (int shard = 0; shard < Pipelines.Length; shard++)
-            Pipelines[shard] = new ShardPipeline(dispatcher, address with { Shard = shard }, Gates, CrossShard);
-        _reads = new DirectReads(dispatcher, Pipelines, Gates);
+        _newClientId = newClientId;
+        Count = info.ShardCount;
+        CrossShard = new CrossShardOrder(dispatcher, this);
+        AddStores(info);
+        Pipelines = _sessions[(int)SessionKind.Memory]!.Pipelines;
     }
 
+    /// <summary>A pipeline for each shard, which also represents the shard. See <see cref="ShardPipeline.For"/>.</summary>
     public ShardPipeline[] Pipelines { get; }
 
-    public ReadGates Gates { get; }
+    /// <summary>The pipelines of all sessions.</summary>
+    public IEnumerable<ShardPipeline> AllPipelines => _sessions.SelectMany(static session => session?.Pipelines ?? []);
 
     public CrossShardOrder CrossShard { get; }
 
-    public int Count => Pipelines.Length;
+    public int Count { get; }
 
-    /// <summary>Returns whether no admitted operation involves a shard, so that a read of its primary overtakes none.</summary>
-    public bool IsIdle(int shard) => !CrossShard.Involves(shard) && Gates.IsIdle(shard);
+    public SessionKind KindOf(string keyspace) => _keyspaces.KindOf(keyspace);
+
+    public ShardSession SessionOf(string keyspace) => _sessions[(int)KindOf(keyspace)]!;
+
+    /// <summary>Returns the pipeline that has a <see cref="ShardPipeline.Slot"/>.</summary>
+    public ShardPipeline PipelineAt(int slot) => _sessions[slot / Count]!.Pipelines[slot % Count];
+
+    public ShardPipeline PipelineOf(CallKey key) => SessionOf(key.Keyspace).Pipelines[key.ShardIn(_dispatcher.Routing, Count)];
+
+    /// <summary>Returns whether the keys of a call are on several shards or in several sessions.</summary>
+    public bool CrossesPipelines(ReadOnlySpan<CallKey> keys)
+    {
+        for (int i = 1; i < keys.Length; i++)
+        {
+            if (KindOf(keys[i].Keyspace) != KindOf(keys[0].Keyspace))
+                return true;
+        }
+
+        return CallKey.CrossShards(keys, _dispatcher.Routing, Count);
+    }
+
+    /// <summary>Returns whether <see cref="AddStores"/> would move a keyspace. An abandoned write could then lose its order.</summary>
+    public bool CanAddStores(ClusterInfo info) =>
+        _keyspaces.With(info) != _keyspaces && !AllPipelines.Any(static pipeline => pipeline.HasAbandonedWrite);
+
+    /// <summary>Moves the keyspaces that have got backing stores to their sessions. No operation may be outstanding.</summary>
+    public void AddStores(ClusterInfo info)
+    {
+        KeyspaceSessions keyspaces = _keyspaces.With(info);
+        foreach (SessionKind kind in keyspaces.UsedKinds)
+            _sessions[(int)kind] ??= new(_dispatcher, this, kind, new BatchAddress(0, Count, _newClientId(), _dispatcher.Routing.Version));
+        _keyspaces = keyspaces;
+    }
 
     /// <summary>Starts an operation on the shard of its key.</summary>
-    public void Start(PendingOperation operation, int index, in Operation data)
-    {
-        int shard = _dispatcher.Routing.ShardOf(operation.Keyspace, data.Key, Count);
-        if (_dispatcher.Detours.AreNeeded && TryDetour(shard, operation, index, data))
-            return;
-        if (!CrossShard.TryTake(shard, operation, index, data) && !_reads.TryStart(shard, operation, index, data))
-            Pipelines[shard].Enqueue(operation, index, data);
-    }
+    public void Start(PendingOperation operation, int index, in Operation data) =>
+        SessionOf(operation.Keyspace).Start(_dispatcher.Routing.ShardOf(operation.Keyspace, data.Key, Count), operation, index, data);
 
     /// <summary>Starts the operations of a multi-key call. Operations on the same key keep their order.</summary>
     public void Start(PendingOperation operation, in KeyOperations keys)
     {
-        if (operation.IsWrite && keys.LargestBytes < _dispatcher.Settings.LargeOperationBytes && !_dispatcher.Detours.WaitsForDatabase(operation))
+        bool isSmallWrite = operation.IsWrite && keys.LargestBytes < _dispatcher.Settings.LargeOperationBytes;
+        if (isSmallWrite && KindOf(operation.Keyspace) != SessionKind.Storing)
         {
             for (int first = 0; first < keys.Count; first += GroupedWrites)
                 EnqueueGrouped(operation, keys, first, Math.Min(GroupedWrites, keys.Count - first));
@@ -86,45 +112,30 @@ internal sealed class ShardSet
     {
         int shard = routing.ShardOf(operation.Keyspace, key, Count);
         isLast = false;
-        return _dispatcher.Router.FindLocal(shard) is { } local && IsIdle(shard)
+        return _dispatcher.Router.FindLocal(shard) is { } local && SessionOf(operation.Keyspace).IsIdle(shard)
             && LeasedReads.TryRead(local, shard, routing.Version, operation, index, key, out isLast);
     }
 
     public void Tick(long now)
     {
-        _reads.Tick(now);
         CrossShard.Tick(now);
-        for (int shard = 0; shard < Count; shard++)
-        {
-            // A pipeline whose gate is open has no operations.
-            if (Gates.IsClosed(shard))
-                Pipelines[shard].Tick(now);
-        }
+        foreach (ShardSession? session in _sessions)
+            session?.Tick(now);
     }
 
     /// <summary>Fails all pending operations at client shutdown.</summary>
     public void Close()
     {
         CrossShard.Tick(long.MaxValue);
-        _reads.Tick(long.MaxValue);
-        foreach (ShardPipeline pipeline in Pipelines)
-            pipeline.Close();
-    }
-
-    private bool TryDetour(int shard, PendingOperation operation, int index, in Operation data)
-    {
-        if (_dispatcher.Detours.WaitsForDatabase(operation))
-            _hasWriteThrough[shard] = true;
-        else if (_hasWriteThrough[shard] && IsIdle(shard))
-            _hasWriteThrough[shard] = false;
-        return _hasWriteThrough[shard] && operation is { Kind: OperationKind.Get or OperationKind.Peek, CanCompleteInline: true }
-            && _dispatcher.Detours.TryStart(CrossShard, shard, operation, index, data, Gates.IsClosed(shard));
+        foreach (ShardSession? session in _sessions)
+            session?.Close();
     }
 
     /// <summary>Passes each pipeline all its operations at once, because taking its lock costs as much as appending an operation.</summary>
     private void EnqueueGrouped(PendingOperation operation, in KeyOperations keys, int first, int count)
     {
         KeyspaceRouting routing = _dispatcher.Routing;
+        ShardPipeline[] pipelines = SessionOf(operation.Keyspace).Pipelines;
 
         // A stable counting sort by the low bits of the shard.
         Group shards = default, order = default;
@@ -145,14 +156,14 @@ internal sealed class ShardSet
             int shard = shards[order[from] - first];
             while (to < count && shards[order[to] - first] == shard)
                 to++;
-            if (!CrossShard.Involves(shard))
+            if (!CrossShard.Involves(pipelines[shard].Slot))
             {
-                Pipelines[shard].Enqueue(operation, keys, order[from..to]);
+                pipelines[shard].Enqueue(operation, keys, order[from..to]);
                 continue;
             }
 
             foreach (int index in order[from..to])
-                Pipelines[shard].Start(operation, index, keys.Template with { Key = keys.KeyAt(index), Value = keys.ValueAt(index) });
+                pipelines[shard].Start(operation, index, keys.Template with { Key = keys.KeyAt(index), Value = keys.ValueAt(index) });
         }
     }
 

@@ -47,6 +47,15 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     /// <inheritdoc cref="ParkedOperations.Blocks"/>
     public bool Blocks(in Footprint operation) => !IsEmpty && _parked.Blocks(operation);
 
+    /// <summary>Returns true, once, if operations were deferred and none is parked any longer.</summary>
+    public bool TryEndDeferrals()
+    {
+        if (_deferral is null || !IsEmpty)
+            return false;
+        _deferral = null;
+        return true;
+    }
+
     /// <summary>Shortens the next delay again, because a write that needs replicas was accepted.</summary>
     public void ResetBackoff() => _retries = 0;
 

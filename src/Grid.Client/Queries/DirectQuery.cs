@@ -38,7 +38,8 @@ internal sealed class DirectQuery
         {
             ILocalShards? local = dispatcher.Router.FindLocal(shard);
             RequestConnection? connection = local is null ? dispatcher.Router.FindConnection(shard) : null;
-            bool isDirect = mayStart && (local is not null || connection is { AcceptsQueries: true }) && !pipelines[shard].HasUnsettledWrites;
+            bool isDirect = mayStart && (local is not null || connection is { AcceptsQueries: true })
+                && !pipelines[shard].For(_calls.Name).HasUnsettledWrites;
             (isDirect ? ShardsOf(connection) : Excluded).Add(shard);
             _local ??= local;
         }

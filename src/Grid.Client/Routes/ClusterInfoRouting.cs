@@ -10,9 +10,13 @@ internal static class ClusterInfoRouting
     /// <summary>Adds the part of a routing that clients need.</summary>
     public static ClusterInfo With(this ClusterInfo info, KeyspaceRouting routing)
     {
-        string[]? through =
-            routing.Backed?.Where(static pair => pair.Value.Mode == StoreMode.WriteThrough).Select(static pair => pair.Key).ToArray();
-        info = info with { WriteThroughKeyspaces = through is [] ? null : through };
+        info = routing.Backed is not { } backed ? info : info with
+        {
+            BackedKeyspaces = [.. backed.Keys],
+            WriteThroughKeyspaces = [.. backed.Where(static pair => pair.Value.MayWriteThrough).Select(static pair => pair.Key)],
+            IgnoredColumns = backed.Where(static pair => pair.Value.Rules is not null)
+                .ToDictionary(static pair => pair.Key, static pair => pair.Value.Rules!.IgnoredColumns),
+        };
         return routing.Version == KeyspaceRouting.InitialVersion ? info : info with
         {
             RoutingVersion = routing.BaseVersion,

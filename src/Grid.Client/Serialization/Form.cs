@@ -17,6 +17,21 @@ internal abstract class Form<T>
     /// <summary>Writes the same bytes as <see cref="Write"/> if that is cheap and they fit. Returns their number, or 0.</summary>
     public virtual int TryFormat(T value, Span<byte> destination) => 0;
 
+    /// <summary>Returns the bytes of <paramref name="value"/> in a new array.</summary>
+    public byte[] Encode(T value)
+    {
+        ScratchWriter scratch = ScratchWriter.Take();
+        try
+        {
+            Write(value, scratch);
+            return scratch.Memory.ToArray();
+        }
+        finally
+        {
+            scratch.Return();
+        }
+    }
+
     /// <summary>Decodes a value from all of <paramref name="source"/>.</summary>
     /// <exception cref="FormatException">The bytes are not in this encoding.</exception>
     public abstract T Read(ReadOnlySpan<byte> source);

@@ -28,6 +28,14 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
     /// <summary>Whether values begin with <see cref="JsonSettings.EntityPrefix"/>.</summary>
     public bool NeedsContract { get; init; }
 
+    /// <summary>Whether objects end with <see cref="JsonSettings.ExplicitSuffix"/>.</summary>
+    public bool IsExplicit { get; init; }
+
+    /// <summary>Reads the values that are in the Orleans format, or is null.</summary>
+    public Form<T>? Binary { get; init; }
+
+    public bool HasDefaultContract { get; } = contract is null;
+
     public JsonSerializerOptions Options => _type?.Options ?? JsonSettings.Options;
 
     public override void Write(T value, IBufferWriter<byte> destination)
@@ -52,6 +60,8 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
         {
             JsonSerializer.Serialize(writer, value, type);
             writer.Flush();
+            if (IsExplicit && value is not null && type.Kind == JsonTypeInfoKind.Object)
+                destination.Write(JsonSettings.ExplicitSuffix[1..]);
         }
         finally
         {
@@ -63,6 +73,8 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
 
     public override T Read(ReadOnlySpan<byte> source)
     {
+        if (Binary is not null && OrleansGridSerializer.IsOrleans(source))
+            return Binary.Read(source);
         if (source.StartsWith(ByteOrderMark))
             source = source[ByteOrderMark.Length..];
         try
@@ -105,6 +117,9 @@ internal static class JsonSettings
 
     /// <summary>Begins an object that the default contract of its type cannot restore. Other JSON readers see only white space.</summary>
     public static ReadOnlySpan<byte> EntityPrefix => "\t{"u8;
+
+    /// <summary>Ends an entity that has every member of its writer's class. The primary removes the white space.</summary>
+    public static ReadOnlySpan<byte> ExplicitSuffix => "}\t"u8;
 
     /// <summary>The placeholder destination of an idle writer. Nothing is written to it.</summary>
     public static IBufferWriter<byte> Nowhere { get; } = new ArrayBufferWriter<byte>();

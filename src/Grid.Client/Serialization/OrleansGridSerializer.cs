@@ -18,6 +18,9 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : IGrid
 {
     private readonly ConcurrentDictionary<Type, object> _forms = new();
 
+    /// <summary>The serializer that has the encodings which this one does not replace, or null.</summary>
+    private OrleansGridSerializer? _base;
+
     /// <summary>The contracts of the keyspaces that have one.</summary>
     public KeyspaceContract[] Contracts { get; init; } = [];
 
@@ -39,11 +42,12 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : IGrid
     public static bool IsOrleans(ReadOnlySpan<byte> source) => !source.IsEmpty && (source[0] & 0b111) == 0;
 
     /// <summary>Returns the cached encoding for a type.</summary>
-    public Form<T> FormOf<T>() => (Form<T>)_forms.GetOrAdd(typeof(T), static (_, all) => MakeForm<T>(all()), serializer);
+    public Form<T> FormOf<T>() => _base is not null && !_forms.ContainsKey(typeof(T))
+        ? _base.FormOf<T>()
+        : (Form<T>)_forms.GetOrAdd(typeof(T), static (_, all) => MakeForm<T>(all()), serializer);
 
-    /// <summary>Returns a serializer that has other encodings for two types.</summary>
-    public OrleansGridSerializer With<TKey, TValue>(Form<TKey> keys, Form<TValue> values) =>
-        new(serializer) { _forms = { [typeof(TKey)] = keys, [typeof(TValue)] = values } };
+    /// <summary>Returns a serializer that has another encoding for one type.</summary>
+    public OrleansGridSerializer With<T>(Form<T> form) => new(serializer) { _base = this, _forms = { [typeof(T)] = form } };
 
     public void Serialize<T>(T value, IBufferWriter<byte> destination) => FormOf<T>().Write(value, destination);
 

@@ -8,7 +8,7 @@ namespace Grid.Client.Transactions;
 internal sealed class RivalQueue
 {
     private readonly Lock _lock = new();
-    private readonly KeyClaims _claims = new(shards: 1);
+    private readonly KeyClaims _claims = new(slots: 1);
 
     /// <summary>Queues for keys. The caller must pass the claim to <see cref="Leave"/>.</summary>
     /// <param name="keys">The keys that a transaction has read.</param>

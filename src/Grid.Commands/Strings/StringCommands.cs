@@ -17,7 +17,7 @@ internal static class StringCommands
 
     public static CommandSpec[] All =>
     [
-        new("GET", 2, KeyAccess.Read, static (c, a) => ReplyWithValue(c, c.Open(a[1]))),
+        new("GET", 2, KeyAccess.Read, static (c, a) => Get(c, c.Open(a[1]))),
         new("GETDEL", 2, KeyAccess.Read | KeyAccess.Delete, GetAndDelete),
         new("GETEX", -2, KeyAccess.Read | KeyAccess.Write, GetAndExpire),
         new("GETSET", 3, KeyAccess.Read | KeyAccess.Write, GetAndSet),
@@ -103,13 +103,19 @@ internal static class StringCommands
         entry.SetString(arguments[2]);
     }
 
+    private static void Get(CommandContext context, Entry entry)
+    {
+        entry.IsObserved |= !entry.IsWritten;
+        ReplyWithValue(context, entry);
+    }
+
     private static void GetMany(CommandContext context, CommandArguments arguments)
     {
         context.Reply.Array(arguments.Count - 1);
         for (int i = 1; i < arguments.Count; i++)
         {
             if (context.Open(arguments[i]) is { Type: EntryType.String } entry)
-                context.Reply.Bulk(ValueOf(entry));
+                Get(context, entry);
             else
                 context.Reply.Null();
         }

@@ -62,6 +62,7 @@ internal sealed partial class Entry
     /// <summary>Returns whether the key has a version from <see cref="Version"/> or <see cref="Watch"/>.</summary>
     public bool HasVersion(ulong version)
     {
+        IsObserved = true;
         if (Version == version)
             return true;
         _isWatched |= version != 0;

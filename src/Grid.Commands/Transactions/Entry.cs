@@ -97,6 +97,9 @@ internal sealed partial class Entry(Transaction transaction)
     /// <summary>Whether a command has written the entry, even if there is no net <see cref="Change"/>.</summary>
     internal bool IsWritten => _change is not null;
 
+    /// <summary>Whether the call has read the stored string or required its version, so that its write is not based on an older one.</summary>
+    internal bool IsObserved { get; set; }
+
     internal Entry? NextWithSameHash { get; set; }
 
     /// <summary>Returns the collection, or null if the entry does not exist.</summary>
@@ -229,6 +232,7 @@ internal sealed partial class Entry(Transaction transaction)
         _collection?.Close();
         _remote?.Opened = null;
         _needsFetch = false;
+        IsObserved = false;
         _addressEvaluation = 0;
         (_remote, _isUntouched, _isRead, _isWatched, _importedGrowth, MayExpireBeforeValidation) = (null, false, false, false, null, false);
     }

@@ -58,6 +58,7 @@ internal static class PartLoader
                 return false;
             }
 
+            entry.IsObserved = part.Read != KeyRead.None;
             if (key.IsWritten)
                 entry.ImportChange(part.Change);
         }

@@ -20,6 +20,9 @@ internal sealed partial class Transaction
     /// <summary>What the call asks of a backing store, or null. The owner of the transaction executes it and writes the reply.</summary>
     public StoreRequest? StoreRequest { get; set; }
 
+    /// <summary>The entries of other shards that the call has opened.</summary>
+    public List<Entry> RemoteEntries => _remoteEntries;
+
     /// <inheritdoc cref="KeyspaceRouting.FindBacked"/>
     public BackedKeyspace? FindBacked(string keyspace) => _routing.FindBacked(keyspace);
 

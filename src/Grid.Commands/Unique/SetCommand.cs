@@ -30,6 +30,10 @@ internal static class SetCommand
             buffer.WriteText(number.ToString(CultureInfo.InvariantCulture));
     }
 
+    /// <summary>Returns whether an encoded set requires a version.</summary>
+    public static bool IsVersioned(ReadOnlySpan<byte> command) =>
+        (WriteCondition)CommandArguments.Parse(command, []).Integer(3) == WriteCondition.IfVersion;
+
     /// <summary>Replaces the command's result at the end of a reply with that of the set, or of another plain write.</summary>
     /// <param name="reply">The reply.</param>
     /// <param name="start">The position of the result.</param>
@@ -69,7 +73,7 @@ internal static class SetCommand
             WriteCondition.None => true,
             WriteCondition.IfAbsent => !entry.Exists,
             WriteCondition.IfPresent => entry.Exists,
-            _ => entry.Exists && entry.Version == (ulong)arguments.Integer(4),
+            _ => entry.Exists && entry.HasVersion((ulong)arguments.Integer(4)),
         };
         if (!holds)
         {

@@ -20,7 +20,7 @@ internal sealed class EntityTable<TKey, TEntity>
         Type = context.Model.FindEntityType(typeof(TEntity))!;
         Key = new EntityKey<TKey>(Type);
         Members = [.. Type.StoredMembers()];
-        Tokens = [.. Members.OfType<IProperty>().Where(static property => property.IsConcurrencyToken)];
+        Tokens = [.. ConcurrencyToken.AllOf(Type)];
         _hasExactKeys =
             Key.Properties.All(static part => part.ClrType == typeof(int) || part.ClrType == typeof(long) || part.ClrType == typeof(Guid));
         _hasRelatedMembers = Type.WithNested().Any(static type => type.RelatedMembers().Any());
@@ -33,8 +33,10 @@ internal sealed class EntityTable<TKey, TEntity>
     /// <inheritdoc cref="ModelMembers.StoredMembers"/>
     public IPropertyBase[] Members { get; }
 
-    /// <summary>The concurrency tokens among the <see cref="Members"/>.</summary>
-    public IProperty[] Tokens { get; }
+    public ConcurrencyToken[] Tokens { get; }
+
+    /// <summary>Returns a concurrency token in which two entities differ, or null.</summary>
+    public ConcurrencyToken? FindOtherToken(TEntity first, TEntity second) => Array.Find(Tokens, token => !token.IsSameIn(first, second));
 
     public IEnumerable<IQueryable<TEntity>> Queries(DbContext context, IEnumerable<object?[]> keys, QueryTrackingBehavior tracking) =>
         context.Set<TEntity>().IgnoreAutoIncludes().AsTracking(tracking).Matching(Key.Properties, keys);

@@ -25,6 +25,17 @@ internal static class ModelMembers
         _ => null,
     };
 
+    /// <summary>Returns whether an insert or an update can store a member's value, unlike that of a computed column.</summary>
+    public static bool IsWritable(this IPropertyBase member) => member is not IProperty column
+        || column.GetBeforeSaveBehavior() != PropertySaveBehavior.Ignore || column.GetAfterSaveBehavior() != PropertySaveBehavior.Ignore;
+
+    /// <summary>Returns whether a member has the default value of its type.</summary>
+    public static bool IsDefaultIn(this IPropertyBase member, object instance) =>
+        Equals(member.ValueIn(instance), member.ClrType.IsValueType ? Activator.CreateInstance(member.ClrType) : null);
+
+    /// <summary>Returns a member's name together with that of its class, for errors.</summary>
+    public static string FullName(this IPropertyBase member) => $"{member.DeclaringType.ClrType.Name}.{member.Name}";
+
     /// <summary>Returns a type and all types that are nested in it.</summary>
     public static IEnumerable<ITypeBase> WithNested(this ITypeBase type) =>
         type.StoredMembers().SelectMany(static member => member.NestedType()?.WithNested() ?? []).Prepend(type);

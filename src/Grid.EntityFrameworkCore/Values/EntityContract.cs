@@ -22,8 +22,10 @@ internal sealed class EntityContract<TContext, TKey, TEntity>(IServiceProvider s
         EntityTable<TKey, TEntity> table = new ContextSource(services, typeof(TContext), keyspace)
             .Inspect(context => new EntityTable<TKey, TEntity>(context, keyspace, BackingStoreMode.ReadOnly));
         Form<TEntity> values = serializer.FormOf<TEntity>();
-        return serializer.With(
-            table.Key.Canonicalize(Form<TKey>.For(serializer)),
-            values is JsonForm<TEntity> ? EntityJson.CreateForm<TEntity>(table.Type) : values);
+        if (values is JsonForm<TEntity>)
+            values = EntityJson.CreateForm<TEntity>(table.Type, binary: null, isForClient: true);
+        else if (SerializerProbe.FindOmitted<TEntity>(table.Type, values.Encode) is not null)
+            values = EntityJson.CreateForm(table.Type, binary: values, isForClient: true);
+        return serializer.With(table.Key.Canonicalize(Form<TKey>.For(serializer))).With(values);
     }
 }

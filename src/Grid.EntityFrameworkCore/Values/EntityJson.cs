@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization;
 using Grid.EntityFrameworkCore.Mapping;
@@ -14,16 +13,17 @@ internal static class EntityJson
 {
     private const BindingFlags Instance = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 
-    /// <summary>Returns the form that writes every member. A prefix tells its values from those that omit members conditionally.</summary>
-    public static JsonForm<TEntity> CreateForm<TEntity>(IEntityType entity) =>
-        new(CreateContract<TEntity>(entity, keepsConditions: false))
+    /// <summary>Returns the form that writes every member.</summary>
+    /// <param name="entity">The entity type.</param>
+    /// <param name="binary">Reads the values that the type's Orleans codec has written, or is null.</param>
+    /// <param name="isForClient">Whether the form writes a client's values, and not the rows of the database.</param>
+    public static JsonForm<TEntity> CreateForm<TEntity>(IEntityType entity, Form<TEntity>? binary, bool isForClient) =>
+        new(CreateContract<TEntity>(entity, isForClient))
         {
-            NeedsContract = !RoundTrips(typeof(TEntity)) || HasConditions(entity),
+            NeedsContract = !RoundTrips(typeof(TEntity)),
+            IsExplicit = isForClient,
+            Binary = binary,
         };
-
-    /// <summary>Returns a form that omits nulls and defaults where a client without the model does, or null if that omits none.</summary>
-    public static JsonForm<TEntity>? CreateConditionalForm<TEntity>(IEntityType entity) =>
-        HasConditions(entity) && RoundTrips(typeof(TEntity)) ? new(CreateContract<TEntity>(entity, keepsConditions: true)) : null;
 
     /// <summary>Returns whether the default contract restores all of a type's state.</summary>
     public static bool RoundTrips(Type type)
@@ -41,7 +41,7 @@ internal static class EntityJson
         }
     }
 
-    private static JsonTypeInfo<TEntity> CreateContract<TEntity>(IEntityType entity, bool keepsConditions)
+    private static JsonTypeInfo<TEntity> CreateContract<TEntity>(IEntityType entity, bool isForClient)
     {
         // A related entity must be readable too, so that it is rejected with its name.
         ILookup<Type, ITypeBase> types =
@@ -50,30 +50,22 @@ internal static class EntityJson
         {
             TypeInfoResolver = new DefaultJsonTypeInfoResolver
             {
-                Modifiers = { contract => Extend(contract, [.. types[contract.Type]], keepsConditions) },
+                Modifiers = { contract => Extend(contract, [.. types[contract.Type]], isForClient) },
             },
         };
         options.MakeReadOnly();
         return (JsonTypeInfo<TEntity>)options.GetTypeInfo(typeof(TEntity));
     }
 
-    private static bool HasConditions(IEntityType entity) => entity.WithNested().SelectMany(ModelMembers.StoredMembers).Any(IsConditional);
-
-    private static bool IsConditional(IPropertyBase member) =>
-        ConditionOf(member) is JsonIgnoreCondition.WhenWritingNull or JsonIgnoreCondition.WhenWritingDefault;
-
-    private static JsonIgnoreCondition? ConditionOf(IPropertyBase member) =>
-        (member.PropertyInfo ?? (MemberInfo?)member.FieldInfo)?.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
-
     /// <summary><c>[JsonIgnore]</c> still excludes a navigation to other rows, and a column that JSON cannot represent.</summary>
-    private static bool IsExcluded(IPropertyBase member) => ConditionOf(member) == JsonIgnoreCondition.Always
+    private static bool IsExcluded(IPropertyBase member) => member.IsIgnored()
         && (member is IProperty column ? !ColumnJson.IsSupported(column) : member.NestedType() is null);
 
     private static bool IsConstructible(JsonTypeInfo contract) => contract.CreateObject is not null
         || (contract.ConstructorAttributeProvider as ConstructorInfo)?.GetParameters().Length
             == contract.Properties.Count(static property => property.AssociatedParameter is { IsMemberInitializer: false });
 
-    private static void Extend(JsonTypeInfo contract, ITypeBase[] types, bool keepsConditions)
+    private static void Extend(JsonTypeInfo contract, ITypeBase[] types, bool isForClient)
     {
         if (types.Length == 0 || contract.Kind != JsonTypeInfoKind.Object || contract.Type.IsAbstract)
             return;
@@ -86,14 +78,22 @@ internal static class EntityJson
         foreach (IPropertyBase member in types.SelectMany(static type => type.GetMembers()).DistinctBy(static member => member.Name))
         {
             if (!member.IsShadowProperty() && !member.IsIndexerProperty() && member is not IServiceProperty && !IsExcluded(member))
-                Extend(contract, member, keepsConditions);
+                Extend(contract, member);
         }
 
         foreach (JsonPropertyInfo property in contract.Properties)
             property.IsRequired = false;
+        foreach (IPropertyBase column in types[0].StoredMembers().Where(member => isForClient && IsExcluded(member) && member.IsWritable()))
+            contract.OnSerializing += instance => DemandUnset(column, instance);
     }
 
-    private static void Extend(JsonTypeInfo contract, IPropertyBase member, bool keepsConditions)
+    private static void DemandUnset(IPropertyBase column, object instance)
+    {
+        if (!column.IsDefaultIn(instance))
+            throw new NotSupportedException($"{column.FullName()} is set, but JSON cannot restore it. Replace [JsonIgnore] with a converter.");
+    }
+
+    private static void Extend(JsonTypeInfo contract, IPropertyBase member)
     {
         JsonPropertyInfo? property =
             contract.Properties.FirstOrDefault(property => (property.AttributeProvider as MemberInfo)?.Name == member.Name);
@@ -112,8 +112,7 @@ internal static class EntityJson
             return;
 
         // A missing member means that its writer does not know it, so no condition may omit one.
-        if (!keepsConditions || !IsConditional(member))
-            property.ShouldSerialize = null;
+        property.ShouldSerialize = null;
         if (member is IProperty column && !RoundTrips(column.ClrType))
             property.CustomConverter ??= ColumnJson.CreateConverter(column, property.PropertyType);
     }

@@ -9,11 +9,15 @@ namespace Grid.EntityFrameworkCore.Values;
 
 /// <summary>Derives the rules that the primaries apply to a keyspace's writes from its entity type. Thread-safe.</summary>
 internal sealed class EntityRules<TKey, TEntity>(
-    EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, Func<IEntityType, bool> hasKeyspace)
+    EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, WriterCheck<TKey, TEntity> writers, TimestampResets resets,
+    Func<IEntityType, bool> hasKeyspace)
     : IRowRules
     where TKey : notnull
     where TEntity : class
 {
+    private readonly EntityCodec<TKey, TEntity> _codec = codec;
+    private readonly WriterCheck<TKey, TEntity> _writers = writers;
+
     /// <summary>The members whose intermediate values can decide whether another write succeeds.</summary>
     private readonly IPropertyBase[] _ordered = Array.FindAll(table.Members, IsOrdered);
 
@@ -27,61 +31,32 @@ internal sealed class EntityRules<TKey, TEntity>(
 
     public bool HasConcurrencyTokens => table.Tokens.Length > 0;
 
-    public bool IsPartial(ReadOnlySpan<byte> value)
-    {
-        try
-        {
-            byte[] rewritten = codec.Write(codec.Read(value));
-            return JsonMembers.IsObject(value) ? codec.Complete(value, rewritten) is not null : rewritten.Length > value.Length;
-        }
-        catch (Exception failure) when (IsInvalidValue(failure))
-        {
-            return false;
-        }
-    }
+    public bool MayNeedVerdict => HasConcurrencyTokens || resets.ArePossible;
 
-    public byte[]? Complete(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current)
-    {
-        try
-        {
-            return codec.Complete(value, current);
-        }
-        catch (Exception failure) when (IsInvalidValue(failure))
-        {
-            return null;
-        }
-    }
+    public string[] IgnoredColumns { get; } =
+    [
+        .. from member in table.Type.WithNested().SelectMany(ModelMembers.StoredMembers)
+           where member.IsIgnored() && EntityJson.RoundTrips(member.ClrType)
+           select member.Name,
+    ];
 
-    /// <remarks>A binary value has no names, so only its length shows that its writer has another class.</remarks>
-    public string? FindLoss(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current)
-    {
-        try
-        {
-            return JsonMembers.IsObject(value) || !IsPartial(value)
-                || FindReset(table.Type, codec.Read(value), codec.Read(current)) is not { } name
-                ? null
-                : $"the value is from an older {typeof(TEntity).Name}, and would reset {name}. Write it with the current class, or use JSON";
-        }
-        catch (Exception failure) when (IsInvalidValue(failure))
-        {
-            return null;
-        }
-    }
+    public bool NeedsVerdict(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current, bool isVersioned) => (HasConcurrencyTokens && !isVersioned)
+        || (resets.ArePossible && !current.IsEmpty && Try(value, current, static (own, one, other) => own.ResetsTimestamp(one, other)));
 
-    public bool CanCoalesce(ReadOnlySpan<byte> earlier, ReadOnlySpan<byte> later)
-    {
-        try
-        {
-            return _ordered.Length == 0 || HaveSameOrderedMembers(codec.Read(earlier), codec.Read(later));
-        }
-        catch (Exception failure) when (IsInvalidValue(failure))
-        {
-            return false;
-        }
-    }
+    public string? FindConflict(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) =>
+        Try(value, current, static (own, one, other) => own.FindOtherToken(one, other)) is { } token ? token.DescribeStale() : null;
 
-    /// <summary>Serializers and the application's classes have their own exceptions.</summary>
-    private static bool IsInvalidValue(Exception failure) => failure is not OutOfMemoryException;
+    public bool IsPartial(ReadOnlySpan<byte> value) => Try(value, [], static (own, one, _) => own._writers.IsPartial(one));
+
+    public byte[]? Complete(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) =>
+        Try(value, current, static (own, one, other) => own._codec.Complete(one, other))
+            ?? (JsonMembers.TrimSuffix(value) is var trimmed && trimmed.Length < value.Length ? trimmed.ToArray() : null);
+
+    public string? FindLoss(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) =>
+        Try(value, current, static (own, one, other) => own._writers.FindAmbiguity(one, other));
+
+    public bool CanCoalesce(ReadOnlySpan<byte> earlier, ReadOnlySpan<byte> later) =>
+        _ordered.Length == 0 || Try(earlier, later, static (own, one, other) => own.HaveSameOrderedMembers(one, other));
 
     private static bool IsOrdered(IPropertyBase member) => member is IProperty property
         ? !property.IsPrimaryKey()
@@ -93,19 +68,30 @@ internal sealed class EntityRules<TKey, TEntity>(
         .Select(static member => member is IProperty column ? $"{column.Name} {column.GetRelationalTypeMapping().StoreType}" : member.Name)
         .Append($"{entity.GetSchemaQualifiedTableName()} {entity.GetDeclaredQueryFilters().Count}");
 
-    /// <summary>Returns a member that has changed to its default, or to the value that its class initializes it with.</summary>
-    private static string? FindReset(ITypeBase type, object value, object current)
+    /// <summary>Returns the default for an invalid value, which the store rejects. Serializers and classes have their own exceptions.</summary>
+    private T? Try<T>(
+        ReadOnlySpan<byte> one, ReadOnlySpan<byte> other, Func<EntityRules<TKey, TEntity>, ReadOnlySpan<byte>, ReadOnlySpan<byte>, T> rule)
     {
-        object? blank = type.ClrType.GetConstructor([])?.Invoke(null);
-        return type.StoredMembers().Where(member => !member.IsSameIn(value, current)).Select(member => member.ValueIn(value) switch
+        try
         {
-            var own when own is null || own.Equals(member.Sentinel) || (blank is not null && member.IsSameIn(value, blank)) => member.Name,
-            { } own when member.NestedType() is { } nested && member.ValueIn(current) is { } old =>
-                member.IsCollection ? member.Name : FindReset(nested, own, old),
-            _ => null,
-        }).FirstOrDefault(static name => name is not null);
+            return rule(this, one, other);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            return default;
+        }
     }
 
-    private bool HaveSameOrderedMembers(TEntity earlier, TEntity later) =>
-        Array.TrueForAll(_ordered, member => member.IsSameIn(earlier, later));
+    private bool ResetsTimestamp(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) =>
+        resets.Find(_codec.Read(current), _codec.ReadChange(value, current)).Any();
+
+    private ConcurrencyToken? FindOtherToken(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) =>
+        table.FindOtherToken(_codec.Read(current), _codec.ReadChange(value, current));
+
+    private bool HaveSameOrderedMembers(ReadOnlySpan<byte> earlier, ReadOnlySpan<byte> later)
+    {
+        TEntity first = _codec.Read(earlier);
+        TEntity second = _codec.Read(later);
+        return Array.TrueForAll(_ordered, member => member.IsSameIn(first, second));
+    }
 }

@@ -9,6 +9,10 @@ internal static class JsonMembers
 {
     public static bool IsObject(ReadOnlySpan<byte> value) => value.Trim(" \t\r\n"u8) is [(byte)'{', .., (byte)'}'];
 
+    /// <summary>Returns a value without the white space of <see cref="JsonSettings.ExplicitSuffix"/>.</summary>
+    public static ReadOnlySpan<byte> TrimSuffix(ReadOnlySpan<byte> value) =>
+        value.EndsWith(JsonSettings.ExplicitSuffix) && IsObject(value) ? value[..^1] : value;
+
     /// <summary>Returns whether two values have the same names in the same order, without allocating.</summary>
     public static bool HaveSameNames(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {

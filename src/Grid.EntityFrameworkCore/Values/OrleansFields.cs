@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Orleans.Serialization.Buffers;
@@ -14,27 +15,45 @@ internal sealed class OrleansFields(IServiceProvider services)
     private SerializerSessionPool Sessions => field ??= services.GetService<SerializerSessionPool>()
         ?? new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<SerializerSessionPool>();
 
-    /// <summary>Returns the number of fields, at any depth, that are not zero, empty or a reference.</summary>
-    public int CountSet(byte[] value)
+    public OrleansField Parse(byte[] value)
     {
         using SerializerSession session = Sessions.GetSession();
         var reader = Reader.Create(value, session);
-        int count = 0;
-        while (reader.Position < value.Length)
-            count += ReadIsSet(ref reader) ? 1 : 0;
-        return count;
+        return Read(ref reader, reader.ReadFieldHeader(), earlier: [OrleansField.Null]);
     }
 
-    private static bool ReadIsSet<TInput>(ref Reader<TInput> reader)
+    /// <param name="reader">The reader, after the header.</param>
+    /// <param name="header">The field's header.</param>
+    /// <param name="earlier">The fields by the numbers that references use. One that is still being read counts as null.</param>
+    private static OrleansField Read<TInput>(ref Reader<TInput> reader, Field header, List<OrleansField> earlier)
     {
-        WireType type = reader.ReadFieldHeader().Tag.WireType;
-        return type switch
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        int number = earlier.Count;
+        earlier.Add(OrleansField.Null);
+        return earlier[number] = header.WireType switch
         {
-            WireType.VarInt or WireType.Reference => reader.ReadVarUInt64() != 0 && type == WireType.VarInt,
-            WireType.Fixed32 => reader.ReadUInt32() != 0,
-            WireType.Fixed64 => reader.ReadUInt64() != 0,
-            WireType.LengthPrefixed => reader.ReadBytes(reader.ReadVarUInt32()).AsSpan().ContainsAnyExcept((byte)0),
-            _ => false,
+            WireType.Reference => earlier[(int)reader.ReadVarUInt32()],
+            WireType.VarInt => new OrleansField(BitConverter.GetBytes(reader.ReadVarUInt64())),
+            WireType.Fixed32 => new OrleansField(reader.ReadBytes(sizeof(int))),
+            WireType.Fixed64 => new OrleansField(reader.ReadBytes(sizeof(long))),
+            WireType.LengthPrefixed => new OrleansField(reader.ReadBytes(reader.ReadVarUInt32())),
+            _ => ReadObject(ref reader, earlier),
         };
+    }
+
+    private static OrleansField ReadObject<TInput>(ref Reader<TInput> reader, List<OrleansField> earlier)
+    {
+        Dictionary<FieldPosition, OrleansField> members = [];
+        FieldPosition position = default;
+        for (Field header = reader.ReadFieldHeader(); !header.IsEndObject; header = reader.ReadFieldHeader())
+        {
+            position = header.IsEndBaseFields ? new FieldPosition(position.Level + 1, 0, 0)
+                : header.FieldIdDelta == 0 ? position with { Index = position.Index + 1 }
+                : new FieldPosition(position.Level, position.Id + header.FieldIdDelta, 0);
+            if (!header.IsEndBaseFields)
+                members.Add(position, Read(ref reader, header, earlier));
+        }
+
+        return new OrleansField(members);
     }
 }

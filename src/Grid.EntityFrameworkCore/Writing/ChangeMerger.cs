@@ -5,11 +5,10 @@ using Microsoft.EntityFrameworkCore.Metadata;
 namespace Grid.EntityFrameworkCore.Writing;
 
 /// <summary>Gives a tracked row the members in which a written value differs from its original, and leaves all others alone.</summary>
-/// <param name="hasHooks">The result of <see cref="SaveHooks.Exist"/>.</param>
-internal sealed class ChangeMerger(bool hasHooks)
+internal static class ChangeMerger
 {
     /// <returns>Whether the writer has changed any member.</returns>
-    public bool Merge(EntityEntry row, IEnumerable<IPropertyBase> members, object original, object value)
+    public static bool Merge(EntityEntry row, IEnumerable<IPropertyBase> members, object original, object value)
     {
         bool isChanged = false;
         foreach (IPropertyBase member in members)
@@ -25,19 +24,11 @@ internal sealed class ChangeMerger(bool hasHooks)
         return isChanged;
     }
 
-    private bool IsChanged(IPropertyBase member, object original, object value) =>
-        (member as IProperty)?.GetAfterSaveBehavior() != PropertySaveBehavior.Ignore
-        && !member.IsSameIn(original, value)
-        && !IsUnsetTimestamp(member, value);
-
-    /// <summary>A timestamp that is still unset comes from a value that was created or read before a hook or the database set it.</summary>
-    private bool IsUnsetTimestamp(IPropertyBase member, object value) =>
-        (hasHooks || member is IProperty { ValueGenerated: not ValueGenerated.Never })
-        && Nullable.GetUnderlyingType(member.ClrType) is null
-        && member.ValueIn(value) is DateTime { Ticks: 0 } or DateTimeOffset { Ticks: 0 };
+    private static bool IsChanged(IPropertyBase member, object original, object value) =>
+        (member as IProperty)?.GetAfterSaveBehavior() != PropertySaveBehavior.Ignore && !member.IsSameIn(original, value);
 
     /// <summary>Changes owned entities in place, which keeps their shadow properties. Returns false if they must be replaced.</summary>
-    private bool TryMergeOwned(EntityEntry owner, INavigation navigation, object original, object value)
+    private static bool TryMergeOwned(EntityEntry owner, INavigation navigation, object original, object value)
     {
         object[] rows = TargetsIn(owner.Entity);
         object[] originals = TargetsIn(original);
@@ -62,7 +53,7 @@ internal sealed class ChangeMerger(bool hasHooks)
     }
 
     /// <summary>Returns a member's new value. A complex one gets the row's values for the members that the writer has not changed.</summary>
-    private object? Merged(IPropertyBase member, object row, object original, object value)
+    private static object? Merged(IPropertyBase member, object row, object original, object value)
     {
         object? written = member.ValueIn(value);
         if (member is IComplexProperty { IsCollection: false } complex

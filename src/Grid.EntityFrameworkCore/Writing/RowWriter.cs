@@ -13,10 +13,12 @@ namespace Grid.EntityFrameworkCore.Writing;
 /// <param name="table">The table.</param>
 /// <param name="codec">Converts its keys and entities.</param>
 /// <param name="dialect">The database's SQL.</param>
-/// <param name="merger">Applies updates to tracked rows.</param>
+/// <param name="writers">Checks the values of other classes.</param>
+/// <param name="resets">The timestamps that an unversioned write must not reset.</param>
 /// <param name="isSynchronous">The result of <see cref="SaveHooks.AreSynchronous"/>.</param>
 internal sealed class RowWriter<TKey, TEntity>(
-    EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, SqlDialect dialect, ChangeMerger merger, bool isSynchronous)
+    EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, SqlDialect dialect, WriterCheck<TKey, TEntity> writers,
+    TimestampResets resets, bool isSynchronous)
     where TKey : notnull
     where TEntity : class
 {
@@ -54,14 +56,14 @@ internal sealed class RowWriter<TKey, TEntity>(
         context.ChangeTracker.Clear();
         Dictionary<TKey, TEntity> rows =
             await table.FindAsync(context, changes.Select(static one => one.Key), QueryTrackingBehavior.TrackAll, cancellation);
-        ConcurrencyCheck tokens = new(table.Tokens);
+        StalenessCheck staleness = new(table.Tokens, resets);
         HashSet<object> own = new(rows.Values, ReferenceEqualityComparer.Instance);
         List<EntityEntry> deleted = [];
         foreach ((TKey key, RowChange change) in changes)
         {
             TEntity? row = rows.GetValueOrDefault(key);
             if (change.Value is not null && row is not null)
-                Update(context.Entry(row), key, change, tokens);
+                Update(context.Entry(row), key, change, staleness);
             else if (change.Value is not null)
                 own.Add(Insert(context, key, change));
             else if (row is not null)
@@ -81,7 +83,7 @@ internal sealed class RowWriter<TKey, TEntity>(
             context.ChangeTracker.StateChanged -= OnStateChanged;
         }
 
-        tokens.CheckSaved();
+        staleness.CheckSaved();
 
         void OnStateChanged(object? sender, EntityStateChangedEventArgs change)
         {
@@ -90,34 +92,54 @@ internal sealed class RowWriter<TKey, TEntity>(
         }
     }
 
-    private void Update(EntityEntry<TEntity> row, TKey key, RowChange change, ConcurrencyCheck tokens)
+    private void Update(EntityEntry<TEntity> row, TKey key, RowChange change, StalenessCheck staleness)
     {
         if (change is { HasOriginal: true, Original: null })
             throw new BackingStoreRejectedException("Another writer has inserted a row with the same key.");
 
         // The round trip resets the members that the serializer omits, so that they do not look changed.
         byte[] before = change.Original ?? codec.Write(row.Entity);
-        TEntity original = codec.Read(before);
-        TEntity value = codec.ReadChange(change.Value!, before);
-        table.Check(key, value);
-        IProperty? stale = null;
+        if (change.Original is null)
+            writers.CheckCleared(change.Value!, before);
+        TEntity original = codec.ReadOriginal(before, change.Value);
+        TEntity value = ReadValue(key, change.Value!, before);
+        if (change.Basis != WriteBasis.Versioned)
+            staleness.ForbidResets(row.Entity, original, value);
+        ConcurrencyToken? stale = null;
         if (table.Tokens.Length > 0)
         {
-            byte[] known = change.Row ?? before;
-            byte[] current = codec.Write(row.Entity);
-            stale = tokens.FindStale(row.Entity, codec.Read(current), codec.Read(codec.Complete(known, current) ?? known), original, value);
+            byte[] encoded = codec.Write(row.Entity);
+            TEntity current = codec.Read(encoded);
+            stale = change.Basis == WriteBasis.Unversioned
+                ? table.FindOtherToken(current, value)
+                : staleness.FindStale(row.Entity, current, codec.ReadChange(change.Row ?? before, encoded), original, value);
+
+            // A value with the row's tokens was derived from the row, even if the entry is older.
+            if (change.Basis == WriteBasis.Unversioned && table.FindOtherToken(current, original) is not null)
+            {
+                original = current;
+                value = ReadValue(key, change.Value!, encoded);
+            }
         }
 
-        if (merger.Merge(row, table.Members, original, value) && stale is not null)
-            throw ConcurrencyCheck.Stale(stale);
+        bool isChanged = ChangeMerger.Merge(row, table.Members, original, value);
+        if (stale is not null && (isChanged || change.Basis == WriteBasis.Unversioned))
+            throw new BackingStoreRejectedException(stale.DescribeStale());
+    }
+
+    private TEntity ReadValue(TKey key, byte[] bytes, byte[]? original)
+    {
+        TEntity value = codec.ReadChange(bytes, original);
+        writers.CheckDropped(bytes, value, original);
+        table.Check(key, value);
+        return value;
     }
 
     private TEntity Insert(DbContext context, TKey key, RowChange change)
     {
         if (change.Original is not null)
             throw new BackingStoreRejectedException("Another writer or a cascade has deleted the row since it was read.");
-        TEntity value = codec.ReadChange(change.Value!, original: null);
-        table.Check(key, value);
+        TEntity value = ReadValue(key, change.Value!, original: null);
         foreach (IProperty part in table.Key.Properties)
         {
             if (part.ValueGenerated != ValueGenerated.Never && Equals(part.ValueIn(value), part.Sentinel))

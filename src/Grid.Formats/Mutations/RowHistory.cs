@@ -35,6 +35,7 @@ internal sealed record RowHistory
 {
     private const int HasOriginalFlag = 1;
     private const int WriteThroughFlag = 2;
+    private const int CommitFlag = 4;
     private const int StepOverheadBytes = 16;
 
     /// <summary>The version of the oldest unsaved write. The mark's own version changes with its history.</summary>
@@ -63,6 +64,9 @@ internal sealed record RowHistory
     /// <summary>The calls of a write-through, which a retry must not execute again.</summary>
     public StoreCallId[] Calls { get; init; } = [];
 
+    /// <summary>The encoded pending commit of an undecided write-through that also changes other entries, or null.</summary>
+    public byte[]? Commit { get; init; }
+
     /// <summary>An upper bound on the encoded size of the values.</summary>
     public long Bytes =>
         (Original?.Length ?? 0) + (Row?.Length ?? 0) + Steps.Sum(static step => (long)StepOverheadBytes + (step.Value?.Length ?? 0));
@@ -86,12 +90,13 @@ internal sealed record RowHistory
         List<StoreCallId> calls = [];
         for (int left = reader.ReadVarInt(); left > 0; left--)
             calls.Add(new StoreCallId(reader.ReadUInt64(), reader.ReadVarLong()));
-        return history with { Steps = [.. steps], Calls = [.. calls] };
+        return history with { Steps = [.. steps], Calls = [.. calls], Commit = (flags & CommitFlag) == 0 ? null : reader.ReadBytes().ToArray() };
     }
 
     public void Write(PooledBuffer value)
     {
-        value.WriteByte((byte)((HasOriginal ? HasOriginalFlag : 0) | (IsWriteThrough ? WriteThroughFlag : 0)));
+        int flags = (HasOriginal ? HasOriginalFlag : 0) | (IsWriteThrough ? WriteThroughFlag : 0) | (Commit is null ? 0 : CommitFlag);
+        value.WriteByte((byte)flags);
         value.WriteUInt64(OldestVersion);
         Sent.Write(value);
         WriteOptional(value, Original);
@@ -109,6 +114,9 @@ internal sealed record RowHistory
             value.WriteUInt64(call.Client);
             value.WriteVarLong(call.Number);
         }
+
+        if (Commit is not null)
+            value.WriteBytes(Commit);
     }
 
     private static byte[]? ReadOptional(ref SpanReader reader) => reader.ReadByte() == 0 ? null : reader.ReadBytes().ToArray();

@@ -115,4 +115,7 @@ internal static class StoreRecordKeys
 
     /// <summary>Returns the key of the empty, expiring entry which says that the database may have committed an undecided call.</summary>
     public static byte[] OfDoubt(StoreCallId call) => Encoding.UTF8.GetBytes($"store-doubt:{call.Client:x}:{call.Number:x}");
+
+    /// <summary>Returns the key of the expiring entry that has the number of a client's latest such call on a key.</summary>
+    public static byte[] OfLatestDoubt(ulong client, ulong keyHash) => Encoding.UTF8.GetBytes($"store-latest:{client:x}:{keyHash:x}");
 }

@@ -46,6 +46,12 @@ internal sealed record BackedKeyspace(StoreMode Mode)
     /// <summary>Whether the silo can store the entries that are marked.</summary>
     public bool CanStore => Mode != StoreMode.ReadOnly && MaxUnsavedEntries > 0;
 
+    /// <summary>Whether writes must have the concurrency tokens of their rows.</summary>
+    public bool ChecksTokens => MarksWrites && Rules is { HasConcurrencyTokens: true };
+
+    /// <summary>Whether any write can wait for the database.</summary>
+    public bool MayWriteThrough => WritesThrough(isDelete: true) || (Mode == StoreMode.WriteBehind && Rules is { MayNeedVerdict: true });
+
     /// <summary>Returns the error for a scan or query, starting with its code.</summary>
     public static string ScanError(string keyspace) =>
         $"{StoreErrorCodes.Unsupported} Keyspace '{keyspace}' has a backing store, so a scan or query would miss the rows that are not in "

@@ -13,13 +13,28 @@ internal interface IRowRules
     /// <summary>Whether each write must be checked against the row that the previous one has left.</summary>
     bool HasConcurrencyTokens { get; }
 
+    /// <summary>Whether <see cref="NeedsVerdict"/> can be true.</summary>
+    bool MayNeedVerdict { get; }
+
+    /// <summary>The members with <c>[JsonIgnore]</c> that a client without the model should read and write.</summary>
+    string[] IgnoredColumns { get; }
+
+    /// <summary>Returns whether only the database can tell if a set is stale. It is then written through in every mode.</summary>
+    /// <param name="value">The new value.</param>
+    /// <param name="current">The entry's value, which is empty if it is not in memory.</param>
+    /// <param name="isVersioned">Whether the set requires the entry's version.</param>
+    bool NeedsVerdict(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current, bool isVersioned);
+
+    /// <summary>Returns the error for a value whose concurrency tokens differ from the current ones, or null.</summary>
+    string? FindConflict(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current);
+
     /// <summary>Returns whether a value lacks members of the model, because its writer has an older class.</summary>
     bool IsPartial(ReadOnlySpan<byte> value);
 
-    /// <summary>Returns a value together with the members that only the current one has, or null if it lacks none.</summary>
+    /// <summary>Returns the entry for a value, with the members that only the current one has, or null if that is the value.</summary>
     byte[]? Complete(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current);
 
-    /// <summary>Returns the reason why a partial value cannot be completed and would reset a column, or null.</summary>
+    /// <summary>Returns the reason why the meaning of a partial value is uncertain, or null. The current one can be empty.</summary>
     string? FindLoss(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current);
 
     /// <summary>Returns whether storing only the later of two updates of a row has the same result as storing both.</summary>

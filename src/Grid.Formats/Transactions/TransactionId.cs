@@ -21,7 +21,7 @@ internal readonly record struct TransactionId(int Home, ulong Number)
     /// <summary>The size of a record's key. No other key of the staging keyspace has this size.</summary>
     public const int KeyLength = 1 + sizeof(int) + sizeof(ulong);
 
-    /// <summary>The only epoch of the home in which the transaction can be decided.</summary>
+    /// <summary>The only epoch of the home in which the transaction can be decided, unless it has a <see cref="PendingCommit"/>.</summary>
     public long Epoch => EntryVersion.Epoch(Number);
 
     /// <summary>Reads a key of the staging keyspace. Returns false if it is not that of a transaction's record.</summary>

@@ -59,7 +59,7 @@ internal sealed class BackedShard
     public ShardStoreStatus StatusAt(Instant now) => new(Name, Settings)
     {
         UnsavedEntries = Unsaved.Count,
-        OldestUnsavedAtMs = now.ToWall(Behind.OldestAtMs),
+        OldestUnsavedAtMs = Unsaved.Count == Through.Marks.Count ? 0 : now.ToWall(Behind.OldestAtMs),
         SetAsideEntries = Unsaved.SetAsideCount,
         IsFailing = Saver.IsFailing,
         IsFull = IsFull,
@@ -78,11 +78,18 @@ internal sealed class BackedShard
     public RowState StateOf(ReadOnlySpan<byte> key, ulong hash) =>
         Lookup(key, hash, nowMs: 0, out EntryView entry) == EntryState.Missing ? default : new RowState(entry.Value);
 
-    /// <summary>Returns a value that is written behind together with the members that its writer does not know, or null if none.</summary>
+    /// <inheritdoc cref="IRowRules.Complete"/>
     public byte[]? Complete(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value) =>
-        Settings is { Mode: StoreMode.WriteBehind, Rules: { } rules } && StateOf(key, hash) is { Exists: true } current
-            ? rules.Complete(value, current.Value)
-            : null;
+        Settings.Rules?.Complete(value, Settings.Mode == StoreMode.WriteBehind ? StateOf(key, hash).Value : []);
+
+    /// <summary>Returns whether an operation must run as a command, so that it can wait for the store outside its batch.</summary>
+    public bool WritesThrough(in Operation operation) => operation.Kind switch
+    {
+        OperationKind.Set when Settings is { Mode: StoreMode.WriteBehind, Rules: { MayNeedVerdict: true } rules } => rules.NeedsVerdict(
+            operation.Value, StateOf(operation.Key, KeyHash.Compute(operation.Key)).Value, operation.Condition == WriteCondition.IfVersion),
+        OperationKind.Set or OperationKind.Delete or OperationKind.Increment => Settings.WritesThrough(operation.Kind == OperationKind.Delete),
+        _ => false,
+    };
 
     /// <summary>Returns whether a key that is not live in memory cannot be treated as missing.</summary>
     /// <remarks>

@@ -55,11 +55,26 @@ internal enum SaveOutcome
     Unknown,
 }
 
+/// <summary>What is known about the state from which a writer has derived its value.</summary>
+internal enum WriteBasis
+{
+    /// <summary>The change can combine several writes, whose concurrency tokens the primary has checked.</summary>
+    Unknown,
+
+    /// <summary>The change is a set whose value can be from any earlier read.</summary>
+    Unversioned,
+
+    /// <summary>The change is a set that has required the version of its original.</summary>
+    Versioned,
+}
+
 /// <summary>The new state of a row.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value, or null to delete the row.</param>
 internal readonly record struct RowChange(byte[] Key, byte[]? Value)
 {
+    public WriteBasis Basis { get; init; }
+
     /// <inheritdoc cref="RowHistory.HasOriginal"/>
     public bool HasOriginal { get; init; }
 
@@ -76,7 +91,7 @@ internal readonly record struct RowChange(byte[] Key, byte[]? Value)
 /// <param name="StoredEpoch">The epoch that the database has if it has a later fence.</param>
 internal readonly record struct SaveResult(SaveOutcome Outcome, string Error = "", long StoredEpoch = 0)
 {
-    /// <summary>From a tracking store, the row that each stored change has left, or null for none.</summary>
+    /// <summary>The row of each change, or null for none: after a tracking store's commit, and if the outcome is unknown.</summary>
     public byte[]?[]? Rows { get; init; }
 
     /// <summary>From a tracking store, the fence that the database had before.</summary>
@@ -95,7 +110,7 @@ internal sealed class StoreBatch(string keyspace, int shard, FencePosition fence
     public List<RowChange> Changes => changes;
 
     /// <summary>
-    /// Whether a tracking store must only determine the outcome of the earlier batch with this fence. If the database's fence is lower, the
+    /// Whether the store must only determine the outcome of the earlier batch with this fence. If the database's fence is lower, the
     /// store sets it to <see cref="FencePosition.Seal"/>, so that the batch never commits and a repeated seal has the same result.
     /// </summary>
     public bool IsSeal { get; init; }

@@ -170,6 +170,10 @@ internal sealed class MarkLog(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
     {
         bool isSetAside = entry.Error is not null;
         backing.Unsaved.NoteRewritten(entry, NextWrite);
+
+        // Only the transaction's decision can write its row, and no later primary may repeat that.
+        if (entry.History is { Commit: not null } decided)
+            AddHistory(backing, entry, decided with { Commit = null });
         if (isSetAside || backing.Settings.Rules is not IRowRules rules || entry.History is { IsWriteThrough: true })
             return;
         RowHistory history = entry.History ?? new RowHistory { OldestVersion = entry.Oldest.Version };

@@ -36,6 +36,7 @@ internal sealed class ShardStores
         _loader = new StoreLoader(this, executor.Entries, executor.Limits);
         Marks = new MarkLog(term, executor.Keyspaces, executor.Entries, executor.Limits);
         Gate = new StoreGate(this, executor.Entries);
+        Doubts = new CallDoubts(this);
         Requests = new StoreRequests(this);
     }
 
@@ -46,6 +47,8 @@ internal sealed class ShardStores
     public MarkLog Marks { get; }
 
     public StoreGate Gate { get; }
+
+    public CallDoubts Doubts { get; }
 
     public StoreRequests Requests { get; }
 
@@ -90,9 +93,9 @@ internal sealed class ShardStores
                 backing.Unsaved.Hold(entry, "the write is from before an accepted loss, so the database may have a newer row");
         }
 
+        Marks.Now = now;
         foreach (BackedShard backing in _byName.Values)
             backing.Saver.Restore();
-        Marks.Now = now;
         Apply(Term.Routing());
         Hurry();
         Publish(now);
@@ -177,7 +180,7 @@ internal sealed class ShardStores
             KeyChange change = KeyChange.Read(ref reader);
             if (change.Kind is KeyChangeKind.Set or KeyChangeKind.Delete
                 && Find(Term.Copy.Store.Find(change.Keyspace)!.Name) is { } backing
-                && backing.Settings.WritesThrough(change.Kind == KeyChangeKind.Delete))
+                && (call.Run.PlainWrite is not null || backing.Settings.WritesThrough(change.Kind == KeyChangeKind.Delete)))
             {
                 backing.Through.Add(call);
                 return true;

@@ -30,26 +30,22 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     private static readonly Obstacle Behind =
         Obstacle.Deferral("the shard has reached MaxUnsavedEntriesPerShard, and its backing store is slow", 5);
 
+    private readonly TokenGate _tokens = new(stores);
+
+    private enum ChangeSource
+    {
+        Command,
+
+        /// <summary>A set, delete or increment that runs as a command. With a backing store, it is then written through.</summary>
+        PlainWrite,
+
+        /// <summary>A call whose home is another shard.</summary>
+        Part,
+    }
+
     public DeferredOperations Deferred { get; } = new();
 
     private PrimaryTerm Term => stores.Term;
-
-    /// <summary>
-    /// Returns whether an operation is a write that must run as a command, so that it can wait for the store outside its batch.
-    /// </summary>
-    public static bool RunsAsCommand(BackedShard? backing, OperationKind kind) =>
-        backing is not null && IsStored(kind) && backing.Settings.WritesThrough(kind == OperationKind.Delete);
-
-    /// <summary>Answers the retry of a call that the database may have committed. Returns false for any other operation.</summary>
-    public bool AnswerIfInDoubt(ref BatchRun run, in Operation operation)
-    {
-        StoreCallId call = new(run.Header.Client, operation.Number);
-        if (!stores.All.Any(backing => backing.Through.IsInDoubt(call)) && !stores.Marks.TryReadRecord(StoreRecordKeys.OfDoubt(call), out _))
-            return false;
-        run.Writes = true;
-        WriteThrough.Indeterminate("the call was interrupted while the database was storing it").Write(run.Reply);
-        return true;
-    }
 
     /// <summary>
     /// Returns whether an operation need not wait at the <see cref="LockGate"/>, where it would hold up its client's other keys.
@@ -85,7 +81,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     /// <param name="isWrittenThrough">Whether the command must leave its batch, because it may have to wait for a store.</param>
     public bool TryPass(ref BatchRun run, in Operation operation, Transaction transaction, out bool isWrittenThrough)
     {
-        Obstacle? obstacle = CheckChanges(transaction, isPart: false, out isWrittenThrough) ?? CheckMisses(transaction, run.Now);
+        ChangeSource source = run.PlainWrite is null ? ChangeSource.Command : ChangeSource.PlainWrite;
+        Obstacle? obstacle = CheckChanges(transaction, source, out isWrittenThrough) ?? CheckMisses(transaction, run.Now);
         isWrittenThrough &= operation.Kind == OperationKind.WriteCommand;
         if (obstacle is { IsDeferral: true } || transaction.Remote is not null)
             RenewAbsences(transaction, run.Now);
@@ -96,14 +93,14 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     public bool TryPassPart(ref BatchRun run, Transaction transaction)
     {
         RenewAbsences(transaction, run.Now);
-        Obstacle? obstacle = CheckChanges(transaction, isPart: true, out _) ?? CheckMisses(transaction, run.Now);
+        Obstacle? obstacle = CheckChanges(transaction, ChangeSource.Part, out _) ?? CheckMisses(transaction, run.Now);
         obstacle?.Write(run.Reply);
         return obstacle is null;
     }
 
     private static bool IsStored(OperationKind kind) => kind is OperationKind.Set or OperationKind.Delete or OperationKind.Increment;
 
-    private static Obstacle Unsupported(string reason) => Obstacle.Error($"{StoreErrorCodes.Unsupported} {reason}");
+    public static Obstacle Unsupported(string reason) => Obstacle.Error($"{StoreErrorCodes.Unsupported} {reason}");
 
     private static Obstacle TooLarge() =>
         Unsupported($"a call that changes a keyspace with a backing store can write at most {Transaction.MaxWrittenBytes >> 20} MiB");
@@ -139,7 +136,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
             return TooLarge();
         bool isBlind = operation is { Kind: OperationKind.Set, Condition: WriteCondition.None }
             && (operation.Flags & OperationFlags.KeepExpiry) == 0;
-        bool isThrough = RunsAsCommand(backing, operation.Kind);
+        bool isThrough = backing.WritesThrough(operation);
         if (CheckWrite(backing, operation.Key, hash, isThrough) is { } obstacle)
             return obstacle;
         if (isThrough)
@@ -171,7 +168,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         bool isIncomplete = entry is { IsInherited: true, Error: null } && current.Exists && rules.IsPartial(current.Value);
         if (isIncomplete || bytes > Transaction.MaxWrittenBytes)
             return AwaitStored(backing, entry!);
-        return current.Exists && !value.IsEmpty && rules.FindLoss(value, current.Value) is { } loss ? Unsupported(loss) : null;
+        return !value.IsEmpty && rules.FindLoss(value, current.Value) is { } loss ? Unsupported(loss) : null;
     }
 
     /// <summary>Makes a write wait until the key's earlier writes are stored, unless they are failing.</summary>
@@ -186,7 +183,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
     }
 
     /// <summary>Checks that a write can follow the unsaved ones of its key. It queues behind a write-through that has the lock.</summary>
-    private static Obstacle? CheckMarked(BackedShard backing, UnsavedEntry entry, bool isThrough, bool isLocked)
+    public static Obstacle? CheckMarked(BackedShard backing, UnsavedEntry entry, bool isThrough, bool isLocked)
     {
         if (entry.History is { IsWriteThrough: true })
             return entry.IsInDoubt || !isLocked ? AwaitStored(backing, entry) : null;
@@ -279,9 +276,10 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         return worst;
     }
 
-    private Obstacle? CheckChanges(Transaction transaction, bool isPart, out bool usesWriteThrough)
+    private Obstacle? CheckChanges(Transaction transaction, ChangeSource source, out bool usesWriteThrough)
     {
-        BackedShard? through = FindWrittenThrough(transaction, out bool cascades);
+        bool isPart = source == ChangeSource.Part;
+        BackedShard? through = FindWrittenThrough(transaction, source, out bool cascades);
         usesWriteThrough = through is not null;
         long bytes = transaction.WrittenBytes;
         bool isVoid = transaction.Misses is not null;
@@ -289,7 +287,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         {
             if (stores.Find(entry.Keyspace) is not { } backing)
                 continue;
-            usesWriteThrough |= backing.Settings.Mode == StoreMode.WriteThrough;
+            usesWriteThrough |= backing.Settings.Mode == StoreMode.WriteThrough || source == ChangeSource.PlainWrite;
 
             // The call would lock the key against its reload, and then wait for that reload.
             if (through is not null && backing.Unsaved.Find(entry.Key, entry.Hash) is { IsInDoubt: true } inDoubt)
@@ -313,20 +311,22 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
 
             if (CheckChange(backing, entry, backing == through, ref bytes) is { } obstacle)
                 return obstacle;
+            if (source != ChangeSource.PlainWrite && _tokens.Check(backing, entry) is { } conflict)
+                return conflict;
         }
 
-        return null;
+        return isVoid ? null : _tokens.CheckRemote(transaction);
     }
 
     /// <summary>Returns a keyspace whose changes a call must store first, or null. One with a cascading delete takes precedence.</summary>
-    private BackedShard? FindWrittenThrough(Transaction transaction, out bool cascades)
+    private BackedShard? FindWrittenThrough(Transaction transaction, ChangeSource source, out bool cascades)
     {
         BackedShard? found = null;
         cascades = false;
         foreach (Entry entry in transaction.Entries)
         {
             if (cascades || !entry.IsChanged || entry.HasOnlyNewExpiry || stores.Find(entry.Keyspace) is not { } backing
-                || !backing.Settings.WritesThrough(isDelete: !entry.Exists))
+                || (source != ChangeSource.PlainWrite && !backing.Settings.WritesThrough(isDelete: !entry.Exists)))
             {
                 continue;
             }

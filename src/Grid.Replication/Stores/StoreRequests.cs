@@ -68,7 +68,7 @@ internal sealed class StoreRequests(ShardStores stores)
 
     private static void Flush(BackedShard backing, ulong version, RespWriter reply)
     {
-        bool isPending = backing.Behind.HasPending(version) || backing.Through.HasPending(version);
+        bool isPending = backing.Behind.HasPending(version) || backing.Through.Marks.HasPending(version);
         if (isPending)
             backing.Behind.Hurry();
         reply.Array(3);

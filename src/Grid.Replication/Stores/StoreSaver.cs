@@ -165,7 +165,7 @@ internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
     {
         SaveResult result = seal.Result;
         _hasTimedOut = result.Outcome == SaveOutcome.TimedOut;
-        if (result.Outcome is not (SaveOutcome.Stored or SaveOutcome.RolledBack or SaveOutcome.Unknown or SaveOutcome.Fenced))
+        if (result.Outcome is not (SaveOutcome.Stored or SaveOutcome.RolledBack or SaveOutcome.Unknown))
         {
             _retryAtMs = now.MonotonicMs + Backoff.GetDelayMs(++_failures);
             backing.Through.OnSealFailed(backing.NoteError(result.Error, now), now);
@@ -180,7 +180,7 @@ internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
         };
         string cause = _inDoubt!.Result.Error;
         _inDoubt = null;
-        End(result with { Outcome = seal.IsSeal ? result.Outcome : SaveOutcome.Unknown, Error = cause }, confirmed, now);
+        End(result with { Error = cause }, confirmed, now);
     }
 
     private void End(SaveResult result, FencePosition? confirmed, Instant now)
@@ -209,13 +209,9 @@ internal sealed class StoreSaver(ShardStores stores, BackedShard backing)
             Result = new SaveResult(SaveOutcome.Unsent, "the shard's copies did not confirm the batch"),
         };
 
-    /// <summary>
-    /// A store that does not track changes cannot report its fence, but an empty batch keeps the earlier one from committing.
-    /// </summary>
     private void BeginSeal(StoreBatch inDoubt, Instant now)
     {
-        _batch =
-            backing.Settings.Rules is null ? CreateBatch(inDoubt.Fence.Seal, []) : CreateBatch(inDoubt.Fence, inDoubt.Changes, isSeal: true);
+        _batch = CreateBatch(inDoubt.Fence, inDoubt.Changes, isSeal: true);
         SendWhenDurable(now);
     }
 

@@ -1,9 +1,11 @@
 using System.Globalization;
 using Grid.Commands.Stores;
+using Grid.Commands.Unique;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Formats.Transactions;
 using Grid.Replication.Transactions;
 using Grid.Storage;
 
@@ -23,19 +25,26 @@ internal sealed class ThroughWrite
         _keyspace = backing.Data!.Id;
         Calls = [call];
         bool isTracked = backing.Settings.Rules is not null;
+        bool changesOthers = call.Outcome.Parts.Exists(static part => part.HasChanges);
+        WriteBasis basis = call.Run.PlainWrite != OperationKind.Set ? WriteBasis.Unknown
+            : SetCommand.IsVersioned(call.Operation.Value) ? WriteBasis.Versioned
+            : WriteBasis.Unversioned;
         for (SpanReader reader = new(call.Outcome.Changes); reader.Remaining > 0;)
         {
             KeyChange change = KeyChange.Read(ref reader);
+            changesOthers |= !IsStored(change) && change.Kind != KeyChangeKind.Events;
             if (!IsStored(change))
                 continue;
             Changes.Add(new RowChange(change.Key.ToArray(), change.Kind == KeyChangeKind.Set ? change.Body.ToArray() : null)
             {
+                Basis = basis,
                 HasOriginal = isTracked,
                 Original = isTracked ? backing.StateOf(change.Key, KeyHash.Compute(change.Key)).ToArray() : null,
             });
         }
 
         _firstChange = Changes[0];
+        Commit = changesOthers ? new PendingCommit(call.Id, call.Outcome.Changes, call.CreateDecision()) : null;
     }
 
     public WriteThrough Owner => _backing.Through;
@@ -44,6 +53,11 @@ internal sealed class ThroughWrite
     public List<CrossShardCall> Calls { get; }
 
     public List<RowChange> Changes { get; } = [];
+
+    /// <summary>What any primary needs to finish the call, or null if the call changes only its rows.</summary>
+    public PendingCommit? Commit { get; }
+
+    public long Bytes => Commit?.Changes.Length ?? Changes.Sum(static change => (long)change.Key.Length + (change.Value?.Length ?? 0));
 
     /// <summary>Whether the write is in a batch. Only the batch can then end its calls.</summary>
     public bool IsInFlight { get; set; }

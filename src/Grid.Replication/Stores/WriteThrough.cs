@@ -1,9 +1,7 @@
-using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Fetching;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
-using Grid.Storage;
 
 namespace Grid.Replication.Stores;
 
@@ -16,19 +14,15 @@ internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IB
 {
     private const int LockedRetryMs = 50;
 
-    /// <summary>How long the retry of an indeterminate call is recognized.</summary>
-    private const int DoubtLifetimeMs = 3_600_000;
-
     private readonly List<ThroughWrite> _waiting = [];
     private readonly List<ThroughWrite> _inFlight = [];
-
-    /// <summary>The marks of the batch's changes, in order.</summary>
-    private readonly List<UnsavedEntry> _marks = [];
 
     /// <summary>The result of an ended batch whose marks remain, or null.</summary>
     private SaveResult? _ended;
     private StoreBarrier? _barrier;
     private int _maxWrites = int.MaxValue;
+
+    public ThroughMarks Marks { get; } = new(stores, backing);
 
     public bool HasWaiting => _waiting.Count > 0;
 
@@ -50,12 +44,6 @@ internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IB
             _waiting.Remove(write);
     }
 
-    /// <summary>Returns whether the row of a key that was marked up to a version may be newer than its entry.</summary>
-    public bool HasPending(ulong version) => _marks is [var first, ..] && first.Oldest.Version <= version;
-
-    /// <summary>Returns whether a call has ended, or was lost with its primary, although its batch has not.</summary>
-    public bool IsInDoubt(StoreCallId call) => _marks.Exists(mark => mark.IsInDoubt && mark.History!.Calls.Contains(call));
-
     /// <summary>Returns the result of a call that the database has certainly not committed.</summary>
     public Obstacle Unavailable(string error) =>
         Obstacle.Error($"{StoreErrorCodes.Unavailable} the backing store of keyspace '{backing.Name}' did not store the write: {error}");
@@ -66,25 +54,22 @@ internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IB
         return _waiting.Exists(write => write.IsReady(now.MonotonicMs));
     }
 
-    public void Adopt(UnsavedEntry entry)
-    {
-        entry.IsInDoubt = true;
-        _marks.Add(entry);
-    }
+    public void Adopt(UnsavedEntry entry) => Marks.Adopt(entry);
 
     public void Fill(StoreBatch batch, Instant now)
     {
         long bytes = 0;
         foreach (ThroughWrite write in _waiting.Where(write => write.IsReady(now.MonotonicMs)))
         {
-            bool isFull = _marks.Count + write.Changes.Count > backing.Settings.MaxBatchSize || bytes >= WriteBehind.MaxBatchBytes;
+            bytes += write.Bytes;
+            bool isFull = Marks.Count + write.Changes.Count > backing.Settings.MaxBatchSize || bytes > WriteBehind.MaxBatchBytes;
             if (_inFlight is [var first, ..] && (isFull || _inFlight.Count == _maxWrites || first.IsSuspect || write.IsSuspect))
                 break;
             write.Coalesce(stores.Term.Locks);
             write.IsInFlight = true;
-            Mark(write, batch.Fence);
+            write.Calls.ForEach(static call => call.Batch.Writes = true);
+            Marks.Add(write, batch.Fence);
             batch.Changes.AddRange(write.Changes);
-            bytes += write.Changes.Sum(static change => (long)change.Key.Length + (change.Value?.Length ?? 0));
             _inFlight.Add(write);
         }
 
@@ -93,8 +78,6 @@ internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IB
 
     public void End(SaveResult result, Instant now)
     {
-        // The mutation with the marks can have failed for lack of memory.
-        _marks.RemoveAll(static mark => mark.History is null);
         _ended = result;
         bool isCausedByRow = result.Outcome is SaveOutcome.Rejected or SaveOutcome.Blocked or SaveOutcome.Locked;
         bool isSplit = isCausedByRow && _inFlight.Count > 1;
@@ -122,31 +105,9 @@ internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IB
 
     public bool TrySettle()
     {
-        if (_ended is not { } result)
-            return true;
-        bool mayBeStored = result.Outcome is SaveOutcome.Stored or SaveOutcome.Unknown;
-        if (mayBeStored && _marks.Exists(mark => mark.IsInDoubt && stores.Term.Locks.IsPinned(backing.Name, mark.Hash)))
-            return false;
-        foreach ((int index, UnsavedEntry mark) in _marks.Index())
-        {
-            if (mayBeStored && mark.IsInDoubt)
-                AddDoubt(mark, result.Rows?[index]);
-            stores.Marks.AddMarkRemoval(mark);
-        }
-
-        if (_marks.Count > 0 && !stores.Marks.TryAppend())
-            return false;
-        _marks.ForEach(backing.Unsaved.Remove);
-        _marks.Clear();
-        _ended = null;
-        return true;
-    }
-
-    private void AddDoubt(UnsavedEntry mark, byte[]? row)
-    {
-        stores.Marks.AddRow(backing, mark, row);
-        foreach (StoreCallId call in mark.History!.Calls)
-            stores.Marks.AddRecord(StoreRecordKeys.OfDoubt(call), [], stores.Marks.Now.UnixMs + DoubtLifetimeMs);
+        if (_ended is { } result && Marks.TryRemove(result))
+            _ended = null;
+        return _ended is null;
     }
 
     /// <summary>Fails the writes of a barrier that has failed, and begins one barrier for all writes that need one.</summary>
@@ -168,27 +129,6 @@ internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IB
         stores.Gateway!.Await(_barrier);
     }
 
-    private void Mark(ThroughWrite write, FencePosition fence)
-    {
-        write.Calls.ForEach(static call => call.Batch.Writes = true);
-        StoreCallId[] calls = [.. write.Calls.Where(static call => call.Number != 0).Select(static call => call.StoreId)];
-        foreach (RowChange change in write.Changes)
-        {
-            // A refresh could otherwise load the new row before the call is decided.
-            ulong hash = KeyHash.Compute(change.Key);
-            backing.Fetches.Void(change.Key, hash);
-            _marks.Add(stores.Marks.AddMark(backing, change.Key, hash, new RowHistory
-            {
-                OldestVersion = stores.Marks.NextWrite.Version,
-                IsWriteThrough = true,
-                Sent = fence,
-                Steps = [new RowStep(change.Value is null ? null : [], NextVersion: 0)],
-                Calls = calls,
-            }));
-            calls = [];
-        }
-    }
-
     private void Decide(byte[]?[]? rows, Instant now)
     {
         int start = 0;
@@ -199,14 +139,15 @@ internal sealed class WriteThrough(ShardStores stores, BackedShard backing) : IB
             bool isDecided = true;
             foreach (CrossShardCall call in write.Calls)
                 isDecided &= stores.Coordinator.TryDecideStored(call, now);
-            for (int end = start + write.Changes.Count; start < end; start++)
-                _marks[start].IsInDoubt = !isDecided;
+            if (!isDecided)
+                Marks.SetInDoubt(start, write.Changes.Count);
+            start += write.Changes.Count;
         }
     }
 
     private void Abandon(string error, Instant now)
     {
-        _marks.ForEach(static mark => mark.IsInDoubt = true);
+        Marks.SetInDoubt(0, Marks.Count);
         _inFlight.ForEach(write => Fail(write, Indeterminate(error), now));
         _inFlight.Clear();
     }

@@ -1,5 +1,6 @@
 using Grid.Commands.Unique;
 using Grid.Formats.Operations;
+using Grid.Formats.Transactions;
 using Grid.Replication.Fetching;
 using Grid.Replication.Time;
 
@@ -13,8 +14,7 @@ internal sealed partial class Coordinator
     {
         call.Run.Now = now;
 
-        // If a restart lost the decision but not the marks, the call's other changes would be lost, and a primary of version 0.4.0
-        // would write the old rows back.
+        // If a restart lost the decision but not the marks, a primary of version 0.4.0 would write the old rows back.
         call.Run.NeedsDisks = executor.Stores.CanPersist;
         if (TryCommit(call, now))
             return true;
@@ -29,7 +29,16 @@ internal sealed partial class Coordinator
         call.Run.Now = now;
         call.Run.Writes |= failure.Status == OperationStatus.Indeterminate;
         failure.Write(call.Run.Reply);
+        PendingCommit? undecided = failure.Status == OperationStatus.Indeterminate ? call.StoreWrite!.Commit : null;
+        if (undecided is null)
+        {
+            Abort(call);
+            return;
+        }
+
+        call.Peers.Dismiss(call.Id, outbox, isCommitted: true);
         Abort(call);
+        Suspended.Add(undecided, now);
     }
 
     /// <summary>Decides and ends a call, or writes a rejection and returns false.</summary>

@@ -20,6 +20,8 @@ internal sealed partial class Coordinator(
 {
     public TransactionCounts Counts { get; } = new();
 
+    public SuspendedCommits Suspended { get; } = new(term, decisions);
+
     public LocalCopyReader LocalReads { get; } = new(outbox);
 
     /// <summary>The time on the monotonic clock before which no call starts to change other shards.</summary>
@@ -166,16 +168,18 @@ internal sealed partial class Coordinator(
         }
     }
 
-    /// <summary>Ends all calls with the term. No later term can decide them (invariant T4).</summary>
+    /// <summary>Ends all calls with the term. A later term can decide only those that a database may have committed (invariant T4).</summary>
     public void RefuseAll(string reason)
     {
         foreach (CrossShardCall call in calls.ToArray())
         {
-            if (call.Phase != CallPhase.Deciding)
+            if (call.Phase != CallPhase.Deciding && call.StoreWrite is null)
                 call.Peers.Dismiss(call.Id, outbox, isCommitted: false);
             call.Batch.Refuse(term, reason);
         }
     }
+
+    private static OperationKeys KeysOf(CrossShardCall call) => OperationKeys.Of(call.Operation, KeyHash.Compute(call.Key), call.OrderedKeys);
 
     private void Evaluate(CrossShardCall call, Instant now)
     {
@@ -316,6 +320,10 @@ internal sealed partial class Coordinator(
         else if (term.Stores?.TryStoreFirst(call) is true)
         {
             call.Phase = CallPhase.Storing;
+
+            // The rows can overtake the client's earlier operations before the decision does.
+            if (call.Number != 0)
+                executor.Retained.BeforeWrite(call.Run, executor.Keyspaces.Find(StagingKeyspace.Name)!, KeysOf(call));
         }
         else if (!TryCommit(call, now))
         {
@@ -338,9 +346,8 @@ internal sealed partial class Coordinator(
             return false;
         }
 
-        var keys = OperationKeys.Of(call.Operation, KeyHash.Compute(call.Key), call.OrderedKeys);
         PrimaryKeyspace staging = executor.Keyspaces.Find(StagingKeyspace.Name)!;
-        if (!executor.Sessions.TryRemember(ref run, staging, keys, recorded.Length, out MutationOrigin origin))
+        if (!executor.Sessions.TryRemember(ref run, staging, KeysOf(call), recorded.Length, out MutationOrigin origin))
             return false;
         RecordedCall session = new()
         {
@@ -350,9 +357,8 @@ internal sealed partial class Coordinator(
             Result = outcome.Result,
             Reply = recorded,
         };
-        DecisionRecord decision = new(run.Durability == WriteDurability.Persisted, call.StartedMs, call.Peers.Votes());
         (call.Phase, call.Batch.Writes) = (CallPhase.Deciding, true);
-        long offset = decisions.Commit(call.Id, decision, outcome.Changes, session, now);
+        long offset = decisions.Commit(call.Id, call.CreateDecision(), outcome.Changes, session, now);
         if (run.IsRefused(offset))
             return false;
         run.Wrote(offset);
@@ -363,6 +369,8 @@ internal sealed partial class Coordinator(
     /// <summary>Tells a participant to drop what it holds for a round that cannot commit.</summary>
     private void OnUnexpected(CrossShardCall? call, in TransactionMessage answer, Instant now)
     {
+        if (Suspended.Contains(answer.Id))
+            return;
         bool isVote = answer.Kind == TransactionMessageKind.Vote;
         if (isVote && call is null)
             decisions.OnVote(answer, now);

@@ -120,6 +120,8 @@ internal sealed class CrossShardCall : LockOwner
 
     public static bool HasWideScope(in Operation operation) => operation.Scope is OperationScope.Keyspace or OperationScope.Shard;
 
+    public DecisionRecord CreateDecision() => new(Run.Durability == WriteDurability.Persisted, StartedMs, Peers.Votes());
+
     /// <summary>Returns whether the call has used up its own time or that of its request.</summary>
     public bool IsOverdue(long nowMs) => nowMs - SinceMs >= Run.MaxWaitMs;
 }

@@ -68,13 +68,13 @@ internal sealed class RespCalls(
     public bool HasCallsFor(string keyspace, int shard) =>
         !dispatcher.TryGetPlacement(out ShardSet? shards, out KeyspaceRouting used)
         || !routing().AgreesWith(used.Version, keyspace)
-        || !shards.IsIdle(shard);
+        || !shards.SessionOf(keyspace).IsIdle(shard);
 
     /// <inheritdoc cref="IRespData.Send"/>
     public void Send(ShardCall call, in Operation operation)
     {
-        // A script or a transaction can take long, so no round waits for one.
-        WriteRounds? awaiting = call.IsWrite && !call.IsWide ? rounds : null;
+        // A script, a transaction or a database can take long, so no round waits for one.
+        WriteRounds? awaiting = call.IsWrite && !call.IsWide && routing().FindBacked(call.Keyspace) is null ? rounds : null;
         awaiting?.BeginWrite(call.Shard);
         RespOperation pending = new(call, awaiting);
 

@@ -49,7 +49,21 @@ internal sealed class TypedRowStore<TKey, TValue>(
     }
 
     public async Task<SaveResult[]> SaveAsync(StoreBatch[] batches, CancellationToken cancellation) =>
-        [await SaveAsync(batches.Single(), cancellation).ConfigureAwait(false)];
+        [await (batches is [{ IsSeal: true } seal] ? SealAsync(seal, cancellation) : SaveAsync(batches.Single(), cancellation))
+            .ConfigureAwait(false)];
+
+    /// <summary>The store cannot report its fence, but an empty batch keeps the earlier one from committing.</summary>
+    private async Task<SaveResult> SealAsync(StoreBatch seal, CancellationToken cancellation)
+    {
+        SaveResult result = await SaveAsync(new StoreBatch(seal.Keyspace, seal.Shard, seal.Fence.Seal, []), cancellation).ConfigureAwait(false);
+        if (result.Outcome is not (SaveOutcome.Stored or SaveOutcome.Fenced))
+            return result;
+        LoadedRow[] rows = await LoadAsync([.. seal.Changes.Select(static change => change.Key)], cancellation).ConfigureAwait(false);
+        return new SaveResult(SaveOutcome.Unknown, "the outcome of an earlier batch is unknown, so its rows are reloaded", result.StoredEpoch)
+        {
+            Rows = Array.ConvertAll(rows, static row => row.Value),
+        };
+    }
 
     private async Task<SaveResult> SaveAsync(StoreBatch batch, CancellationToken cancellation)
     {

@@ -18,8 +18,10 @@ namespace Grid.Cluster.Tests.BackingStores;
 public sealed class BackingStoreClusterTests : IAsyncLifetime
 {
     private const string Name = "rows";
+    private const string SlowName = "slow";
 
     private readonly TestDatabase _database = new();
+    private readonly TestDatabase _slowDatabase = new();
     private readonly ConcurrentQueue<string> _log = new();
     private readonly List<IHost> _hosts = [];
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("grid-store-");
@@ -40,7 +42,7 @@ public sealed class BackingStoreClusterTests : IAsyncLifetime
         foreach (string path in "direct near local get incr script multi".Split(' '))
             Array.ForEach(keys, key => _database.Rows[$"{path} {key}"] = "41");
         IHost first = await StartSiloAsync(
-            _ports[0], _ports[1], isRegistered: true, $"Grid:RespPort={_ports[2]}", $"Grid:RespDatabases=0={Name}");
+            _ports[0], _ports[1], isRegistered: true, $"Grid:RespPort={_ports[2]}", $"Grid:RespDatabases=0={Name},1={SlowName},2=plain");
         IHost second = await StartSiloAsync(_ports[3], _ports[4], isRegistered: true);
         IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(), $"ConnectionStrings:grid=127.0.0.1:{_ports[1]}");
         _hosts.Add(client);
@@ -67,6 +69,7 @@ public sealed class BackingStoreClusterTests : IAsyncLifetime
         await FlushAsync(client);
         Assert.Equal(("42", "41"), (_database.Rows["incr k0"], _database.Rows["get k0"]));
 
+        await PassSlowWriteAsync(redis);
         _database.GoDown();
         foreach (string key in keys)
         {
@@ -117,6 +120,25 @@ public sealed class BackingStoreClusterTests : IAsyncLifetime
 
     private static Task FlushAsync(IHost host) => Until.OverAsync("the flush", RowsOf(host).FlushAsync().AsTask());
 
+    /// <summary>All connections of a Redis port share one client.</summary>
+    private async Task PassSlowWriteAsync(RedisTalk redis)
+    {
+        TaskCompletionSource release = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _slowDatabase.AfterCommit = _ => release.Task;
+        using TcpClient socket = new();
+        await socket.ConnectAsync(IPAddress.Loopback, _ports[2]);
+        await socket.GetStream().WriteAsync("SELECT 1\r\nSET {a}k v\r\n"u8.ToArray());
+        await Until.TrueAsync("the write has reached the database", () => !_slowDatabase.Batches.IsEmpty);
+        redis.Call("SELECT", 2);
+        for (long i = 1; i <= 20; i++)
+        {
+            Assert.Equal(i, redis.Call("INCR", "{a}k"));
+            Assert.NotNull(redis.Call("GET", "{a}k"));
+        }
+
+        release.SetResult();
+    }
+
     private async Task<IHost> StartSiloAsync(int siloPort, int gatewayPort, bool isRegistered, params string[] settings)
     {
         IHost silo = EmbeddedHost.Build(
@@ -124,6 +146,11 @@ public sealed class BackingStoreClusterTests : IAsyncLifetime
             {
                 builder.AddGrid();
                 builder.Logging.AddProvider(new LineLog(_log));
+                builder.Services.AddGridBackingStore(SlowName, _ => _slowDatabase, static options =>
+                {
+                    options.Mode = BackingStoreMode.WriteThrough;
+                    options.Timeout = Until.Limit;
+                });
                 if (isRegistered)
                     builder.Services.AddGridBackingStore(Name, _ => _database, static options => options.WriteDelay = TimeSpan.FromHours(1));
             },

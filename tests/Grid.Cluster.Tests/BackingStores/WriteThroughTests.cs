@@ -27,19 +27,71 @@ public sealed class WriteThroughTests : BackingStoreTest
     public async Task Gets_of_other_keys_pass_slow_writes_and_keep_their_order()
     {
         Attach(BackingStoreMode.WriteThrough);
-        IKeyspace<string, string> plain = Grid.GetKeyspace<string, string>("plain");
-        await plain.SetAsync("{a}other", "old");
+        await Rows.SetAsync("{a}other", "old");
         await Rows.SetAsync("{a}k", "first");
         TaskCompletionSource release = Signal();
         Database.AfterCommit = _ => release.Task;
         Task[] slow = [.. Enumerable.Range(0, 2000).Select(_ => Rows.SetAsync("{a}k", "slow").AsTask())];
-        Task<GridValue<string>> before = plain.GetAsync("{a}other").AsTask();
-        Task set = plain.SetAsync("{a}other", "new").AsTask();
-        Task<GridValue<string>> after = plain.GetAsync("{a}other").AsTask();
+        Task<GridValue<string>> before = Rows.GetAsync("{a}other").AsTask();
+        Task set = Rows.SetAsync("{a}other", "new").AsTask();
+        Task<GridValue<string>> after = Rows.GetAsync("{a}other").AsTask();
         Assert.Equal("old", (await before).Value);
         release.SetResult();
         await Task.WhenAll([.. slow, set]);
         Assert.Equal("new", (await after).Value);
+    }
+
+    [Fact]
+    public async Task A_keyspace_without_a_store_waits_only_for_the_transactions_that_share_its_keys()
+    {
+        Attach(BackingStoreMode.WriteThrough);
+        IKeyspace<string, string> plain = Grid.GetKeyspace<string, string>("plain");
+        await Rows.SetAsync("{a}k", "first");
+        TaskCompletionSource release = Signal();
+        Database.AfterCommit = _ => release.Task;
+        GridBatch both = new();
+        both.Set(plain, "{a}shared", "earlier");
+        both.Set(Rows, "{a}j", "slow");
+        Task[] slow = [both.ExecuteAsync().AsTask(), .. Enumerable.Range(0, 500).Select(_ => Rows.SetAsync("{a}k", "slow").AsTask())];
+        Task later = plain.SetAsync("{a}shared", "later").AsTask();
+        await BatchesAsync(2);
+
+        for (int i = 1; i <= 20; i++)
+        {
+            GridBatch batch = new();
+            batch.Set(plain, "{a}other", $"{i}");
+            batch.Set(plain, $"k{i}", "v");
+            await batch.ExecuteAsync();
+            Assert.Equal(i + 1, await plain.IncrementAsync("{a}other"));
+        }
+
+        Assert.DoesNotContain(slow.Append(later), static call => call.IsCompleted);
+        release.SetResult();
+        await Task.WhenAll([.. slow, later]);
+        Assert.Equal("later", (await plain.GetAsync("{a}shared")).Value);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_indeterminate_transaction_changes_its_other_keys_only_if_its_row_was_stored(bool isStored)
+    {
+        Attach(BackingStoreMode.WriteThrough);
+        IKeyspace<string, string> plain = Grid.GetKeyspace<string, string>("plain");
+        string[] keys = ["{a}k", .. Enumerable.Range(0, 8).Select(static i => $"k{i}")];
+        GridBatch batch = new();
+        batch.Set(Rows, "{a}k", "new");
+        Array.ForEach(keys, key => batch.Set(plain, key, "new"));
+        Database.AfterCommit = static _ => throw new IOException("The connection was reset.");
+        if (!isStored)
+            Database.GoDown();
+
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => batch.ExecuteAsync().AsTask());
+        Database.Recover();
+        await FlushAsync();
+
+        Assert.Equal(isStored, Database.Rows.ContainsKey("{a}k"));
+        Assert.All(await plain.GetManyAsync(keys), value => Assert.Equal(isStored, value.Found));
     }
 
     [Fact]

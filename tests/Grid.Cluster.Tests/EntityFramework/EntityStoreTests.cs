@@ -144,6 +144,54 @@ public abstract class EntityStoreTests(TestDatabase database) : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_fence_completes_an_indeterminate_transaction_when_it_can_be_read_again()
+    {
+        FirstCommit outage = new(isAfter: true, async () =>
+        {
+            await ExecuteAsync("ALTER TABLE \"GridFences\" RENAME TO renamed");
+            throw new IOException("The connection was lost.");
+        });
+        await using StoreHost<string, Product> host = new(Name, () => database.Open(outage), configure: null);
+        IKeyspace<int, string> notes = host.Client.GetKeyspace<int, string>("notes");
+        GridBatch batch = new();
+        batch.Set(host.Rows, Name, new Product(Name, 1));
+        Array.ForEach([1, 2, 3], key => batch.Set(notes, key, "added"));
+
+        await Assert.ThrowsAsync<GridIndeterminateException>(() => batch.ExecuteAsync().AsTask());
+        await ExecuteAsync("ALTER TABLE renamed RENAME TO \"GridFences\"");
+        await host.Rows.FlushAsync();
+
+        Assert.Equal(2, (await host.Rows.GetAsync(Name)).Value!.DoubleStock);
+        Assert.All(await notes.GetManyAsync([1, 2, 3]), static note => Assert.Equal("added", note.Value));
+    }
+
+    [Fact]
+    public async Task A_transaction_across_shards_checks_the_concurrency_tokens_of_all_its_keys()
+    {
+        await using StoreHost<TicketId, Ticket> host = new(Name, () => database.Open(), Behind);
+        TicketId[] ids = [.. Enumerable.Range(1, 6).Select(static number => new TicketId(new Guid(number, 0, 0, new byte[8])))];
+        await Task.WhenAll(ids.Select(id => host.Rows.SetAsync(id, new Ticket(id, "first", Version: 9)).AsTask()));
+        foreach ((int index, TicketId stale) in ids.Index().Skip(1))
+        {
+            GridBatch batch = new();
+            batch.Set(host.Rows, ids[0], (await host.Rows.GetAsync(ids[0])).Value!);
+            batch.Set(host.Rows, stale, new Ticket(stale, "stale", Version: 10));
+            if (index % 2 == 0)
+                batch.RequirePresent(host.Rows, stale);
+            GridCommandException error = await Assert.ThrowsAsync<GridCommandException>(() => batch.ExecuteAsync().AsTask());
+            Assert.Contains("concurrency token", error.Message, StringComparison.Ordinal);
+        }
+
+        await host.Client.RunTransactionAsync(async transaction =>
+        {
+            foreach (TicketId id in ids)
+                transaction.Set(host.Rows, id, (await transaction.GetAsync(host.Rows, id)).Value! with { Text = "second" });
+        });
+        await host.Rows.FlushAsync();
+        Assert.Equal("second", (await FindAsync<Ticket>(ids[^1]))!.Text);
+    }
+
+    [Fact]
     public async Task An_unreachable_database_rejects_no_entry()
     {
         await using StoreHost<string, Product> host = new(Name, () => database.Open(connection: database.Unreachable), Behind);
@@ -205,7 +253,7 @@ public abstract class EntityStoreTests(TestDatabase database) : IAsyncDisposable
         Assert.InRange(commits.Commits, 1, 8);
     }
 
-    private protected static async Task RejectAsync<TKey, TEntity>(IKeyspace<TKey, TEntity> rows, TKey key, TEntity value, string reason)
+    internal static async Task RejectAsync<TKey, TEntity>(IKeyspace<TKey, TEntity> rows, TKey key, TEntity value, string reason)
         where TKey : notnull
     {
         GridCommandException error = await Assert.ThrowsAsync<GridCommandException>(() => rows.SetAsync(key, value).AsTask());

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using Grid.Client;
 using Grid.EntityFrameworkCore;
@@ -21,6 +20,9 @@ public sealed class EntityValueTests(PostgreSqlDatabase database) : IClassFixtur
         .AddGridEntityStore<BlogContext, int, Post>("posts", static store => store.Timeout = Until.Limit)
         .AddGridEntityStore<BlogContext, int, Author>("authors", static store => store.Timeout = Until.Limit)
         .AddGridEntityStore<BlogContext, int, Offer>("offers")
+        .AddGridEntityStore<BlogContext, int, Editor>("editors", static store => store.Timeout = Until.Limit)
+        .AddGridEntityStore<BlogContext, int, Tag>("labels", static store => store.Timeout = Until.Limit)
+        .AddGridEntityStore<BlogContext, int, Tag>("tags", static store => store.Serializer = GridJsonSerializer.Instance)
         .BuildServiceProvider();
 
     private IGrid Client => _services.GetRequiredService<IGrid>();
@@ -50,30 +52,53 @@ public sealed class EntityValueTests(PostgreSqlDatabase database) : IClassFixtur
         Assert.Equal("own", (await StoreAsync(new Post(2) { Title = "own", Comments = [new Comment(1, 2)] })).Title);
 
     [Fact]
-    public async Task A_timestamp_can_be_reset_unless_it_is_generated()
+    public async Task A_generated_timestamp_is_reset_only_by_a_versioned_write()
     {
         Post first = await StoreAsync(new Post(3) { LockedUntil = DateTime.UnixEpoch });
 
-        Post second = await StoreAsync(new Post(3));
+        await EntityStoreTests.RejectAsync(Posts, 3, new Post(3), "Post.CreatedAt");
+        Assert.Equal(DateTime.MinValue, (await StoreAsync(new Post(3) { CreatedAt = first.CreatedAt })).LockedUntil);
+        await Posts.UpdateAsync(3, static old => old.Value! with { CreatedAt = default });
 
-        Assert.Equal((DateTime.MinValue, first.CreatedAt), (second.LockedUntil, second.CreatedAt));
+        Assert.Equal(DateTime.MinValue, (await ReadAsync(3)).CreatedAt);
     }
 
     [Fact]
-    public async Task A_client_without_the_model_clears_a_member_that_it_omits_when_null()
+    public async Task A_column_that_the_Orleans_codec_omits_is_stored_and_a_value_in_that_format_is_refused()
     {
-        await StoreAsync(new Post(4) { Title = "old", Secret = "kept" });
+        IKeyspace<int, Editor> editors = Client.GetKeyspace<int, Editor>("editors");
+        await editors.SetAsync(1, new Editor(1, "Ada") { IsAdmin = true });
+        await editors.FlushAsync();
 
-        await Posts.Bytes.SetAsync("4"u8, JsonSerializer.SerializeToUtf8Bytes(new Post(4), JsonSerializerOptions.Web));
+        Assert.True((await Context.Set<Editor>().SingleAsync()).IsAdmin);
+        await RefuseAsync("Editor.IsAdmin", Client.GetKeyspace<int, Author>("editors").SetAsync(1, new Author(1, "Bob")));
+    }
 
-        Post row = await ReadAsync(4);
-        Assert.Equal((null, "kept"), (row.Title, row.Secret));
+    [Fact]
+    public async Task A_custom_serializer_cannot_clear_a_column_by_omitting_it()
+    {
+        IKeyspace<int, Tag> tags = Client.GetKeyspace<int, Tag>("tags", new KeyspaceOptions { Serializer = GridJsonSerializer.Instance });
+        await tags.SetAsync(1, new Tag(1, null));
+        await tags.SetAsync(1, new Tag(1, "red"));
+
+        await RefuseAsync("Tag.Color", tags.SetAsync(1, new Tag(1, null)));
+    }
+
+    [Fact]
+    public async Task An_entry_has_the_default_JSON_and_keeps_its_version_when_it_is_stored()
+    {
+        IKeyspace<int, Tag> tags = Client.GetKeyspace<int, Tag>("labels");
+        SetResult set = await tags.SetAsync(2, new Tag(2, "red"));
+        await tags.FlushAsync();
+
+        GridEntry<string> entry = await Client.GetKeyspace<int, string>("labels").GetEntryAsync(2);
+        Assert.Equal(("""{"id":2,"color":"red"}""", set.Version), (entry.Value, entry.Version));
     }
 
     [Fact]
     public async Task A_new_member_of_an_element_is_rejected()
     {
-        await Posts.Bytes.SetAsync("5"u8, """{"id":5,"links":[{"url":"a","rank":2}]}"""u8);
+        await Posts.Bytes.SetAsync("5"u8, """{"id":5,"secret":null,"address":null,"links":[{"url":"a","rank":2}]}"""u8);
 
         Assert.Contains("'rank'", (await Assert.ThrowsAsync<GridCommandException>(() => ReadAsync(5))).Message, StringComparison.Ordinal);
     }
@@ -109,6 +134,9 @@ public sealed class EntityValueTests(PostgreSqlDatabase database) : IClassFixtur
         Assert.Empty(await Context.Set<Comment>().ToArrayAsync());
     }
 
+    private static async Task RefuseAsync(string member, ValueTask<SetResult> set) =>
+        Assert.Contains(member, (await Assert.ThrowsAsync<GridCommandException>(set.AsTask)).Message, StringComparison.Ordinal);
+
     private async Task<Post> StoreAsync(Post post)
     {
         await Posts.SetAsync(post.Id, post);
@@ -126,6 +154,15 @@ public sealed class EntityValueTests(PostgreSqlDatabase database) : IClassFixtur
 
     [GenerateSerializer]
     internal sealed record NewAuthor(int Id, string Name, string City, decimal Fee, DateTimeOffset Since, Guid Token, List<int> Awards);
+
+    [GenerateSerializer]
+    internal sealed record Editor(int Id, string Name)
+    {
+        [field: NonSerialized]
+        public bool IsAdmin { get; init; }
+    }
+
+    private sealed record Tag(int Id, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Color);
 
     private sealed record Comment(int Id, int PostId);
 
@@ -163,6 +200,8 @@ public sealed class EntityValueTests(PostgreSqlDatabase database) : IClassFixtur
         {
             modelBuilder.AddGridFences().Entity<Author>();
             modelBuilder.Entity<Offer>();
+            modelBuilder.Entity<Editor>();
+            modelBuilder.Entity<Tag>();
             modelBuilder.Entity<Post>().HasGeneratedTsVectorColumn(post => post.Words!, "english", post => new { post.Title });
             modelBuilder.Entity<Post>().OwnsMany(post => post.Links).ToJson();
             modelBuilder.Entity<Post>().Property(post => post.CreatedAt).HasDefaultValueSql("now()");

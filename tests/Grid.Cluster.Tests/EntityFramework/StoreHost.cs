@@ -22,7 +22,7 @@ internal sealed class StoreHost<TKey, TEntity> : IAsyncDisposable
             .AddScoped(_ => open())
             .AddGridEntityStore<ShopContext, TKey, TEntity>(keyspace, Configure, preload)
             .BuildServiceProvider();
-        Rows = _services.GetRequiredService<IGrid>().GetKeyspace<TKey, TEntity>(keyspace);
+        Rows = Client.GetKeyspace<TKey, TEntity>(keyspace);
 
         void Configure(BackingStoreOptions store)
         {
@@ -32,6 +32,8 @@ internal sealed class StoreHost<TKey, TEntity> : IAsyncDisposable
             configure?.Invoke(store);
         }
     }
+
+    public IGrid Client => _services.GetRequiredService<IGrid>();
 
     public IKeyspace<TKey, TEntity> Rows { get; }
 

@@ -37,7 +37,7 @@ public sealed class RepeatedBatchTests
         batch.Address(epoch: 1, acknowledgedBelow: 1, settledBelow: 1, timeoutMs: 1);
 
         EarlierOperations earlier = new(_state, new WriteParking(_state, unresolved: null!, static () => { }));
-        Assert.True(earlier.Conflict([new ShardFootprint(Shard: 0, Footprint.Of(set with { Number = 0 }))], awaitsReads: false));
+        Assert.True(earlier.Conflict([new ShardFootprint(Slot: 0, Footprint.Of(set with { Number = 0 }))], awaitsReads: false));
     }
 
     private sealed class Unanswered : PendingOperation

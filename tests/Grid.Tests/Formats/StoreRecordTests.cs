@@ -1,6 +1,7 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
+using Grid.Formats.Transactions;
 using Xunit;
 
 namespace Grid.Tests.Formats;
@@ -47,6 +48,20 @@ public sealed class StoreRecordTests
         mark.Write(value);
         expected.Write(value);
         Assert.Equal(MarkValue + History + History, Convert.ToHexString(value.Span));
+        value.Release();
+    }
+
+    [Fact]
+    public void A_pending_commit_ends_its_history()
+    {
+        const string Commit = "02" + "0900000000000000" + "0161" + "01" + "0500000000000000" + "01" + "03" + "0400000000000000";
+        const string History = "06" + "0000000000000000" + "000000000000000000" + "00000000" + "1E" + Commit;
+        UnsavedMark mark = UnsavedMark.Read(Convert.FromHexString(MarkValue + History));
+        PendingCommit commit = PendingCommit.Read(mark.History!.Commit);
+        Assert.Equal((new TransactionId(2, 9), new PreparedPart(3, 4)), (commit.Id, Assert.Single(commit.Decision.Parts)));
+        PooledBuffer value = PooledBuffer.Rent(64);
+        (mark.History with { Commit = commit.Encode() }).Write(value);
+        Assert.Equal(History, Convert.ToHexString(value.Span));
         value.Release();
     }
 

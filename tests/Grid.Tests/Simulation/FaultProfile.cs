@@ -307,7 +307,7 @@ internal static partial class FaultProfile
         (["HandsOffUndrained", "SendsWhileDraining", "JoinsBeforeHandoff", "SkipsCommandStream", "NeverHandsOff"], HandoffCrash.AtAnyStep),
         ([SlowShard, "WaitsForSlowLink", "MergesShardsInResponse"], FrameWorkload.WithSlowShard),
         ([WriteBehind, "ForgetsMarks", "SendsUncommitted", "SkipsSeal"], plan => StoreWorkload.AddTo(plan, StoreMode.WriteBehind)),
-        ([WriteThrough, "DecidesBeforeStoring", "SkipsReload", "RepeatsCallInDoubt"],
+        ([WriteThrough, "DecidesBeforeStoring", "SkipsReload", "RepeatsCallInDoubt", "AbortsStoredCall", "AbortsSuspendedParts"],
             plan => StoreWorkload.AddTo(plan, StoreMode.WriteThrough)),
         ([PersistedWriteBehind], plan => PowerLosses(StoreWorkload.AddTo(plan, StoreMode.WriteBehind))),
         ([PersistedWriteThrough], plan => PowerLosses(StoreWorkload.AddTo(plan, StoreMode.WriteThrough))),

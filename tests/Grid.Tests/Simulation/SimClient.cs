@@ -80,8 +80,13 @@ internal sealed class SimClient : IClusterInfoSource
     /// <summary>Returns the time, in milliseconds, of the last successful replicated write to a shard.</summary>
     public long LastSuccessMs(int shard) => _lastSuccessMs[shard];
 
-    ValueTask<ClusterInfo> IClusterInfoSource.GetAsync() =>
-        new(new ClusterInfo(_world.Plan.Shards, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "simulated"));
+    ValueTask<ClusterInfo> IClusterInfoSource.GetAsync()
+    {
+        ClusterInfo info = new(_world.Plan.Shards, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "simulated");
+
+        // One client learns of the backing store only while it is running.
+        return new(_world.Database is { } database && (Id != 1 || IsOpen) ? info.With(database.Routing) : info);
+    }
 
     /// <summary>Registers a call that is about to be made.</summary>
     public SimCall Begin(int shard, OperationKind kind, string keyspace, string key, CallOptions options)

@@ -22,6 +22,9 @@ internal sealed class TransactionModel(IReadOnlyDictionary<int, string> names)
     private readonly Dictionary<TransactionId, ModelPrepare> _open = [];
     private readonly HashSet<TransactionId> _unforgotten = [];
 
+    /// <summary>The transactions that a later term may decide, by the ID of the mark that has their pending commit.</summary>
+    private readonly Dictionary<ulong, TransactionId> _pending = [];
+
     /// <summary>Every prepare record so far, by its version.</summary>
     public Dictionary<ulong, ModelPrepare> Prepares { get; } = [];
 
@@ -58,8 +61,16 @@ internal sealed class TransactionModel(IReadOnlyDictionary<int, string> names)
 
     private string? ApplyRecord(in KeyChange change, TrueMutation mutation)
     {
+        if (UnsavedMark.TryReadKey(change.Key, out ulong mark))
+        {
+            _pending.Remove(mark);
+            if (change.Kind == KeyChangeKind.Set && UnsavedMark.Read(change.Body).History?.Commit is { } commit)
+                _pending.Add(mark, PendingCommit.Read(commit).Id);
+        }
+
         if (!TransactionId.TryReadKey(change.Key, out TransactionRecordKind kind, out TransactionId id))
             return null;
+        bool mayDecide = id.Epoch == mutation.At.Epoch || _pending.ContainsValue(id);
         switch (kind, change.Kind)
         {
             case (TransactionRecordKind.Prepare, KeyChangeKind.Set):
@@ -67,7 +78,7 @@ internal sealed class TransactionModel(IReadOnlyDictionary<int, string> names)
             case (TransactionRecordKind.Prepare, KeyChangeKind.Delete) when _open.Remove(id, out ModelPrepare? prepare):
                 (prepare.ResolvedAt, prepare.IsApplied) = (mutation.At.Offset, mutation.ChangedKeys().Count > 0);
                 return null;
-            case (TransactionRecordKind.Decision, KeyChangeKind.Set) when id.Epoch == mutation.At.Epoch && _unforgotten.Add(id):
+            case (TransactionRecordKind.Decision, KeyChangeKind.Set) when mayDecide && _unforgotten.Add(id):
                 return Decisions.TryAdd(id, (mutation.At, DecisionRecord.Read(change.Body))) ? null : $"{id} is decided twice";
             case (TransactionRecordKind.Decision, KeyChangeKind.Delete) when _unforgotten.Remove(id):
                 return null;

@@ -47,7 +47,7 @@ internal sealed partial class BatchExecutor
             return;
         }
 
-        if (StoreGate.RunsAsCommand(backing, operation.Kind))
+        if (backing?.WritesThrough(operation) is true)
         {
             ExecuteAsCommand(ref run, keyspace, operation);
             return;

@@ -44,11 +44,13 @@ internal sealed class Deduplicator(
 
         if (run.Session is not null && run.Session.TryFind(operation.Number, out AppliedOperation applied))
         {
+            // Like its first reply, the retry of a write-through waits until the decision is on the disks.
+            run.NeedsDisks |= keyspace?.Backing is { Settings.MayWriteThrough: true } && term.Stores!.CanPersist;
             AnswerApplied(ref run, operation, applied);
             return true;
         }
 
-        if (term.Stores?.Gate.AnswerIfInDoubt(ref run, operation) is true)
+        if (term.Stores?.Doubts.TryAnswer(ref run, operation) is true)
             return true;
         if (results.TryAnswer(ref run, operation.Number))
             return true;
@@ -187,6 +189,8 @@ internal sealed class Deduplicator(
         if (!CanBeOvertaken(operation))
             return false;
         if (results.HasLater(run, OperationKeys.Of(operation, KeyHash.Compute(operation.Key))))
+            return true;
+        if (term.Stores?.Doubts.HasLater(run.Header.Client, operation) is true)
             return true;
         if (run.Session is null)
             return false;

@@ -10,9 +10,9 @@ namespace Grid.Cluster.Tests.EntityFramework.Comparison;
 /// <summary>Applies random calls through Grid to one database and through EF Core to another, and compares the results.</summary>
 /// <param name="seed">Selects the model's features, each keyspace's mode, and the calls.</param>
 /// <param name="optionsOf">Returns the options for a database with a given name.</param>
-internal sealed class ComparisonRun(int seed, Func<string, DbContextOptionsBuilder> optionsOf)
+internal sealed partial class ComparisonRun(int seed, Func<string, DbContextOptionsBuilder> optionsOf)
 {
-    private const int CallsPerHalf = 120;
+    private const int CallsPerHalf = 160;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
     private static readonly int[] Ids = [1, 2, 3, 4];
@@ -54,10 +54,12 @@ internal sealed class ComparisonRun(int seed, Func<string, DbContextOptionsBuild
         Register<int, Buyer>(services);
         Register<int, Sale>(services);
         Register<string, Label>(services);
+        Register<int, Coupon>(services);
         if (_features.HasFlag(Features.CompositeKeys))
             Register<(int, int), SaleLine>(services);
         await using ServiceProvider host = services.BuildServiceProvider();
         _grid = host.GetRequiredService<IGrid>();
+        await _grid.WaitUntilReadyAsync(Timeout);
         for (int i = 0; i < CallsPerHalf; i++)
             await CallAsync(Pick(Ids), Pick(Ids), _random.Next(6), $"text{_calls.Count}");
         await CompareAsync();
@@ -72,7 +74,7 @@ internal sealed class ComparisonRun(int seed, Func<string, DbContextOptionsBuild
             store.Timeout = Timeout;
         });
 
-    private Task CallAsync(int id, int other, int number, string text) => _random.Next(30) switch
+    private Task CallAsync(int id, int other, int number, string text) => _random.Next(42) switch
     {
         < 4 => InsertAsync(id, () => new Buyer { Id = id, Name = text, Email = $"mail{number}", PasswordHash = text, Rating = number }),
         < 7 => UpdateAsync<int, Buyer>(id, buyer => buyer.Email = $"mail{number}"),
@@ -90,6 +92,14 @@ internal sealed class ComparisonRun(int seed, Func<string, DbContextOptionsBuild
         26 => KeyspaceOf<int, Buyer>().EvictAsync(id).AsTask(),
         27 => KeyspaceOf<int, Sale>().EvictAsync(id).AsTask(),
         28 => WriteStaleAsync(id),
+        < 31 => EditWithoutModelAsync(id, text, number < 2 ? null : text),
+        31 => WriteWithDefaultContractAsync(id),
+        32 => ResetTimestampAsync(id),
+        < 35 => WriteFromTwoReadsAsync(id, other, number),
+        35 => InsertAsync(id, () => new Coupon { Id = id, Code = text }),
+        < 38 => RestampAsync(id, text, number),
+        38 => WriteWithNewClassAsync(id, text),
+        < 41 => InsertAsync(id, () => new Sale { Id = id, BuyerId = other }),
         _ => CompareAsync(),
     };
 
@@ -242,6 +252,7 @@ internal sealed class ComparisonRun(int seed, Func<string, DbContextOptionsBuild
         await FlushAsync();
         await CompareAsync<int, Buyer>(Ids);
         await CompareAsync<int, Sale>(Ids);
+        await CompareAsync<int, Coupon>(Ids);
         await CompareAsync<(int, int), SaleLine>(_features.HasFlag(Features.CompositeKeys) ? LineIds : []);
         await using MarketContext context = Open("expected");
         await CompareAsync<string, Label>(await context.Set<Label>().Select(static label => label.Id).ToArrayAsync());

@@ -23,6 +23,43 @@ internal enum Features
 /// <summary>A buyer as the instances that have yet to be deployed know it.</summary>
 internal sealed record OldBuyer(int Id, string Name, string Email);
 
+/// <summary>A buyer in a client that does not have the model.</summary>
+internal sealed record PlainBuyer(
+    int Id,
+    [property: JsonIgnore] string PasswordHash,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Nickname);
+
+/// <summary>A binary value with a concurrency token that its writers manage.</summary>
+[GenerateSerializer]
+internal sealed record Coupon
+{
+    [Id(0)]
+    public int Id { get; set; }
+
+    [Id(1)]
+    public string Code { get; set; } = "";
+
+    [Id(2)]
+    public Guid Stamp { get; set; }
+}
+
+/// <summary>A coupon as the instances that are deployed before the silos know it.</summary>
+[GenerateSerializer]
+internal sealed record NewCoupon
+{
+    [Id(0)]
+    public int Id { get; set; }
+
+    [Id(1)]
+    public string Code { get; set; } = "";
+
+    [Id(2)]
+    public Guid Stamp { get; set; }
+
+    [Id(3)]
+    public string? Title { get; set; }
+}
+
 internal sealed class Buyer
 {
     public int Id { get; set; }
@@ -34,6 +71,9 @@ internal sealed class Buyer
     [JsonIgnore]
     public string PasswordHash { get; set; } = "";
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Nickname { get; set; }
+
     public int Rating { get; set; }
 
     /// <summary>The column that the migration adds.</summary>
@@ -43,7 +83,7 @@ internal sealed class Buyer
 
     public Home Home { get; set; } = new();
 
-    public override string ToString() => $"{Id} {Name} {Email} {PasswordHash} {Rating} {Credit} {CreatedAt.Ticks} {Home}";
+    public override string ToString() => $"{Id} {Name} {Email} {PasswordHash} {Nickname} {Rating} {Credit} {CreatedAt.Ticks} {Home}";
 }
 
 internal sealed record Home
@@ -136,6 +176,8 @@ internal abstract class MarketContext(DbContextOptions options, Features feature
             lines.HasOne<Sale>().WithMany().HasForeignKey(line => line.SaleId);
             lines.Property<int>("_quantity");
         });
+
+        modelBuilder.Entity<Coupon>().Property(coupon => coupon.Stamp).IsConcurrencyToken();
 
         // MySQL ignores case by default.
         modelBuilder.Entity<Label>();

@@ -26,9 +26,12 @@ internal sealed class SimDatabase(World world, StoreMode mode)
     private long _downUntilMs;
 
     /// <summary>The routing that attaches the database to its keyspace.</summary>
-    public KeyspaceRouting Routing { get; } = DrawRouting(world.RandomOf("store"), mode);
+    public KeyspaceRouting Routing { get; } = DrawRouting(world.RandomOf("store"), mode, world.Plan.IsReliable);
 
     public Dictionary<string, string> Rows { get; } = [];
+
+    /// <summary>Every state that a batch has given a row.</summary>
+    public HashSet<(string Key, string? Value)> Committed { get; } = [];
 
     /// <summary>Receives the shard and the keys of each committed batch.</summary>
     public Action<int, string[]>? OnCommitted { get; set; }
@@ -51,7 +54,7 @@ internal sealed class SimDatabase(World world, StoreMode mode)
         return stores;
     }
 
-    private static KeyspaceRouting DrawRouting(SimRandom random, StoreMode mode)
+    private static KeyspaceRouting DrawRouting(SimRandom random, StoreMode mode, bool isReliable)
     {
         BackedKeyspace settings = new(mode)
         {
@@ -61,7 +64,7 @@ internal sealed class SimDatabase(World world, StoreMode mode)
             AbsenceMs = random.Pick<int>([250, 2000]),
             RefreshAheadMs = random.Pick<int>([0, 150]),
             TimeoutMs = TimeoutMs,
-            Rules = random.Chance(0.5) ? new TextRules() : null,
+            Rules = random.Chance(0.5) ? new TextRules { MayNeedVerdict = !isReliable } : null,
         };
         return KeyspaceRouting.Initial.With(FrozenDictionary.Create(KeyValuePair.Create(StoreWorkload.Keyspace, settings)));
     }
@@ -72,7 +75,7 @@ internal sealed class SimDatabase(World world, StoreMode mode)
     private Task<SaveResult[]> SaveAsync(SimSilo caller, StoreBatch[] batches)
     {
         // A tracking store never repeats a transaction after its commit was sent.
-        if (Rules is null && world.Happens(0.3))
+        if (Rules is null && !batches[0].IsSeal && world.Happens(0.3))
             world.After(world.Random.Below(MaxLateUs), null, () => Commit(batches[0]));
         return CallAsync(caller, () => batches is [{ IsSeal: true } seal] ? [Seal(seal)] : CommitAll(batches));
     }
@@ -93,16 +96,21 @@ internal sealed class SimDatabase(World world, StoreMode mode)
     private SaveResult Seal(StoreBatch batch)
     {
         FencePosition stored = _fences.GetValueOrDefault(batch.Shard);
+        if (Rules is null || stored.IsAfter(batch.Fence.Seal))
+        {
+            _fences[batch.Shard] = stored.IsAfter(batch.Fence.Seal) ? stored : batch.Fence.Seal;
+            return new SaveResult(SaveOutcome.Unknown, "The fence shows no outcome.", stored.Epoch) { Rows = RowsOf(batch) };
+        }
+
         if (stored == batch.Fence)
             return Stored(batch);
-        if (stored.IsAfter(batch.Fence.Seal))
-            return new SaveResult(SaveOutcome.Unknown, "The fence has moved on.", stored.Epoch);
         _fences[batch.Shard] = batch.Fence.Seal;
         return new SaveResult(SaveOutcome.RolledBack, "The batch is sealed.");
     }
 
-    private SaveResult Stored(StoreBatch batch) =>
-        new(SaveOutcome.Stored) { Rows = Rules is null ? null : [.. batch.Changes.Select(change => Load(change.Key).Value)] };
+    private SaveResult Stored(StoreBatch batch) => new(SaveOutcome.Stored) { Rows = Rules is null ? null : RowsOf(batch) };
+
+    private byte[]?[] RowsOf(StoreBatch batch) => [.. batch.Changes.Select(change => Load(change.Key).Value)];
 
     /// <summary>A call takes effect even if its silo has crashed meanwhile.</summary>
     private Task<T> CallAsync<T>(SimSilo caller, Func<T> execute)
@@ -157,6 +165,7 @@ internal sealed class SimDatabase(World world, StoreMode mode)
         if (batch.Changes.Exists(change => change.HasOriginal && !change.Original.AsSpan().SequenceEqual(Load(change.Key).Value)))
             OnViolation?.Invoke($"Invariant B7: a change of batch {batch.Fence} has another original than its row.");
         world.Count("StoreCommitted");
+        Committed.UnionWith(rows);
         _fences[batch.Shard] = batch.Fence;
         foreach ((string key, string? value) in rows)
         {
@@ -178,6 +187,14 @@ internal sealed class SimDatabase(World world, StoreMode mode)
         public bool DeletesCascade => false;
 
         public bool HasConcurrencyTokens => false;
+
+        public bool MayNeedVerdict { get; init; }
+
+        public string[] IgnoredColumns => [];
+
+        public bool NeedsVerdict(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current, bool isVersioned) => value[^1] == '3';
+
+        public string? FindConflict(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) => null;
 
         public bool IsPartial(ReadOnlySpan<byte> value) => false;
 

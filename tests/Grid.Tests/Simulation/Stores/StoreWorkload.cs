@@ -19,6 +19,7 @@ internal sealed class StoreWorkload : IWorkload
 {
     public const string Keyspace = "rows";
 
+    private const string ReceiptKeyspace = "receipts";
     private const int KeysPerShard = 9;
     private const int MaxOpenCalls = 40;
     private const long FirstCount = 1000;
@@ -37,6 +38,9 @@ internal sealed class StoreWorkload : IWorkload
     private readonly KeyHistory[] _keys;
     private readonly Counter[] _counters;
     private readonly CallOptions _writeOptions;
+
+    /// <summary>The entries of a keyspace without a store that transactions have written together with rows.</summary>
+    private readonly List<(string Receipt, string Key, string Value)> _receipts = [];
     private int _open;
 
     private StoreWorkload(World world)
@@ -144,7 +148,16 @@ internal sealed class StoreWorkload : IWorkload
             if (Array.Find(_counters, counter => counter.Key == key) is { } counter && !counter.Allows(value))
                 throw _world.Violation($"Invariant B2: the last read returns {value ?? "nothing"} for {counter}.");
         }
+
+        foreach ((string receipt, string key, string value) in _receipts)
+        {
+            bool isStored = _database.Committed.Contains((key, value));
+            if (await ReceiptsOf(0).ExistsAsync(receipt).ConfigureAwait(false) != isStored)
+                throw _world.Violation($"Invariant B8: the transaction of {receipt} has changed only its {(isStored ? "row" : "entry")}.");
+        }
     }
+
+    private IKeyspace<string, string> ReceiptsOf(int client) => _world.Clients[client].Grid.GetKeyspace<string, string>(ReceiptKeyspace);
 
     private void StartCall(KeyHistory history, int client)
     {
@@ -179,6 +192,12 @@ internal sealed class StoreWorkload : IWorkload
             GridBatch batch = new();
             batch.Set(rows, history.Key, value);
             batch.Increment(rows, counter.Key);
+            if (IsWriteThrough)
+            {
+                _receipts.Add((_world.KeyOf(_random.Below(_world.Plan.Shards), $"receipt{_receipts.Count}"), history.Key, value));
+                batch.Set(ReceiptsOf(history.Owner), _receipts[^1].Receipt, value);
+            }
+
             return batch.ExecuteAsync(_writeOptions).AsTask();
         }).ConfigureAwait(false);
         counter?.Add(outcome);
