@@ -282,6 +282,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         BackedShard? through = FindWrittenThrough(transaction, source, out bool cascades);
         usesWriteThrough = through is not null;
         long bytes = transaction.WrittenBytes;
+        bool mayWrite = through is not null || (!isPart && transaction is { IsReadOnly: false, StoreRequest: null });
         bool isVoid = transaction.Misses is not null;
         foreach (Entry entry in transaction.Entries)
         {
@@ -289,8 +290,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
                 continue;
             usesWriteThrough |= backing.Settings.Mode == StoreMode.WriteThrough || source == ChangeSource.PlainWrite;
 
-            // The call would lock the key against its reload, and then wait for that reload.
-            if (through is not null && backing.Unsaved.Find(entry.Key, entry.Hash) is { IsInDoubt: true } inDoubt)
+            // The call would lock the key against its reload. A write without effect, such as a delete, could also miss the new row.
+            if (mayWrite && backing.Unsaved.Find(entry.Key, entry.Hash) is { IsInDoubt: true } inDoubt)
                 return AwaitStored(backing, inDoubt);
             if (isVoid || !entry.IsChanged || entry.HasOnlyNewExpiry)
                 continue;
