@@ -44,6 +44,9 @@ public static class HarnessEntry
         [BenchApplication.ExternalCommand, .. string[] gateways] => BenchApplication.RunExternalAsync(gateways),
         [OrleansBank.SiloCommand, string first, string own, string gateway] =>
             OrleansBank.RunSiloAsync(Port(first), Port(own), Port(gateway)),
+        [ChaosApplication.SiloCommand, string application, string silo] =>
+            ChaosApplication.Parse(application).RunSiloAsync(int.Parse(silo, CultureInfo.InvariantCulture)),
+        [ChaosApplication.SubscriberCommand, string application, string key] => ChaosApplication.Parse(application).RunSubscriberAsync(key),
         _ => null,
     };
 

@@ -10,8 +10,15 @@ using Grid.Server;
 namespace Grid.Harness.Chaos;
 
 /// <summary>The silos of a chaos run and their optional Redis metadata store. Each is a process in its own network namespace.</summary>
+/// <remarks>The silos of a separate application follow those of the grid in the numbering, and share their namespaces.</remarks>
 internal sealed class ChaosCluster : IAsyncDisposable
 {
+    /// <summary>The grid's cluster ID and service ID.</summary>
+    public const string Id = "grid-chaos";
+
+    /// <summary>The text with which a process of the run signals readiness.</summary>
+    public const string ReadyText = " is up: ";
+
     /// <summary>The port of redis-server.</summary>
     public const int StorePort = 6379;
 
@@ -33,7 +40,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         _network = network;
         _options = options;
         _store = store;
-        _silos = new LoggedProcess?[network.Silos];
+        _silos = new LoggedProcess?[options.HasSeparateApplication ? 2 * network.Silos : network.Silos];
     }
 
     /// <summary>The connection string for redis-server.</summary>
@@ -51,10 +58,10 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <summary>The database behind the silos' backing stores, or null if they have none.</summary>
     public HarnessDatabase? Database { get; private init; }
 
-    /// <summary>The number of silos.</summary>
-    public int Count => _silos.Length;
+    /// <summary>The number of the grid's silos.</summary>
+    public int Count => _network.Silos;
 
-    /// <summary>Starts redis-server if it is the metadata store, and then the silos.</summary>
+    /// <summary>Starts redis-server if the run needs it, and then the silos.</summary>
     public static async Task<ChaosCluster> StartAsync(
         ChaosNetwork network, ChaosOptions options, CancellationToken cancellation, HarnessDatabase? database = null)
     {
@@ -62,22 +69,23 @@ internal sealed class ChaosCluster : IAsyncDisposable
         if (Directory.Exists(DataOf(options)))
             Directory.Delete(DataOf(options), recursive: true);
         Directory.CreateDirectory(DeliveriesOf(options));
-        RedisServer? store = options.Provider == MetadataStore.Redis ? await StartStoreAsync(network, options, cancellation) : null;
+        var security = ChaosSecurity.Of(options);
+        await security.CreateCertificatesAsync();
+        bool needsStore = options.Provider == MetadataStore.Redis || options.HasSeparateApplication;
+        RedisServer? store = needsStore ? await StartStoreAsync(network, options, cancellation) : null;
         ChaosCluster cluster = new(network, options, store) { Database = database };
         try
         {
             // A new cluster needs a quorum to bootstrap. Start the other silos one at a time, because on few cores concurrent startups
             // starve each other until they are declared dead.
-            int bootstrapSilos = cluster._store is null ? (network.Silos / 2) + 1 : 1;
+            int bootstrapSilos = options.Provider == MetadataStore.Embedded ? (network.Silos / 2) + 1 : 1;
             for (int silo = 0; silo < bootstrapSilos; silo++)
                 cluster.StartSilo(silo);
             for (int silo = 0; silo < network.Silos; silo++)
-            {
-                cluster.StartSilo(silo);
-                await cluster._silos[silo]!.UntilReadyAsync(StartTime, cancellation);
-                cluster.ExpectRightSettings(silo);
-            }
-
+                await cluster.StartAndWaitAsync(silo, cancellation);
+            await security.AddUserAsync();
+            for (int silo = network.Silos; silo < cluster._silos.Length; silo++)
+                await cluster.StartAndWaitAsync(silo, cancellation);
             return cluster;
         }
         catch
@@ -93,7 +101,8 @@ internal sealed class ChaosCluster : IAsyncDisposable
         return RedisServer.StartAsync(new IPEndPoint(ChaosNetwork.StoreAddress, StorePort), data, network.WithinStore, LogAt(Path.Combine(options.Folder, "redis.log")), ["--appendonly", "yes", "--appendfsync", "always"], cancellation);
     }
 
-    private static string DataOf(ChaosOptions options) => Path.Combine(options.Folder, "grid-chaos-data");
+    /// <summary>Returns the directory that each run starts anew.</summary>
+    public static string DataOf(ChaosOptions options) => Path.Combine(options.Folder, "grid-chaos-data");
 
     private static StreamWriter LogAt(string path) => new(path, append: true) { AutoFlush = true };
 
@@ -101,7 +110,11 @@ internal sealed class ChaosCluster : IAsyncDisposable
     public LoggedProcess? Silo(int silo) => _silos[silo] is { HasExited: false } running ? running : null;
 
     /// <summary>The silos that are not running.</summary>
-    public IReadOnlyList<int> Down => [.. Enumerable.Range(0, Count).Where(silo => Silo(silo) is null)];
+    public IReadOnlyList<int> Down => [.. Enumerable.Range(0, _silos.Length).Where(silo => Silo(silo) is null)];
+
+    /// <summary>Returns the silos of a separate application that share a host with some of the grid's silos, and then those.</summary>
+    public IEnumerable<int> ProcessesOn(IReadOnlyList<int> silos) =>
+        _options.HasSeparateApplication ? silos.Select(silo => Count + silo).Concat(silos) : silos;
 
     /// <summary>Returns a silo's name.</summary>
     public static string NameOf(int silo) => string.Create(CultureInfo.InvariantCulture, $"silo-{silo}");
@@ -116,7 +129,8 @@ internal sealed class ChaosCluster : IAsyncDisposable
             LoggedProcess? old = _silos[silo];
             if (_isOver || old is { HasExited: false })
                 return;
-            _silos[silo] = LoggedProcess.Start([.. _network.WithinSilo(silo), .. OwnProgram.Command(), "serve", .. Settings(silo)], LogAt(LogOf(silo)), _options.Folder, ready: " is up: ");
+            string[] command = [.. _network.WithinSilo(silo % Count), .. CommandOf(silo)];
+            _silos[silo] = LoggedProcess.Start(command, LogAt(LogOf(silo)), _options.Folder, ReadyText);
             if (old is not null)
                 _ = old.DisposeAsync().AsTask();
         }
@@ -138,6 +152,12 @@ internal sealed class ChaosCluster : IAsyncDisposable
             if (Down is [int first, ..])
                 StartSilo(first);
             string? missing = await observer.UntilHealthyAsync(Count, RestartPause, cancellation);
+            if (missing is null && !_silos.Skip(Count).All(static silo => silo is { IsReady: true, HasExited: false }))
+            {
+                missing = "a silo of the application has not started";
+                await Task.Delay(RestartPause, cancellation);
+            }
+
             if (missing is null || Stopwatch.GetElapsedTime(began) > limit)
                 return missing;
         }
@@ -167,29 +187,36 @@ internal sealed class ChaosCluster : IAsyncDisposable
             await _store.DisposeAsync();
     }
 
-    /// <summary>Throws if a silo rejected its settings. Unlike other exits, a restart cannot fix that.</summary>
-    private void ExpectRightSettings(int silo)
+    /// <summary>Starts a silo, and throws if it rejects its settings. Unlike other exits, a restart cannot fix that.</summary>
+    private async Task StartAndWaitAsync(int silo, CancellationToken cancellation)
     {
+        StartSilo(silo);
+        await _silos[silo]!.UntilReadyAsync(StartTime, cancellation);
         if (_silos[silo] is { RefusedSettings: true } refused)
             throw new CommandException(ExitCode.Usage, $"a silo rejected its settings. Its output:{Environment.NewLine}{refused.LastLines}");
     }
 
     private string LogOf(int silo) => Path.Combine(_options.Folder, NameOf(silo) + ".log");
 
-    private string[] Consumers(int silo) => _options.Messages == 0
+    private string[] CommandOf(int silo) => silo < Count
+        ? [.. OwnProgram.Command(), "serve", .. Settings(silo)]
+        : ChaosApplication.Of(_options).CommandOf(ChaosApplication.SiloCommand, $"{silo - Count}");
+
+    private string[] Consumers(int silo) => _options.Messages == 0 || _options.HasSeparateApplication
         ? []
         : [ConsumerSettings.OptionName, new ConsumerSettings(silo, _options.MessageDurability, DeliveriesOf(_options)).ToString()];
 
     private string[] Settings(int silo) =>
     [
         .. Consumers(silo),
+        .. ChaosSecurity.Of(_options).GetSiloArguments(),
         .. Database?.SiloArguments ?? [],
         "--set", $"Clustering:Provider={_options.Provider}",
         "--set", $"Clustering:ConnectionString={StoreConnection}",
         "--set", $"Clustering:Silos={string.Join(',', Enumerable.Range(0, Count).Select(static one => ChaosNetwork.AddressOf(one)))}",
         "--set", $"Grid:DataDirectory={Path.Combine(DataOf(_options), NameOf(silo))}",
-        "--set", "Silo:ClusterId=grid-chaos",
-        "--set", "Silo:ServiceId=grid-chaos",
+        "--set", $"Silo:ClusterId={Id}",
+        "--set", $"Silo:ServiceId={Id}",
         "--set", $"Silo:Name={NameOf(silo)}",
         "--set", $"Silo:Address={ChaosNetwork.AddressOf(silo)}",
         "--set", string.Create(CultureInfo.InvariantCulture, $"Silo:SiloPort={SiloPort}"),

@@ -26,7 +26,7 @@ internal static class ChaosCommand
         Option<string?> plan = new("--plan") { Description = "An alternative to --rounds: a JSON array of rounds. Each can override seed, seconds, count, faults, overlap, durability and mustLose.", HelpName = "FILE" };
         Option<int?> seed = new("--seed") { Description = "The random seed. Default: a new seed, which is printed." };
         Option<bool> overlap = new("--overlap") { Description = "Inject up to three faults at once, without waiting for the cluster to recover." };
-        Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all except Bridge and Rolling, KillMost only with --durability Persisted, and those of the database only with --database.", AllowMultipleArgumentsPerToken = true };
+        Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all except Bridge, Rolling and PoisonEvent, KillMost only with --durability Persisted, and those of the database only with --database.", AllowMultipleArgumentsPerToken = true };
         Option<Durability> durability = new("--durability") { Description = "The durability of writes. Primary loses acknowledged writes, which the checker must detect with exit code 4.", DefaultValueFactory = _ => round.Durability };
         Option<int> silos = new("--silos") { Description = "The number of silos.", DefaultValueFactory = _ => defaults.Silos };
         Option<int> shards = new("--shards") { Description = "The number of shards.", DefaultValueFactory = _ => defaults.Shards };
@@ -39,6 +39,11 @@ internal static class ChaosCommand
             Description = "Calls per second that publish numbered events to durable streams or enqueue numbered jobs. 0 disables them.",
             DefaultValueFactory = _ => defaults.Messages,
         };
+        Option<bool> separate = new("--separate-application")
+        {
+            Description = "Run the consumers of --messages in an Orleans cluster of their own, which the same faults hit. Needs redis-server.",
+        };
+        Option<bool> secure = new("--secure") { Description = "Use TLS and users. The load then leaves out the Redis port." };
         Option<int> database = new("--database")
         {
             Description = "Calls per second to keyspaces that have a private PostgreSQL server behind them, which faults also hit. 0 disables them.",
@@ -52,7 +57,7 @@ internal static class ChaosCommand
         Command chaos = new("chaos", "Start a test cluster, kill, freeze and partition its silos under load, and check the clients' results. Exits with 4 if a check fails.")
         {
             seconds, rounds, plan, seed, overlap, faults, durability, provider, silos, shards, keys, rate, flood, messages, faultsMax,
-            database, set, logs, json, within, MeasureCommand.Create(),
+            separate, secure, database, set, logs, json, within, MeasureCommand.Create(),
         };
         silos.Limit(3, 9);
         shards.Limit(1, GridOptions.ShardCountMax);
@@ -72,6 +77,7 @@ internal static class ChaosCommand
                 Overlap = parsed.GetValue(overlap),
                 Durability = parsed.GetValue(durability),
                 HasDatabase = parsed.GetValue(database) > 0,
+                HasMessages = parsed.GetValue(messages) > 0,
             };
             if (parsed.GetValue(faults) is { Length: > 0 } chosen)
                 first = first with { Faults = chosen };
@@ -86,10 +92,16 @@ internal static class ChaosCommand
                 Rate = parsed.GetValue(rate),
                 Flood = parsed.GetValue(flood),
                 Messages = parsed.GetValue(messages),
+                HasSeparateApplication = parsed.GetValue(separate),
+                IsSecure = parsed.GetValue(secure),
                 DatabaseCalls = parsed.GetValue(database),
                 Settings = parsed.GetValue(set) ?? [],
                 Folder = "",
             };
+            if (options is { HasSeparateApplication: true, Messages: 0 })
+                throw new CommandException(ExitCode.Usage, "--separate-application needs --messages.");
+            if (options.HasSeparateApplication)
+                RedisServer.Expect();
             return await RunWithinNetworkAsync(
                 parsed.GetValue(within), options.Silos, options.Provider, folder, (network, logsGoTo, token) => RunAsync(network, options with { Folder = logsGoTo }, parsed.GetValue(json), token), cancellation);
         });

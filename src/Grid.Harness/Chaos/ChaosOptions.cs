@@ -37,6 +37,12 @@ internal sealed record ChaosOptions
     /// <summary>The calls per second that publish numbered events or enqueue numbered jobs. 0 disables them.</summary>
     public int Messages { get; init; }
 
+    /// <summary>Whether the consumers of events and jobs run in an Orleans cluster of their own instead of the grid's silos.</summary>
+    public bool HasSeparateApplication { get; init; }
+
+    /// <summary>Whether the cluster has TLS and users. The load then leaves out the Redis port.</summary>
+    public bool IsSecure { get; init; }
+
     /// <summary>The durability of events and jobs. It applies to all rounds, because the silos host their consumers.</summary>
     public Durability MessageDurability => PersistsRespWrites ? Durability.Persisted : Durability.Replicated;
 

@@ -52,6 +52,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         string? problem = await cluster.UntilHealthyAsync(observer, RecoveryTimeout, cancellation);
         if (problem is not null)
             return Failed($"before the first fault: {problem}");
+        await using DeliveryLoad messages = new(clients, number, options);
+        await messages.StartAsync(plan.Seed, cancellation);
         HistoryClock clock = new();
         await using MixedLoad load = new(clients, Keyspace, options, plan, clock);
         await using AtomicLoad atomic = new(clients, AtomicKeyspace, options, plan);
@@ -59,11 +61,10 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await using RetryLoad retries = new(clients, RetryKeyspace, options, plan);
         await using ListLoad lists = new(clients, ListPrefix, options, plan, clock);
         await using ConsumerLoad consumers = new(cluster, clients, ConsumerPrefix, options, plan);
-        await using DeliveryLoad messages = new(clients, number, options, plan);
         await using RowLoad rows = new(clients, cluster.Database, number, options, plan);
         await using WriteFlood? flood = options.Flood > 0 ? new WriteFlood(clients, FloodKeyspace, options.Flood, plan.Durability) : null;
         await Task.Delay(QuietPeriod, cancellation);
-        problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, lists, clock, cancellation);
+        problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, lists, messages, clock, cancellation);
         Task<string?> consumersLeft = consumers.StopAsync();
         await Task.Delay(QuietPeriod, cancellation);
         string?[] hung = await Task.WhenAll(
@@ -111,7 +112,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     /// <summary>
     /// Injects each fault after the cluster has recovered from the previous one. A round that must lose writes ends at the first loss.
     /// </summary>
-    private async Task<string?> OneByOneAsync(MixedLoad load, ListLoad lists, HistoryClock clock, CancellationToken cancellation)
+    private async Task<string?> OneByOneAsync(
+        MixedLoad load, ListLoad lists, DeliveryLoad messages, HistoryClock clock, CancellationToken cancellation)
     {
         FaultPlan faults = new(plan.Seed, cluster.Count, plan.Faults);
         while (!IsOver(clock))
@@ -119,6 +121,12 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Fault fault = faults.Next();
             progress($"round {number}, {clock.NowUs / 1e6:0.0} s: {fault}");
             await _runner.CarryOutAsync(fault, cancellation);
+            if (fault.Kind == FaultKind.PoisonEvent
+                && await messages.Faulty!.RunPoisonEventAsync(cluster, observer, cancellation) is { } problem)
+            {
+                return problem;
+            }
+
             if (fault.Kind == FaultKind.KillMost)
                 lists.NotePowerFailure();
             string? stalled = fault.Kind == FaultKind.Bridge ? await lists.FindStallAsync(StallTimeout, cancellation) : null;

@@ -15,13 +15,14 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
         await using StreamWriter log = new(Path.Combine(options.Folder, "clients.log"), append: true);
         await using HarnessDatabase? database = options.DatabaseCalls > 0 ? await HarnessDatabase.StartAsync(network, cancellation) : null;
         await using ChaosCluster cluster = await ChaosCluster.StartAsync(network, options, cancellation, database);
-        Action<IClientBuilder>? addStreams = options.Messages > 0 ? client => ChaosEvents.AddTo(client, options.MessageDurability) : null;
+        var security = ChaosSecurity.Of(options);
         List<HarnessClient> clients = [];
         try
         {
             for (int i = 0; i < options.Clients; i++)
-                clients.Add(await ChaosClient.ConnectAsync(network.Silos, log, cancellation, addStreams));
-            await using HarnessClient observing = await ChaosClient.ConnectAsync(network.Silos, log, cancellation);
+                clients.Add(await ConnectAsync());
+            await using HarnessClient observing =
+                await ChaosClient.ConnectAsync(network.Silos, log, cancellation, client => security.LogInAsAdministrator(client.Services));
             while (reports.Count < options.Rounds.Count && (reports.Count == 0 || reports[^1].IsGood))
             {
                 cancellation.ThrowIfCancellationRequested();
@@ -35,5 +36,9 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
         }
 
         return reports;
+
+        Task<HarnessClient> ConnectAsync() => options.Messages > 0
+            ? ChaosApplication.Of(options).ConnectAsync(log, cancellation)
+            : ChaosClient.ConnectAsync(network.Silos, log, cancellation, client => security.LogInAsApplication(client.Services));
     }
 }

@@ -69,6 +69,8 @@ internal static class ChaosText
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
             $"  {report.Acknowledged:N0} {items} checked: {report.Violations.Count} violations, {report.Duplicates:N0} repeated " +
             $"deliveries; {report.Failed:N0} more were refused or have an unknown outcome"));
+        if (report.DeadLetters > 0)
+            Console.WriteLine($"  faulty consumers caused {report.DeadLetters} dead letters and {report.Crashes} crashes");
         foreach (string violation in report.Violations)
             Console.WriteLine($"  VIOLATED: {violation}");
     }

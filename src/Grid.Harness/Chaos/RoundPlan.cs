@@ -21,7 +21,7 @@ internal sealed record RoundPlan
 
     /// <summary>
     /// The faults to choose from. Default: all that must not lose acknowledged writes at this durability, except for
-    /// <see cref="FaultKind.Bridge"/> and <see cref="FaultKind.Rolling"/>, which last much longer than the others.
+    /// <see cref="FaultKind.Bridge"/>, <see cref="FaultKind.Rolling"/> and <see cref="FaultKind.PoisonEvent"/>, which last much longer.
     /// </summary>
     public IReadOnlyList<FaultKind> Faults
     {
@@ -31,6 +31,9 @@ internal sealed record RoundPlan
 
     /// <summary>Whether the run has a database, which the faults then include.</summary>
     public bool HasDatabase { get; init; }
+
+    /// <summary>Whether the run sends events and jobs.</summary>
+    public bool HasMessages { get; init; }
 
     /// <summary>Whether faults overlap.</summary>
     public bool Overlap { get; init; }
@@ -58,6 +61,8 @@ internal sealed record RoundPlan
         { Overlap: true } when Faults.Contains(FaultKind.KillMost) => throw new CommandException(ExitCode.Usage, $"{place}: {FaultKind.KillMost} cannot overlap with other faults."),
         { Overlap: true } when Faults.Contains(FaultKind.Rolling) =>
             throw new CommandException(ExitCode.Usage, $"{place}: {FaultKind.Rolling} cannot overlap with other faults."),
+        { Overlap: true } or { HasMessages: false } when Faults.Contains(FaultKind.PoisonEvent) =>
+            throw new CommandException(ExitCode.Usage, $"{place}: {FaultKind.PoisonEvent} needs --messages, and cannot overlap."),
         { HasDatabase: false } when Faults.Any(NeedsDatabase) =>
             throw new CommandException(ExitCode.Usage, $"{place}: {Faults.First(NeedsDatabase)} needs --database."),
         { Faults.Count: 0 } => throw new CommandException(ExitCode.Usage, $"{place}: faults is empty; specify any of {string.Join(", ", Enum.GetNames<FaultKind>())}, or omit it to use the default ones."),
@@ -69,7 +74,7 @@ internal sealed record RoundPlan
     private bool IsDefault(FaultKind kind) => kind switch
     {
         FaultKind.KillMost => Durability == Durability.Persisted && !Overlap,
-        FaultKind.Bridge or FaultKind.Rolling => false,
+        FaultKind.Bridge or FaultKind.Rolling or FaultKind.PoisonEvent => false,
         _ => HasDatabase || !NeedsDatabase(kind),
     };
 }

@@ -32,6 +32,9 @@ internal sealed class LoggedProcess : IAsyncDisposable
     /// <summary>Whether the process has exited.</summary>
     public bool HasExited => _isClosed || _process.HasExited;
 
+    /// <summary>Whether the process has written the text that signals readiness.</summary>
+    public bool IsReady => _awaited.Written.Task.IsCompleted;
+
     /// <summary>Whether the process exited with the code that <c>grid</c> uses for invalid settings.</summary>
     public bool RefusedSettings => _process.HasExited && _process.ExitCode == ExitCode.Usage;
 

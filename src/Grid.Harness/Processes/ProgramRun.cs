@@ -12,11 +12,14 @@ internal static class ProgramRun
     /// <param name="required">Whether to throw if the program fails or times out.</param>
     /// <param name="command">The program and its arguments.</param>
     /// <exception cref="CommandException">The program is not installed, or a required program failed or timed out.</exception>
-    public static async Task<string> RunAsync(bool required, params string[] command)
+    public static Task<string> RunAsync(bool required, params string[] command) => RunAsync(required, Limit, command);
+
+    /// <summary>Runs a program with a timeout of its own.</summary>
+    public static async Task<string> RunAsync(bool required, TimeSpan timeout, string[] command)
     {
         ProcessStartInfo start = new(command[0], command[1..]) { RedirectStandardError = true, RedirectStandardOutput = true };
         using Process process = new() { StartInfo = start };
-        using CancellationTokenSource limit = new(Limit);
+        using CancellationTokenSource limit = new(timeout);
         try
         {
             process.Start();
@@ -37,7 +40,7 @@ internal static class ProgramRun
             process.Kill();
             if (!required)
                 return "";
-            throw new CommandException(ExitCode.Failed, $"'{string.Join(' ', command)}' timed out after {Limit.TotalSeconds} s.", late);
+            throw new CommandException(ExitCode.Failed, $"'{string.Join(' ', command)}' timed out after {timeout.TotalSeconds} s.", late);
         }
     }
 }

@@ -30,7 +30,9 @@ public sealed class DeliveryUpgradeTests
         ConsumerSettings consumers = new(0, Durability.Replicated, home.Sub("deliveries"));
         await using MixedCluster cluster =
             await MixedCluster.StartAsync(home, previous, GridProcesses.NoFreezes, ConsumerSettings.OptionName, $"{consumers}");
-        string[] keys = [.. Enumerable.Range(0, 12).Select(static key => $"stream-{key}"), "explicit"];
+        ConsumerFault[] faults = [.. Enum.GetValues<ConsumerFault>().Where(static fault => fault <= ConsumerFault.Republishes)];
+        string[] keys =
+            [.. Enumerable.Range(0, 12).Select(key => FaultyStreams.KeyOf($"stream-{key}", faults[key % faults.Length])), "explicit"];
         int sent = 0;
         foreach ((int silo, string binary) in new[] { (0, GridBinary.Path), (1, GridBinary.Path), (0, previous.Server), (2, GridBinary.Path) })
         {

@@ -51,6 +51,9 @@ internal static class ChaosEvents
         }
     }
 
+    public static IAsyncStream<NumberedItem> StreamOf(HarnessClient client, string streamNamespace, string key) =>
+        client.Cluster.GetStreamProvider(Provider).GetStream<NumberedItem>(streamNamespace, key);
+
     /// <summary>Streams share the few partitions, and the retention is so small that the logs are trimmed during the faults.</summary>
     private static void Configure(DurableStreamOptions options, Durability durability)
     {
@@ -58,6 +61,9 @@ internal static class ChaosEvents
         options.PartitionCount = 6;
         options.RetentionBytes = 16 << 10;
         options.MaxBacklogBytes = 4 << 20;
+
+        // Faulty consumers get their first dead letters within a round.
+        options.MaxRetryDelay = TimeSpan.FromSeconds(2);
     }
 
     /// <summary>Returns a producer whose stream has an explicit subscription, which it makes before its first event.</summary>
@@ -87,7 +93,4 @@ internal static class ChaosEvents
             throw new GridUnavailableException("The events were not published, because their consumer has not subscribed yet.", failure);
         }
     }
-
-    private static IAsyncStream<NumberedItem> StreamOf(HarnessClient client, string streamNamespace, string key) =>
-        client.Cluster.GetStreamProvider(Provider).GetStream<NumberedItem>(streamNamespace, key);
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using Grid.Client;
 using Grid.Server;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 
 namespace Grid.Harness.Chaos.Delivery;
 
@@ -25,6 +26,9 @@ internal sealed record ConsumerSettings(int Silo, Durability Durability, string 
     public void AddTo(ISiloBuilder silo)
     {
         silo.Services.AddSingleton(_ => new DeliveryLog(Folder));
+        silo.Services.AddSingleton(new ConsumerSignals(Folder));
+        if (Silo > 0)
+            silo.Services.PostConfigure<GrainTypeOptions>(static types => types.Classes.Remove(typeof(NewerChaosConsumer)));
         ChaosEvents.AddTo(silo, Durability);
         ChaosJobs.AddWorkers(silo.Services, Silo, Durability);
     }

@@ -11,6 +11,12 @@ internal sealed record DeliveryReport(int Acknowledged, int Failed, int Duplicat
 {
     public static DeliveryReport Empty { get; } = Of([]);
 
+    /// <summary>The number of items that became dead letters of faulty consumers.</summary>
+    public int DeadLetters { get; init; }
+
+    /// <summary>The number of processes that poison events have killed.</summary>
+    public int Crashes { get; init; }
+
     public static DeliveryReport Of(IReadOnlyList<DeliveryHistory> histories)
     {
         SentItem[] sent = [.. histories.SelectMany(static history => history.Sent)];

@@ -13,7 +13,7 @@ internal abstract class Producer(string name, bool isOrdered)
     public string Name => name;
 
     /// <summary>The items so far.</summary>
-    protected IReadOnlyList<SentItem> Sent => [.. _sent];
+    public IReadOnlyList<SentItem> Sent => [.. _sent];
 
     /// <summary>Makes one call, and records its outcome instead of throwing it.</summary>
     public abstract Task SendAsync();

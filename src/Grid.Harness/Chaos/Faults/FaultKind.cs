@@ -48,4 +48,7 @@ internal enum FaultKind
 
     /// <summary>Freezes that database, often for longer than a call's timeout, so that abandoned statements run late.</summary>
     DatabaseFreeze,
+
+    /// <summary>Publishes an event whose handler kills its process, and restarts silos until the event is a dead letter.</summary>
+    PoisonEvent,
 }

@@ -28,6 +28,7 @@ internal sealed class FaultPlan(int seed, int silos, IReadOnlyList<FaultKind> ki
             FaultKind.Rolling => new Fault(kind, order, TimeSpan.Zero, false),
             FaultKind.DatabaseRestart => new Fault(kind, [], Seconds(0, 2, rng), false),
             FaultKind.DatabaseFreeze => new Fault(kind, [], Seconds(1, 5, rng), false),
+            FaultKind.PoisonEvent => new Fault(kind, [], TimeSpan.Zero, false),
             _ => new Fault(kind, order[..(withStore ? 2 : 1)], Seconds(0.5, 5, rng), false),
         };
     }

@@ -26,17 +26,21 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
         switch (fault.Kind)
         {
             case FaultKind.Kill or FaultKind.Restart or FaultKind.KillMost:
-                foreach (int silo in fault.Silos)
+                foreach (int silo in cluster.ProcessesOn(fault.Silos))
                     cluster.Silo(silo)?.Kill();
                 break;
             case FaultKind.Stop:
-                await StopAsync(fault.Silos[0]);
+                foreach (int silo in cluster.ProcessesOn(fault.Silos))
+                    await StopAsync(silo);
                 break;
+            case FaultKind.PoisonEvent:
+                // The round publishes it.
+                return;
             case FaultKind.DatabaseRestart or FaultKind.DatabaseFreeze:
                 await cluster.Database!.InterruptAsync(crashes: fault.Kind == FaultKind.DatabaseRestart, fault.Time, cancellation);
                 return;
             case FaultKind.Freeze or FaultKind.LongFreeze or FaultKind.FreezeMost:
-                foreach (int silo in fault.Silos)
+                foreach (int silo in cluster.ProcessesOn(fault.Silos))
                     cluster.Silo(silo)?.Freeze();
                 break;
             default:
@@ -58,7 +62,7 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
             return;
         }
 
-        foreach (int silo in fault.Silos)
+        foreach (int silo in cluster.ProcessesOn(fault.Silos))
         {
             cluster.Silo(silo)?.Thaw();
             cluster.StartSilo(silo);

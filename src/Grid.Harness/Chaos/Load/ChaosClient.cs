@@ -14,12 +14,16 @@ internal static class ChaosClient
     /// <param name="extend">Adds further services to the client, or null.</param>
     public static Task<HarnessClient> ConnectAsync(
         int silos, TextWriter log, CancellationToken cancellation, Action<IClientBuilder>? extend = null) =>
-        HarnessClient.ConnectAsync("grid-chaos", ChaosCluster.GatewaysOf(silos), client =>
+        HarnessClient.ConnectAsync(ChaosCluster.Id, ChaosCluster.GatewaysOf(silos), client =>
         {
-            client.Services.AddLogging(logging => logging.SetMinimumLevel(LogLevel.Warning).AddProvider(new WriterLog(log)));
+            AddLog(client.Services, log);
             client.AddGridClient();
             extend?.Invoke(client);
         }, cancellation);
+
+    /// <summary>Writes a client's warnings to a log.</summary>
+    public static void AddLog(IServiceCollection services, TextWriter log) =>
+        services.AddLogging(logging => logging.SetMinimumLevel(LogLevel.Warning).AddProvider(new WriterLog(log)));
 
     private sealed class WriterLog(TextWriter writer) : ILoggerProvider
     {

@@ -44,7 +44,7 @@ internal sealed class ConsumerLoad : IAsyncDisposable
         _options = new CallOptions { Durability = plan.Durability };
 
         // The checker does not model a power failure between a pop on the port and the return of its element.
-        _usesRedisPort = !plan.Faults.Contains(FaultKind.KillMost);
+        _usesRedisPort = !options.IsSecure && !plan.Faults.Contains(FaultKind.KillMost);
         _filled = new string?[Math.Clamp(options.Rate / RatePerCaller, MinCallers, MaxCallers)];
         _callers.Start(_filled.Length, options.Rate / RateDivisor, unchecked(plan.Seed * 1_299_709), (caller, random) =>
             StepAsync(clients[caller % clients.Count].Grid, caller, random));

@@ -26,7 +26,7 @@ internal sealed class ListLoad : IAsyncDisposable
     private readonly HistoryClock _clock;
     private readonly ListKeys _keys;
     private readonly NativeListCalls[] _native;
-    private readonly int _silos;
+    private readonly int _respPorts;
     private long _number;
 
     /// <summary>Starts the callers.</summary>
@@ -34,7 +34,7 @@ internal sealed class ListLoad : IAsyncDisposable
     {
         (_clock, _keys) = (clock, new ListKeys(prefix));
         _native = [.. clients.Select(client => new NativeListCalls(client.Grid, new CallOptions { Durability = plan.CrossShardDurability }))];
-        _silos = options.Silos;
+        _respPorts = options.IsSecure ? 0 : options.Silos;
         _callers.Start(clients.Count * CallersPerClient, options.Rate / RateDivisor, unchecked(plan.Seed * 32_452_843), StepAsync);
     }
 
@@ -67,7 +67,7 @@ internal sealed class ListLoad : IAsyncDisposable
     public async Task<string?> FindStallAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         IEnumerable<Task<string?>> clients = _native.Select((native, client) => CommitAsync($"client {client}", "batch", native.BatchAsync));
-        IEnumerable<Task<string?>> ports = Enumerable.Range(0, _silos).Select(silo => CommitAsync(
+        IEnumerable<Task<string?>> ports = Enumerable.Range(0, _respPorts).Select(silo => CommitAsync(
             $"the Redis port of {ChaosCluster.NameOf(silo)}",
             "multi",
             steps => RespListCalls.MultiAsync(ChaosCluster.RespEndpointOf(silo), steps)));
@@ -117,9 +117,9 @@ internal sealed class ListLoad : IAsyncDisposable
     private Task StepAsync(int caller, Random random)
     {
         NativeListCalls native = _native[caller % _native.Length];
-        IPEndPoint silo = ChaosCluster.RespEndpointOf(random.Next(_silos));
+        IPEndPoint silo = ChaosCluster.RespEndpointOf(random.Next(_respPorts));
         int steps = random.Next(2, MaxSteps + 1);
-        return random.Next(10) switch
+        return random.Next(_respPorts == 0 ? 8 : 10) switch
         {
             < 4 => RecordAsync("single", _keys.Draw(random, 1, appendsToStrings: false), native.SingleAsync),
             < 7 => RecordAsync("batch", _keys.Draw(random, steps, appendsToStrings: false), native.BatchAsync),
