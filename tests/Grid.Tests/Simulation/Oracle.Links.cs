@@ -216,7 +216,11 @@ internal sealed partial class Oracle
     /// <summary>Checks that a slow load does not cause a replica to be dropped as silent. Partitioned replicas are exempt.</summary>
     private void CheckSilence(SimPrimary primary, string silo)
     {
-        if (world.Find(silo) is not { } there || there.Slot(shard).Replica is not { Core.Phase: ReplicaPhase.Loading })
+        if (world.Find(silo) is not { } there || there.Slot(shard).Replica is not { Core.Phase: ReplicaPhase.Loading } replica)
+            return;
+
+        // A deposed primary rightly drops a replica that loads from its successor.
+        if (replica.Core.Copy.EpochSeen > primary.Core.Epoch)
             return;
         long quietMs = (2 * primary.Options.ReplicaTimeoutMs) + 500;
         bool isQuiet = primary.Options.ReplicaTimeoutMs >= 600 && (!world.Chaos || world.Plan.CallStuck < 0.05);
