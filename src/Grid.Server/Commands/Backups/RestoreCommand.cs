@@ -40,7 +40,7 @@ internal static class RestoreCommand
         ConnectOptions connect = new(timeoutSeconds: 20);
         Command restore = new("restore",
             "Restore a backup into a cluster with any number of shards and silos. Absolute expiry times are preserved and expired entries " +
-            "are skipped. Safe to repeat.")
+            "are skipped. To repeat an interrupted restore, add --overwrite.")
         { folder, number, check, keyspace, map, overwrite, json };
         writing.AddTo(restore);
         connect.AddTo(restore);
