@@ -101,7 +101,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         return RedisServer.StartAsync(new IPEndPoint(ChaosNetwork.StoreAddress, StorePort), data, network.WithinStore, LogAt(Path.Combine(options.Folder, "redis.log")), ["--appendonly", "yes", "--appendfsync", "always"], cancellation);
     }
 
-    /// <summary>Returns the directory that each run starts anew.</summary>
+    /// <summary>Returns the data directory, which each run recreates.</summary>
     public static string DataOf(ChaosOptions options) => Path.Combine(options.Folder, "grid-chaos-data");
 
     private static StreamWriter LogAt(string path) => new(path, append: true) { AutoFlush = true };
