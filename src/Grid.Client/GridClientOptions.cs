@@ -44,6 +44,12 @@ public sealed class GridClientOptions
     /// </summary>
     public int BundlesInFlightMax { get; set; } = 2;
 
+    /// <summary>
+    /// Whether an external client on Linux polls for replies from the thread pool while they are less than 1 ms apart. That saves a
+    /// thread switch for each, but spins for up to 0.1 ms and can block a pool thread for 1 ms. The default is false.
+    /// </summary>
+    public bool PollForReplies { get; set; }
+
     /// <summary>The maximum number of operations in a batch. The default is 1,024; the range is 1 to 100,000.</summary>
     public int BatchOperationsMax { get; set; } = 1024;
 

@@ -28,19 +28,18 @@ public sealed class GridProcessOptions
     /// <summary>
     /// Whether the silo returns the runtime's free memory to the operating system while the process uses less than 15% of a CPU. It then
     /// collects the young generations early, and compacts the heap if that holds at most 64 MiB besides the pages of the data. A compaction
-    /// pauses the process for up to about 100 ms. The default is false, and <c>grid serve</c> sets it.
+    /// pauses the process for up to about 100 ms. The default is false.
     /// </summary>
     public bool CompactHeapWhenIdle { get; set; }
 
     /// <summary>
-    /// Whether the silo asks Linux for transparent huge pages for the memory of its data. While it is busy, it also does so for the parts
-    /// of the managed heap that hold its shards and new objects. The default is true.
+    /// Whether the silo asks Linux for transparent huge pages for the memory of its data. The default is true.
     /// </summary>
     public bool UseHugePages { get; set; } = true;
 
     /// <summary>
     /// The longest time for which a busy silo on Linux polls its sockets before it sleeps, from 0 to 1 ms. A longer time lowers the latency
-    /// of writes, but keeps a CPU busy at a lower load. The default is 50 µs, and that of <c>grid serve</c> is 200 µs.
+    /// of writes, but keeps a CPU busy at a lower load. The default is 0.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is out of range.</exception>
     public TimeSpan MaxSpinTime
@@ -52,7 +51,23 @@ public sealed class GridProcessOptions
             ArgumentOutOfRangeException.ThrowIfGreaterThan(value, TimeSpan.FromMilliseconds(1), nameof(MaxSpinTime));
             field = value;
         }
-    } = TimeSpan.FromMicroseconds(50);
+    }
+
+    /// <summary>
+    /// The number of lanes, from 0 to 64. Each has a share of the shards, a thread, and a connection to each silo and .NET client. The
+    /// default, 0, stands for half of the CPUs that the process may use, rounded down to 1, 2, 4 or 8.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The value is out of range.</exception>
+    public int Lanes
+    {
+        get;
+        set
+        {
+            ArgumentOutOfRangeException.ThrowIfNegative(value, nameof(Lanes));
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(value, Transport.Lanes.MaxCount, nameof(Lanes));
+            field = value;
+        }
+    }
 
     /// <summary>
     /// Whether the silo commits the memory for its first full syncs while it joins a cluster with data. That delays its start by at most

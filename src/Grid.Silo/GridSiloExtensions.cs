@@ -125,7 +125,6 @@ public static class GridSiloExtensions
         PoolWatchTime.AddTo(services);
         services.AddLoop<FreedMemory>();
         services.AddLoop<PreparedMemory>();
-        services.AddLoop<HeapHugePages>();
         JoinPreparation.AddTo(services);
         services.AddLoop<MemoryWarning>();
         services.AddLoop<UsageExchange>();

@@ -9,8 +9,8 @@ namespace Grid.Transport;
 /// </remarks>
 public interface IRequestChannel
 {
-    /// <summary>Gets whether a batch can be sent on the caller's thread without blocking it or capturing its context.</summary>
-    bool CanSendInline { get; }
+    /// <summary>Returns whether a shard's batch can be sent on the caller's thread without blocking it or capturing its context.</summary>
+    bool CanSendInline(int shard);
 
     /// <summary>Sends a batch. If the method returns true, <paramref name="receiver"/> is called exactly once.</summary>
     /// <param name="shard">The shard of the batch.</param>

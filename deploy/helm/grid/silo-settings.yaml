@@ -13,7 +13,9 @@ Silo:StopGraceSeconds: restart
 Silo:Reminders: restart
 Silo:CompactHeapWhenIdle: restart
 Silo:ReleaseUnusedCode: restart
+Silo:UseHugePages: restart
 Silo:MaxSpinMicroseconds: restart
+Silo:Lanes: restart
 Security:Certificate: restart
 Security:Key: restart
 Security:Password: secret

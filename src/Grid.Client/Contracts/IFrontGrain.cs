@@ -55,4 +55,8 @@ public sealed record FrontInfo(
     /// </summary>
     [Id(4)]
     public string? BundleAddress { get; init; }
+
+    /// <summary>The number of the silo's lanes, for each of which a client opens a connection. It is 0 before version 0.5.0.</summary>
+    [Id(5)]
+    public int Lanes { get; init; }
 }

@@ -60,8 +60,11 @@ internal sealed class FrontTransport : IGridTransport
         Router = new ShardRouter(_calls, _routes);
     }
 
-    /// <summary>A silo's front and the grain key that reaches it.</summary>
-    private sealed record Front(int Key, ConnectionSlot Connection, SiloRoute Route);
+    /// <summary>A silo's front, the grain key that reaches it, and a connection for each of its lanes.</summary>
+    private sealed record Front(int Key, ConnectionSlot[] Connections, SiloRoute Route)
+    {
+        public bool IsConnected => Enumerable.Range(0, Connections.Length).All(lane => Route.FindOpenConnection(lane) is not null);
+    }
 
     public ShardRouter Router { get; }
 
@@ -70,6 +73,8 @@ internal sealed class FrontTransport : IGridTransport
 
     /// <summary>Whether some silo has no front and there are keys left to try.</summary>
     private bool IsProbing => !_complete && _nextKey < _keysEnd;
+
+    private IEnumerable<ConnectionSlot> Connections => _fronts.Values.SelectMany(static front => front.Connections);
 
     public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _calls.RaiseFormatLevelAsync(level);
 
@@ -112,15 +117,15 @@ internal sealed class FrontTransport : IGridTransport
         catch (OperationCanceledException) when (closing.IsCancellationRequested)
         {
             SetRoutes(null);
-            foreach (Front front in _fronts.Values)
-                front.Connection.Dispose();
+            foreach (ConnectionSlot connection in Connections)
+                connection.Dispose();
         }
     }
 
     /// <summary>Returns the tasks that report route changes, or null if only polling can detect them.</summary>
     private Task[]? FindChangeReports() =>
-        _fronts.Count > 0 && !IsProbing && _fronts.Values.All(static front => front.Route.FindOpenConnection() is not null)
-            ? [.. _fronts.Values.Select(static front => front.Connection.Current!.RoutesChanged)]
+        _fronts.Count > 0 && !IsProbing && _fronts.Values.All(static front => front.IsConnected)
+            ? [.. Connections.Select(static connection => connection.Current!.RoutesChanged)]
             : null;
 
     /// <summary>Waits for any of the events, or until the timeout.</summary>
@@ -135,8 +140,8 @@ internal sealed class FrontTransport : IGridTransport
     /// <summary>Refreshes the known fronts, and probes more keys while some silo has no front.</summary>
     private async Task RefreshAsync()
     {
-        foreach (Front front in _fronts.Values)
-            front.Connection.Current?.ResetRoutesChanged();
+        foreach (ConnectionSlot connection in Connections)
+            connection.Current?.ResetRoutesChanged();
         List<int> keys = [.. _fronts.Values.Select(static front => front.Key)];
         for (int i = 0; i < KeysPerRefresh && IsProbing; i++)
             keys.Add(_nextKey++);
@@ -150,16 +155,19 @@ internal sealed class FrontTransport : IGridTransport
             newest = info;
             if (!received.Add(info.Silo))
                 continue;
-            Front front = _fronts[info.Silo] = Renew(_fronts.GetValueOrDefault(info.Silo), key);
-            if (_connector is { } connector && info.BundleAddress is not null)
-                front.Connection.EnsureConnected(cancellation => connector.ConnectAsync(info, cancellation));
+            Front front = _fronts[info.Silo] = Renew(_fronts.GetValueOrDefault(info.Silo), key, info);
+            if (_connector is not { } connector || info.BundleAddress is null)
+                continue;
+            foreach ((int lane, ConnectionSlot connection) in front.Connections.Index())
+                connection.EnsureConnected(cancellation => connector.ConnectAsync(info, lane, cancellation));
         }
 
         foreach (string silo in _fronts.Keys.Where(silo => !received.Contains(silo)).ToArray())
         {
             _fronts.Remove(silo, out Front? gone);
             gone!.Route.Abandon("The silo stopped responding.");
-            gone.Connection.Dispose();
+            foreach (ConnectionSlot connection in gone.Connections)
+                connection.Dispose();
         }
 
         if (newest is not null && !_silos.SetEquals(newest.Silos))
@@ -190,17 +198,18 @@ internal sealed class FrontTransport : IGridTransport
         }
     }
 
-    /// <summary>Returns the same front if its route is healthy. Otherwise creates a new route, which keeps an open connection.</summary>
-    private Front Renew(Front? front, int key)
+    /// <summary>Returns the same front if its route is healthy. Otherwise creates a new route, which keeps the open connections.</summary>
+    private Front Renew(Front? front, int key, FrontInfo info)
     {
         if (front?.Key == key && !front.Route.IsBroken)
             return front;
         front?.Route.Abandon("The route to the silo was replaced.");
-        ConnectionSlot connection = front?.Connection ?? new ConnectionSlot(_clock.Time);
+        ConnectionSlot[] connections = front?.Connections
+            ?? [.. Enumerable.Range(0, Math.Clamp(info.Lanes, 1, Lanes.MaxCount)).Select(_ => new ConnectionSlot(_clock.Time))];
 
         // Divert a broken route's batches through another front. A plain call gets no response if its target silo dies.
         BundleChannel bundles = new(new FrontCarrier(_grains.GetGrain<IFrontGrain>(key)), Router, _maxBundles, _work, _clock);
-        return new Front(key, connection, new SiloRoute(() => connection.Current, bundles));
+        return new Front(key, connections, new SiloRoute(new Lanes(connections.Length), lane => connections[lane].Current, bundles));
     }
 
     private void SetRoutes(FrontInfo? info)

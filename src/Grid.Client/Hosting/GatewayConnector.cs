@@ -7,6 +7,7 @@ using Grid.Transport.Connections;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Messaging;
 
 namespace Grid.Client.Hosting;
@@ -22,17 +23,19 @@ internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue wor
 {
     private readonly ConnectionDelegate _pipeline = Build(services);
     private readonly bool _isStandardConnection = !ClientMiddleware.HasApplicationMiddleware(services);
+    private readonly bool _pollsForReplies = services.GetService<IOptions<GridClientOptions>>()?.Value.PollForReplies is true;
 
-    public async Task<RequestConnection?> ConnectAsync(FrontInfo front, CancellationToken cancellation)
+    public async Task<RequestConnection?> ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation)
     {
         if (!_isStandardConnection || !IPEndPoint.TryParse(front.BundleAddress ?? "", out IPEndPoint? address) || services.GetService<IGatewayListProvider>() is not { } gateways)
             return null;
         if (!(await gateways.GetGateways().ConfigureAwait(false)).Any(gateway => address.Equals(gateway.ToGatewayAddress()?.Endpoint)))
             return null;
-        SocketConnection socket = SocketPoller.GetShared() is { } poller
+        SocketConnection socket = _pollsForReplies && SocketPoller.GetShared() is { } poller
             ? await SocketConnection.ConnectAsync(address, SocketSettings.Default, poller, cancellation).ConfigureAwait(false)
             : await SocketConnection.ConnectAsync(address, cancellation).ConfigureAwait(false);
-        return await new ConnectionOpener(front.Silo, work, time, cancellation).OpenAsync(socket, _pipeline).ConfigureAwait(false);
+        ConnectionOpener opener = new(front.Silo, work, time, cancellation) { Lane = front.Lanes > 1 ? lane : null };
+        return await opener.OpenAsync(socket, _pipeline).ConfigureAwait(false);
     }
 
     private static ConnectionDelegate Build(IServiceProvider services)

@@ -14,13 +14,15 @@ namespace Grid.Client.Local;
 /// <param name="work">Runs the work item.</param>
 /// <param name="lanes">The number of channels among which the shards are divided. Each can execute on its own thread.</param>
 /// <param name="tryPost">
-/// Passes work to the socket loop that replicates the silo's writes, or returns false if there is none. Batches then share their items with
+/// Passes work to the socket loop that replicates a lane's writes, or returns false if there is none. Batches then share their items with
 /// those of other silos' clients, and the state of a shard stays in the cache of one thread. Null if the client already runs on the loops.
 /// </param>
-internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lanes = 1, Func<Action, bool>? tryPost = null)
+internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lanes = 1, Func<int, Action, bool>? tryPost = null)
     : IThreadPoolWorkItem
 {
-    private readonly LocalChannel[] _otherLanes = [.. Enumerable.Range(1, lanes - 1).Select(_ => new LocalChannel(shards, work))];
+    private readonly LocalChannel[] _otherLanes =
+        [.. Enumerable.Range(1, lanes - 1).Select(lane => new LocalChannel(shards, work, lanes: 1, tryPost) { Lane = lane })];
+
     private readonly LocalReplies _replies = new(work, waitsForScope: tryPost is not null);
     private RoundQueue<LocalBatch> _batches = new();
 
@@ -35,6 +37,8 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
     /// the callers then also runs their deserializers, and has the state of their pipelines in its cache.
     /// </summary>
     public LocalReplies? LoopReplies => tryPost is null ? null : _replies;
+
+    private int Lane { get; init; }
 
     /// <summary>Returns the channel that queues the batches of a shard.</summary>
     public LocalChannel LaneOf(int shard) => shard % (_otherLanes.Length + 1) is > 0 and var lane ? _otherLanes[lane - 1] : this;
@@ -59,7 +63,7 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
 
     void IThreadPoolWorkItem.Execute()
     {
-        if (tryPost?.Invoke(_executeWaiting ??= ExecuteWaiting) is not true)
+        if (tryPost?.Invoke(Lane, _executeWaiting ??= ExecuteWaiting) is not true)
             ExecuteWaiting();
     }
 

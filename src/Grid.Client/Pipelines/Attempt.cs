@@ -58,7 +58,7 @@ internal sealed class Attempt : IReplyReceiver
     /// <param name="inline">True when running inline on the thread that started the batch's only operation.</param>
     public IContinuations? Start(ShardRouter router, ClientMeter meter, int shard, bool inline)
     {
-        _later = router.LoopReplies;
+        _later = router.LoopRepliesOf(shard);
         meter.OnSent(_operations, _isAgain);
         return router.Send(shard, Request, this, inline ? SendMode.Inline : _mayRunLong ? SendMode.LongRunning : SendMode.Queued);
     }

@@ -57,7 +57,7 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     public bool IsBroken => _isBroken;
 
     /// <summary>Gets false, because an Orleans call captures the caller's request context.</summary>
-    public bool CanSendInline => false;
+    public bool CanSendInline(int shard) => false;
 
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
     {

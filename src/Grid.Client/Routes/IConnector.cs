@@ -6,8 +6,8 @@ namespace Grid.Client.Routes;
 /// <summary>Opens direct connections to silos.</summary>
 internal interface IConnector
 {
-    /// <summary>Opens a connection to the silo that returned <paramref name="front"/>.</summary>
+    /// <summary>Opens the connection of a lane to the silo that returned <paramref name="front"/>.</summary>
     /// <returns>The connection, or null if this client must not or cannot connect to that silo directly.</returns>
     /// <exception cref="Exception">The silo is unreachable or rejected the connection.</exception>
-    Task<RequestConnection?> ConnectAsync(FrontInfo front, CancellationToken cancellation);
+    Task<RequestConnection?> ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation);
 }

@@ -35,10 +35,10 @@ internal sealed class RouteTable(bool throughOtherSilos = false)
     public void ResetUse() => _wasUsed = false;
 
     /// <summary>Returns the open connection to the silo of the shard's primary, or null if there is none.</summary>
-    public RequestConnection? FindConnection(int shard) => Find(_primaryRoutes, shard)?.FindOpenConnection();
+    public RequestConnection? FindConnection(int shard) => Find(_primaryRoutes, shard)?.FindOpenConnection(shard);
 
     /// <inheritdoc cref="IRequestChannel.CanSendInline"/>
-    public bool CanSendInline(int shard) => Find(_routes, shard) is { CanSendInline: true };
+    public bool CanSendInline(int shard) => Find(_routes, shard)?.CanSendInline(shard) is true;
 
     /// <inheritdoc cref="IRequestChannel.TrySend"/>
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)

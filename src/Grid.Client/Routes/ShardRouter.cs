@@ -36,7 +36,7 @@ internal sealed class ShardRouter(IShardTransport grains, RouteTable? routes = n
     public bool HasLocalShards => local is not null;
 
     /// <inheritdoc cref="LocalChannel.LoopReplies"/>
-    public LocalReplies? LoopReplies => local?.LoopReplies;
+    public LocalReplies? LoopRepliesOf(int shard) => local?.LaneOf(shard).LoopReplies;
 
     /// <summary>Returns the primaries in this process if the shard's is one of them, and otherwise null.</summary>
     public ILocalShards? FindLocal(int shard) => local?.Shards is { } shards && shards.Contains(shard) ? shards : null;

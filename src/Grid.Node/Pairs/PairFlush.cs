@@ -3,7 +3,7 @@ using Grid.Transport;
 namespace Grid.Node.Pairs;
 
 /// <summary>
-/// Delays sending to other silos until the last scheduled turn has ended, because each turn may add items. A bundle, or a call with
+/// Delays the calls of one lane until its last scheduled turn has ended, because each turn may add items. A bundle, or a call with
 /// acknowledgements, runs one turn per shard, and all their items are sent in one call. A single turn is not delayed.
 /// </summary>
 /// <remarks>Thread-safe. No flush is missed, because every turn that a flush is deferred to flushes again when it ends.</remarks>
@@ -17,7 +17,7 @@ internal sealed class PairFlush(TimeProvider time) : IFlushable
     private int _turns;
     private long _heldSince;
 
-    /// <summary>Whether any primary of this silo has a link to a replica.</summary>
+    /// <summary>Whether any primary of the lane has a link to a replica.</summary>
     public bool HasLinks => Volatile.Read(ref _lines).Length > 0;
 
     bool IFlushable.FeedsOthers => true;

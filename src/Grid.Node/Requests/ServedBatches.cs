@@ -6,6 +6,7 @@ using Grid.Node.Primaries;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Frames;
+using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Node.Requests;
@@ -25,9 +26,13 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
     private const int MinBatchBytes = (int)(MaxOpenBytes / (2 * RequestTable.MaxRequests));
 
     private readonly BatchPrefetcher _prefetcher = dispatcher.CreatePrefetcher();
+    private readonly SocketConnection? _socket = context as SocketConnection;
     private long _openBytes;
     private long _readAt;
     private int _batchesInRead;
+
+    /// <summary>The lane for which the other side has opened the connection, or 0 if it has named none.</summary>
+    public int Lane { get; private set; }
 
     protected override void BeginRead(ReadOnlySequence<byte> input)
     {
@@ -44,6 +49,13 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
                 Read(request, static _ => false);
             else
                 Read(request);
+            return;
+        }
+
+        if (request.Kind == FrameKind.Lane)
+        {
+            Lane = request.Id;
+            _socket?.MoveToLane(Lane);
             return;
         }
 

@@ -26,7 +26,7 @@ internal sealed class PrimaryAffinity
     /// <summary>The share of all operations from which a port is selected, and the share below which it is released.</summary>
     public const double SelectedShare = 0.8, ReleasedShare = 0.6;
 
-    /// <summary>The share of its CPUs above which a silo needs the other silos to execute operations.</summary>
+    /// <summary>The load of its CPUs, or of its busiest lane, above which a silo needs the other silos to execute operations.</summary>
     public const double MaxCpuShare = 0.7;
 
     private TrafficSample[] _last = [];

@@ -22,10 +22,7 @@ internal sealed record PairBounds
     public int CallItemsMax { get; init; } = 1024;
 
     /// <summary>The maximum number of calls with small items in flight on an ordered connection.</summary>
-    public int MaxPipelinedCalls { get; init; } = 16;
-
-    /// <summary>The same as <see cref="SecondCallAfter"/> for an ordered connection.</summary>
-    public TimeSpan MinPipelineInterval { get; init; } = TimeSpan.FromMicroseconds(250);
+    public int MaxPipelinedCalls { get; init; } = 32;
 
     /// <summary>The maximum number of calls with small items in flight without an ordered connection.</summary>
     public int SmallCallsMax { get; init; } = 4;
@@ -34,8 +31,8 @@ internal sealed record PairBounds
     public int LargeCallsMax { get; init; } = 2;
 
     /// <summary>
-    /// The time that the latest call must be in flight before another can start. While calls complete faster, items are coalesced into the
-    /// next call, which lowers the cost per item.
+    /// The time that the latest call must be in flight before another can start, without an ordered connection. While calls complete
+    /// faster, items are coalesced into the next call, which lowers the cost per item.
     /// </summary>
     public TimeSpan SecondCallAfter { get; init; } = TimeSpan.FromMilliseconds(1);
 

@@ -35,12 +35,9 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
     {
         if (!TryPeek(connection, out _, out _))
             return false;
-        if (_out.Count == 0)
-            return true;
-        TimeSpan sinceLatest = now - _out[^1].BeganAt;
-        return connection is null
-            ? _out.Count < callsMax && sinceLatest >= bounds.SecondCallAfter
-            : _out.Count < bounds.MaxPipelinedCalls && sinceLatest >= bounds.MinPipelineInterval;
+        if (connection is not null)
+            return _out.Count < bounds.MaxPipelinedCalls;
+        return _out.Count == 0 || (_out.Count < callsMax && now - _out[^1].BeganAt >= bounds.SecondCallAfter);
     }
 
     /// <summary>Starts the next call, or returns null if none can start now.</summary>

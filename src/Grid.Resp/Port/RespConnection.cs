@@ -86,10 +86,7 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
     {
         using FlushScope scope = FlushScope.Begin();
         _session.Server.Counters.Add(PortCounter.InputBytes, input.Length);
-        Task readable = _session.ReceiveAsync(input);
-        if (_session.PipelineDelay > TimeSpan.Zero)
-            SocketLoop.NoteDelay(_session.State.Id, _session.PipelineDelay);
-        return readable;
+        return _session.ReceiveAsync(input);
     }
 
     /// <summary>Writes until no output is left. <see cref="ReplyQueue"/> ensures that only one call runs at a time.</summary>

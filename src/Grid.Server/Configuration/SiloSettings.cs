@@ -72,20 +72,27 @@ internal sealed class SiloSettings
     /// of milliseconds, after the start and after a load or a removal of data.
     /// </summary>
     [Setting]
-    public bool CompactHeapWhenIdle { get; set; } = true;
+    public bool CompactHeapWhenIdle { get; set; }
 
-    /// <summary>
-    /// Whether an idle silo on Linux returns the unused pages of its program files to the operating system. The first request that needs
-    /// such a page reads it from disk again.
-    /// </summary>
+    /// <summary>Retired. The setting is accepted, and has no effect.</summary>
     [Setting]
-    public bool ReleaseUnusedCode { get; set; } = true;
+    public bool ReleaseUnusedCode { get; set; }
+
+    /// <summary>Whether the silo asks Linux for transparent huge pages for the memory of its data.</summary>
+    [Setting]
+    public bool UseHugePages { get; set; } = true;
 
     /// <summary>
-    /// The longest time in microseconds for which a busy silo on Linux polls its sockets before it sleeps. The default lowers the latency
-    /// of writes, but keeps a CPU busy from some thousand requests per second. Use 50 under a CPU limit, or if CPU usage drives
-    /// autoscaling.
+    /// The longest time in microseconds for which a busy silo on Linux polls its sockets before it sleeps. A value of 200 lowers the
+    /// latency of writes, but keeps a CPU busy for each lane from some thousand requests per second.
     /// </summary>
     [Setting(Least = 0, Most = 1000)]
-    public int MaxSpinMicroseconds { get; set; } = 200;
+    public int MaxSpinMicroseconds { get; set; }
+
+    /// <summary>
+    /// The number of lanes. Each has a share of the shards, a thread, and a connection to each silo and .NET client. With 0, it is half
+    /// of the CPUs that the silo may use, rounded down to 1, 2, 4 or 8. The silos of a cluster can have different numbers.
+    /// </summary>
+    [Setting(Least = 0, Most = Transport.Lanes.MaxCount)]
+    public int Lanes { get; set; }
 }

@@ -7,14 +7,12 @@ using Grid.Server.Web;
 using Grid.Silo;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
-using Grid.Silo.Time;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Storage;
 using StackExchange.Redis;
 
 namespace Grid.Server.Serving;
@@ -53,10 +51,6 @@ internal static class SiloHost
             Configure(silo, settings);
             extend?.Invoke(silo);
         });
-        ReflectionActivators.AddTo(builder.Services);
-        MessageBlockPool.AddTo(builder.Services);
-        if (extend is null && settings.Clustering.Stores is [{ Provider: ClusteringProvider.Embedded }])
-            builder.Services.AddSingleton<IGrainStorageSerializer>(CreateMetadataSerializer);
         builder.Services.AddSingleton(settings);
         builder.Services.AddSingleton<SettingsWatch>();
         builder.Services.AddHostedService(static services => services.GetRequiredService<SettingsWatch>());
@@ -82,9 +76,6 @@ internal static class SiloHost
             Assembly.Load(name);
     }
 
-    private static MetadataSerializer CreateMetadataSerializer(IServiceProvider services) =>
-        new(() => ActivatorUtilities.CreateInstance<JsonGrainStorageSerializer>(services));
-
     private static void Configure(ISiloBuilder silo, ServerSettings settings)
     {
         silo.Configure<ClusterOptions>(cluster =>
@@ -103,14 +94,14 @@ internal static class SiloHost
         {
             process.PauseTieredCompilation = true;
             process.CompactHeapWhenIdle = settings.Silo.CompactHeapWhenIdle;
+            process.UseHugePages = settings.Silo.UseHugePages;
+            process.Lanes = settings.Silo.Lanes;
             process.MaxSpinTime = TimeSpan.FromMicroseconds(settings.Silo.MaxSpinMicroseconds);
         });
         silo.Configure<GrainDirectoryOptions>(static directory => directory.CacheSize = DirectoryCacheSize);
         silo.Configure<DeploymentLoadPublisherOptions>(static load => load.DeploymentLoadPublisherRefreshTime = LoadPublishingPeriod);
         silo.Services.AddSingleton(Options.Create(settings.Security));
         silo.AddGrid(settings.ApplyTo);
-        if (settings.Silo.ReleaseUnusedCode && ProgramPages.IsSupported)
-            silo.Services.AddLoop<UnusedCodeRelease>();
         if (settings.Silo.Reminders)
             UseReminders(silo);
     }

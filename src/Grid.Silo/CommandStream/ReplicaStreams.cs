@@ -18,7 +18,6 @@ namespace Grid.Silo.CommandStream;
 /// <param name="provider">The stream provider.</param>
 /// <param name="control">The provider's flow control.</param>
 /// <param name="pairs">Sends the pair calls.</param>
-/// <param name="calls">Decides when pair calls are sent.</param>
 /// <param name="subscribers">Detects other subscribers to the command streams.</param>
 /// <param name="refused">Called on any thread with the silo, the attach number and the reason when a replica's silo rejects a link's
 /// items.</param>
@@ -27,7 +26,6 @@ internal sealed class ReplicaStreams(
     [FromKeyedServices(GridConstants.StreamProvider)] IStreamProvider provider,
     [FromKeyedServices(GridConstants.StreamProvider)] IGridStreamControl control,
     PairSender pairs,
-    PairFlush calls,
     CommandSubscribers subscribers,
     Action<string, long, string> refused)
 {
@@ -68,7 +66,7 @@ internal sealed class ReplicaStreams(
     /// The flush control for pair calls. Notify it of turns, and flush it after each turn that may have sent items, outside the copy's
     /// lock.
     /// </summary>
-    public PairFlush Calls => calls;
+    public PairFlush Calls { get; } = pairs.FlushOf(shard);
 
     /// <summary>Returns a function that sends snapshot items to a member.</summary>
     public Func<PooledBuffer, Task> SnapshotsTo(SnapshotMember member)

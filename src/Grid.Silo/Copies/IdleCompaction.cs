@@ -51,7 +51,7 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     /// </summary>
     private static readonly TimeSpan MaxYoungPause = TimeSpan.FromMilliseconds(15);
 
-    private readonly IdleDetector _idle = new(secondsPerSample: 1);
+    private readonly IdleDetector _idle = new();
     private int _creditSeconds = MaxBurst * SecondsPerCompaction;
     private int _secondsWithoutGarbage;
     private long _garbageBytes;

@@ -1,8 +1,7 @@
 namespace Grid.Silo.Copies;
 
 /// <summary>Detects that the process is idle, from regular samples of its CPU time. Not thread-safe.</summary>
-/// <param name="secondsPerSample">The time between two samples. It must divide <see cref="IdleSeconds"/>.</param>
-internal sealed class IdleDetector(int secondsPerSample)
+internal sealed class IdleDetector
 {
     /// <summary>The number of seconds for which the process must have been idle.</summary>
     public const int IdleSeconds = 5;
@@ -12,11 +11,11 @@ internal sealed class IdleDetector(int secondsPerSample)
 
     private readonly Queue<TimeSpan> _cpuTimes = new();
 
-    /// <summary>Takes the CPU time that the process has used since its start, and returns whether it is idle.</summary>
+    /// <summary>Takes the CPU time that the process has used since its start, once a second. Returns whether it is idle.</summary>
     public bool Sample(TimeSpan cpuTime)
     {
         _cpuTimes.Enqueue(cpuTime);
-        return _cpuTimes.Count > IdleSeconds / secondsPerSample && cpuTime - _cpuTimes.Dequeue() <= MaxCpuTime;
+        return _cpuTimes.Count > IdleSeconds && cpuTime - _cpuTimes.Dequeue() <= MaxCpuTime;
     }
 
     /// <summary>Starts a new observation.</summary>

@@ -18,6 +18,7 @@ using Grid.Storage;
 using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Hosting;
 
@@ -48,7 +49,7 @@ internal static class NodeServices
 
         services.AddSingleton<SiloPeers>();
         services.AddSingleton(CreateSender);
-        services.AddSingleton<PairFlush>();
+        services.AddSingleton(CreateLanes);
     }
 
     public static CopyHost CreateCopies(IServiceProvider services) =>
@@ -84,9 +85,15 @@ internal static class NodeServices
         return new SnapshotFiles(directory, silo.Endpoint, silo.Generation, services.GetRequiredService<ILogger<SnapshotFiles>>());
     }
 
+    private static Lanes CreateLanes(IServiceProvider services)
+    {
+        int configured = services.GetRequiredService<IOptions<GridProcessOptions>>().Value.Lanes;
+        return configured > 0 ? new Lanes(configured) : Lanes.ForCpus(Environment.ProcessorCount);
+    }
+
     private static PairSender CreateSender(IServiceProvider services) => new(
         services.GetRequiredService<SiloPeers>().Reach,
-        services.GetRequiredService<PairFlush>(),
+        services.GetRequiredService<Lanes>(),
         services.GetRequiredService<LocalShards>(),
         services.GetRequiredService<ReplicationInstruments>(),
         services.GetRequiredService<TimeProvider>(),

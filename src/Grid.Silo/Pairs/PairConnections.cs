@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
+using Grid.Node.Pairs;
 using Grid.Node.Time;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
 using Grid.Silo.Time;
+using Grid.Transport;
 using Grid.Transport.Connections;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
@@ -14,17 +16,19 @@ namespace Grid.Silo.Pairs;
 /// less than an Orleans call. Without a connection, callers use the silo's service.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Two silos share one duplex connection, which the one with the lower name opens. While that isn't open, as with a silo of
-/// version 0.3.0, the other one uses a connection of its own. Each stream namespace has a separate connection once it is needed.
+/// Thread-safe. Two silos share one duplex connection for each lane, which the one with the lower name opens. While that isn't open, as
+/// with a silo that has fewer lanes or version 0.3.0, the other one uses a connection of its own.
+/// Each stream namespace has a separate connection once it is needed.
 /// </remarks>
 internal sealed class PairConnections(
-    SiloConnector connector, SiloMembership membership, TimeProvider time, ILogger<PairConnections> logger) : SiloLoop, ISiloConnections
+    SiloConnector connector, SiloMembership membership, Lanes lanes, TimeProvider time, ILogger<PairConnections> logger)
+    : SiloLoop, ISiloConnections
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<Route, ConnectionSlot> _kept = new();
     private readonly ConcurrentDictionary<ConnectionContext, string> _received = new();
-    private readonly ConcurrentDictionary<string, RequestConnection> _accepted = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<Route, RequestConnection> _accepted = new();
     private readonly Lock _polling = new();
 
     /// <inheritdoc/>
@@ -34,12 +38,16 @@ internal sealed class PairConnections(
     internal TimeSpan ConnectTime { get; init; } = ConnectionSlot.DefaultConnectTimeout;
 
     /// <inheritdoc/>
-    public RequestConnection? Find(string silo) =>
-        FindAccepted(silo) ?? (_kept.TryGetValue(new Route(silo), out ConnectionSlot? kept) ? kept.Current : null);
+    public RequestConnection? Find(string silo, int shard = 0)
+    {
+        Route route = new(silo, lanes.Of(shard));
+        return FindAccepted(route) ?? (_kept.TryGetValue(route, out ConnectionSlot? kept) ? kept.Current : null);
+    }
 
     /// <summary>Starts connecting to a silo that has announced support for direct connections.</summary>
     /// <returns>A task that completes after the first attempt, whether or not it succeeds.</returns>
-    public Task Want(string silo) => Keep(new Route(silo))?.Attempt ?? Task.CompletedTask;
+    public Task Want(string silo) =>
+        Task.WhenAll(Enumerable.Range(0, lanes.Count).Select(lane => Keep(new Route(silo, lane))?.Attempt ?? Task.CompletedTask));
 
     /// <summary>
     /// Returns the connection for the streams of a namespace to a silo, and starts connecting if necessary. Mutations would queue behind
@@ -49,8 +57,8 @@ internal sealed class PairConnections(
     public ConnectionSlot? ForStreams(string silo, string streamNamespace)
     {
         // A sync ends with a handoff to the shared connection.
-        Keep(new Route(silo));
-        return Keep(new Route(silo, streamNamespace));
+        _ = Want(silo);
+        return Keep(new Route(silo, Lane: null, streamNamespace));
     }
 
     /// <summary>Registers an inbound connection, so that it is closed when its silo is declared dead.</summary>
@@ -64,8 +72,8 @@ internal sealed class PairConnections(
     }
 
     /// <summary>Sends this silo's requests on a connection that another silo has opened, for as long as it is open.</summary>
-    public void AcceptDuplex(string silo, ServedConnection connection) =>
-        _accepted[silo] = connection.MakeDuplex(WatchdogTime.Of(time), isOpener: false);
+    public void AcceptDuplex(string silo, ServedSilo connection) =>
+        _accepted[new Route(silo, connection.Lane)] = connection.MakeDuplex(WatchdogTime.Of(time), isOpener: false);
 
     protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync);
 
@@ -129,13 +137,13 @@ internal sealed class PairConnections(
         }
     }
 
-    private RequestConnection? FindAccepted(string silo) =>
-        _accepted.TryGetValue(silo, out RequestConnection? accepted) && accepted.IsOpen ? accepted : null;
+    private RequestConnection? FindAccepted(Route route) =>
+        _accepted.TryGetValue(route, out RequestConnection? accepted) && accepted.IsOpen ? accepted : null;
 
     private void MaintainConnection(Route route, ConnectionSlot kept)
     {
-        if (route.CarriesStreams || FindAccepted(route.Silo) is null)
-            kept.EnsureConnected(cancellation => connector.ConnectAsync(route.Silo, route.CarriesStreams, cancellation));
+        if (FindAccepted(route) is null)
+            kept.EnsureConnected(cancellation => connector.ConnectAsync(route.Silo, route.Lane, cancellation));
     }
 
     private bool IsExpectedToRespond(string silo) =>
@@ -145,7 +153,7 @@ internal sealed class PairConnections(
     {
         foreach (Route gone in _kept.Keys.Where(route => !IsExpectedToRespond(route.Silo)))
             Forget(gone);
-        foreach (KeyValuePair<string, RequestConnection> closed in _accepted.Where(static accepted => accepted.Value.IsClosed))
+        foreach (KeyValuePair<Route, RequestConnection> closed in _accepted.Where(static accepted => accepted.Value.IsClosed))
             _accepted.TryRemove(closed);
     }
 
@@ -157,10 +165,8 @@ internal sealed class PairConnections(
             kept.Dispose();
     }
 
-    private readonly record struct Route(string Silo, string? StreamNamespace = null)
-    {
-        public bool CarriesStreams => StreamNamespace is not null;
-    }
+    /// <summary>Identifies a connection, which serves either a lane or the streams of a namespace.</summary>
+    private readonly record struct Route(string Silo, int? Lane, string? StreamNamespace = null);
 
     private sealed class Received(PairConnections connections, ConnectionContext connection) : IDisposable
     {

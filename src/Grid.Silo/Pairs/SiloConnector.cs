@@ -24,19 +24,20 @@ internal sealed class SiloConnector(
     /// <summary>Returns whether this silo opens the duplex connection that it shares with another one.</summary>
     public bool OpensDuplex(string silo) => string.CompareOrdinal(membership.Local, silo) < 0;
 
-    /// <summary>Opens a connection.</summary>
+    /// <summary>Opens the connection of a lane, or one for streams if the lane is null.</summary>
     /// <exception cref="Exception">The silo is unreachable or rejects the connection.</exception>
-    public async Task<RequestConnection?> ConnectAsync(string silo, bool carriesStreams, CancellationToken cancellation)
+    public async Task<RequestConnection?> ConnectAsync(string silo, int? lane, CancellationToken cancellation)
     {
         _pipeline ??= Build();
         ConnectionContext context = await ReachAsync(SiloAddress.FromParsableString(silo).Endpoint, cancellation).ConfigureAwait(false);
 
         // The listener's parts send on these connections, so it cannot be a constructor argument.
-        PairListener? listener = !carriesStreams && OpensDuplex(silo) ? services.GetService<PairListener>() : null;
+        PairListener? listener = lane is not null && OpensDuplex(silo) ? services.GetService<PairListener>() : null;
         string names = PairFrames.NameSilos(silo, membership.Local);
         ConnectionOpener opener = new(names, ThreadPoolWorkQueue.Instance, WatchdogTime.Of(time), cancellation)
         {
             Serve = listener is null ? null : opened => listener.Serve(silo, opened),
+            Lane = lane,
             IsFallback = !OpensDuplex(silo),
         };
         return await opener.OpenAsync(context, _pipeline).ConfigureAwait(false);

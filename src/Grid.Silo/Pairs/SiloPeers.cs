@@ -17,11 +17,13 @@ internal sealed class SiloPeers(IServiceProvider services, IGridSiloServiceClien
     /// <summary>Injects faults into items, as on the streams. Null except in tests.</summary>
     private readonly IGridStreamFaults? _faults = services.GetKeyedService<IGridStreamFaults>(GridConstants.StreamProvider);
 
-    public IPairPeer Reach(string silo) => new Peer(silo, silos.At(SiloAddress.FromParsableString(silo)), connections, _faults);
+    public IPairPeer Reach(string silo, int lane) =>
+        new Peer(silo, lane, silos.At(SiloAddress.FromParsableString(silo)), connections, _faults);
 
-    private sealed class Peer(string silo, IGridSiloService service, PairConnections connections, IGridStreamFaults? faults) : IPairPeer
+    private sealed class Peer(string silo, int lane, IGridSiloService service, PairConnections connections, IGridStreamFaults? faults)
+        : IPairPeer
     {
-        public RequestConnection? FindConnection() => connections.Find(silo);
+        public RequestConnection? FindConnection() => connections.Find(silo, lane);
 
         public async Task<PairResults> CallAsync(List<(PairLink Link, PooledBuffer Item)> items)
         {

@@ -1,5 +1,6 @@
 using Grid.Security;
 using Grid.Silo.Membership;
+using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
@@ -17,6 +18,7 @@ internal sealed partial class ClientListener(
     SiloTransport transport,
     CallGate gate,
     ClientLimits limits,
+    Lanes lanes,
     SiloMembership membership,
     ILocalSiloDetails local,
     ILogger<ClientListener> logger) : ILifecycleParticipant<ISiloLifecycle>
@@ -43,6 +45,9 @@ internal sealed partial class ClientListener(
 
     /// <summary>The address for clients, or null if the silo does not accept clients.</summary>
     public string? Address => !_isLeaving && local.GatewayAddress is { Endpoint: { Port: > 0 } gateway } ? $"{gateway}" : null;
+
+    /// <summary>The number of connections that a client should open. A quota must not admit fewer clients on a larger machine.</summary>
+    public int Lanes => limits.BoundsConnections ? 1 : lanes.Count;
 
     /// <summary>Adds the middleware to the gateway, after TLS and authentication.</summary>
     public static void AddTo(IServiceCollection services)
@@ -85,7 +90,8 @@ internal sealed partial class ClientListener(
 
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false);
         string? problem = WhyRejected(handshake);
-        await context.Transport.Output.WriteAsync(Handshake.Response(problem, Handshake.Queries).ToBytes(), deadline.Token).ConfigureAwait(false);
+        Handshake response = Handshake.Response(problem, Handshake.Queries, Handshake.Lanes);
+        await context.Transport.Output.WriteAsync(response.ToBytes(), deadline.Token).ConfigureAwait(false);
         if (problem is null)
             await ReceiveAsync(context).ConfigureAwait(false);
         else

@@ -16,7 +16,9 @@ internal sealed class ClientRoutes
     private FrontInfo? _latest;
 
     public ClientRoutes(PrimaryMap primaries, CallGate gate, ClientListener listener)
-        : this(() => primaries.Describe() with { HasUsers = gate.HasUsers, BundleAddress = listener.Address }, listener.NotifyRoutesChanged) =>
+        : this(
+            () => primaries.Describe() with { HasUsers = gate.HasUsers, BundleAddress = listener.Address, Lanes = listener.Lanes },
+            listener.NotifyRoutesChanged) =>
         primaries.Updated += () =>
         {
             if (listener.Count > 0)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using Grid.Client;
 using Grid.Node.Requests;
+using Grid.Transport;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
@@ -37,7 +38,7 @@ internal sealed partial class DirectSockets(
         {
             ILogger logger = provider.GetRequiredService<ILogger<DirectSockets>>();
             TimeSpan maxSpin = provider.GetRequiredService<IOptions<GridProcessOptions>>().Value.MaxSpinTime;
-            return new SocketLoops(Environment.ProcessorCount, fault => LogFlushFailed(logger, fault)) { MaxSpin = maxSpin };
+            return new SocketLoops(provider.GetRequiredService<Lanes>(), fault => LogFlushFailed(logger, fault)) { MaxSpin = maxSpin };
         });
         for (int i = 0; i < services.Count; i++)
         {

@@ -71,7 +71,7 @@ internal sealed class ShardMessenger : IShardMessenger
         }
     }
 
-    private RequestConnection? Connection(int shard) => _primaries.NextHopOf(shard) is { } silo ? _connections.Find(silo) : null;
+    private RequestConnection? Connection(int shard) => _primaries.NextHopOf(shard) is { } silo ? _connections.Find(silo, shard) : null;
 
     private async Task CallAsync(int shard, byte[] message)
     {

@@ -35,7 +35,8 @@ internal sealed class SiloTransport : IGridTransport
         SiloMembership membership,
         IOptions<GridClientOptions> options,
         TimeProvider time,
-        PairFlush replication,
+        Lanes lanes,
+        PairSender replication,
         SocketLoops loops)
     {
         _shards = shards;
@@ -43,7 +44,7 @@ internal sealed class SiloTransport : IGridTransport
         int maxBundles = options.Value.BundlesInFlightMax;
         _own = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, maxBundles));
         _relayed = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, MaxRelayedBundles));
-        LocalChannel local = new(shards, Work, tryPost: work => replication.HasLinks && loops.TryPost(work));
+        LocalChannel local = new(shards, Work, lanes.Count, (lane, work) => replication.FlushOf(lane).HasLinks && loops.TryPost(lane, work));
         Router = new ShardRouter(_grains, _own.Table, local);
         Relay = new ShardRouter(_grains, _relayed.Table);
 
@@ -51,7 +52,7 @@ internal sealed class SiloTransport : IGridTransport
         {
             ServiceCarrier carrier = new(silos.At(silo), new SuspensionWatch(membership, silo));
             BundleChannel bundles = new(carrier, new ShardRouter(_grains), maxInFlight, ThreadPoolWorkQueue.Instance, new MonotonicClock(time));
-            return new SiloRoute(() => connections.Find(silo), bundles);
+            return new SiloRoute(lanes, lane => connections.Find(silo, lane), bundles);
         }
     }
 

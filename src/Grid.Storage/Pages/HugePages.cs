@@ -13,9 +13,6 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
 {
     public const int PageBytes = 2 << 20;
 
-    /// <summary>The size and alignment of the garbage collector's regions for small objects, unless its heap is small.</summary>
-    private const int RegionBytes = 4 << 20;
-
     private const string ModeFile = "/sys/kernel/mm/transparent_hugepage/enabled";
 
     public static HugePages OfSystem { get; } = CreateForSystem();
@@ -25,9 +22,6 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
     /// it has 32 or 512 MiB, which is more than a slab.
     /// </summary>
     private bool AreUsable => (long)systemPageBytes / sizeof(long) * systemPageBytes == PageBytes;
-
-    /// <summary>Returns the start of the region of the managed heap that holds an object now.</summary>
-    public static nint RegionOf(object target) => Unsafe.As<object, nint>(ref target) & -RegionBytes;
 
     /// <summary>Returns an instance that commits and releases memory, but never requests huge pages.</summary>
     public HugePages WithOrdinaryPages() => new(systemPageBytes, (address, length, advice) =>
@@ -90,16 +84,6 @@ internal sealed unsafe partial class HugePages(int systemPageBytes, Action<nint,
             end = Math.Min(end, (start + length + PageBytes - 1) & -PageBytes);
         if (AreUsable || !allowed)
             Advise(first, end, allowed ? PageAdvice.HugePage : PageAdvice.NoHugePage);
-    }
-
-    /// <summary>
-    /// Moves a region from <see cref="RegionOf"/> to huge pages, as far as the runtime has committed it. That never changes its contents,
-    /// so the runtime may have reused or freed the region since.
-    /// </summary>
-    public void CollapseRegion(nint region)
-    {
-        for (nint page = region; AreUsable && page < region + RegionBytes; page += PageBytes)
-            Advise(page, page + PageBytes, PageAdvice.Collapse);
     }
 
     /// <summary>Releases the physical memory of a pinned array and discards its contents.</summary>

@@ -1,3 +1,4 @@
+using Grid.Transport.Frames;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 
@@ -17,6 +18,9 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
 
     /// <inheritdoc cref="RequestConnection.IsFallback"/>
     public bool IsFallback { get; init; }
+
+    /// <summary>The lane whose shards the connection serves, or null to leave the choice of a thread to each side.</summary>
+    public int? Lane { get; init; }
 
     /// <summary>The terminal step of a pipeline that is passed to <see cref="OpenAsync"/>.</summary>
     public static Task HandshakeAsync(ConnectionContext context) => context.Features.Get<ConnectionOpener>()!.RunAsync(context);
@@ -52,6 +56,8 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
         Handshake response = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         if (response.IsRejected)
             throw new IOException($"The silo at {context.RemoteEndPoint} rejected the connection: {response.Text}");
+        if (Lane is { } lane)
+            await JoinLaneAsync(context, lane, response).ConfigureAwait(false);
         (context as SocketConnection)?.ReadInline();
         if (Serve is not null && response.Offers(Handshake.Duplex))
         {
@@ -70,5 +76,15 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
         connection.Start();
         _opened.TrySetResult(connection);
         await connection.Ended.ConfigureAwait(false);
+    }
+
+    private async Task JoinLaneAsync(ConnectionContext context, int lane, Handshake response)
+    {
+        (context as SocketConnection)?.MoveToLane(lane);
+        if (!response.Offers(Handshake.Lanes))
+            return;
+        byte[] frame = new byte[Frame.HeaderBytes];
+        Frame.WriteHeader(frame, FrameKind.Lane, lane, payloadBytes: 0);
+        await context.Transport.Output.WriteAsync(frame, cancellation).ConfigureAwait(false);
     }
 }

@@ -29,6 +29,9 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
     /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Duplex"/>.</summary>
     public const string Duplex = "duplex";
 
+    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Lane"/>.</summary>
+    public const string Lanes = "lanes";
+
     private const int Magic = 0x4249_5247;
     private const int MagicBytes = 4;
     private const int HeaderBytes = MagicBytes + 4;

@@ -73,7 +73,7 @@ public sealed class RequestConnection : IRequestChannel
     /// </summary>
     public Task RoutesChanged => _routesChanged.Task;
 
-    bool IRequestChannel.CanSendInline => IsOpen;
+    bool IRequestChannel.CanSendInline(int shard) => IsOpen;
 
     /// <summary>Forgets the reported route changes. Call this before requesting the routes, from one thread at a time.</summary>
     public void ResetRoutesChanged()

@@ -53,6 +53,9 @@ public enum FrameKind : byte
 
     /// <summary>A request from another silo with an item of a replication stream, if the handshake offered to accept them.</summary>
     StreamItem = 16,
+
+    /// <summary>The first frame of a connection, if the handshake offered lanes. The id is the lane, and there is no reply.</summary>
+    Lane = 17,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -98,7 +101,7 @@ public readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> payl
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.StreamItem)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Lane)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

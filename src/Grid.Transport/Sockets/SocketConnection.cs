@@ -14,6 +14,7 @@ public sealed class SocketConnection : DefaultConnectionContext
     private readonly CancellationTokenSource _closed = new();
     private readonly SocketReader _reader;
     private readonly SocketWriter _writer;
+    private readonly ISocketWatcher? _watcher;
     private int _isAborted;
 
     /// <summary>Takes ownership of a connected socket.</summary>
@@ -23,6 +24,7 @@ public sealed class SocketConnection : DefaultConnectionContext
         : base($"grid-{Guid.NewGuid():N}")
     {
         _socket = socket;
+        _watcher = watcher;
         LocalEndPoint = Unmapped(socket.LocalEndPoint);
         RemoteEndPoint = Unmapped(socket.RemoteEndPoint);
         ConnectionClosed = _closed.Token;
@@ -102,6 +104,9 @@ public sealed class SocketConnection : DefaultConnectionContext
 
     /// <summary>Resumes reads on the thread that finds the socket readable. On a loop, the reader must never block from now on.</summary>
     public void ReadInline() => _reader.RunInline();
+
+    /// <summary>Lets the loop of a lane read the socket from now on.</summary>
+    public void MoveToLane(int lane) => _watcher?.MoveToLane(_reader, lane);
 
     /// <summary>Makes reads independent of the socket's loop, for a reader that gains nothing from it.</summary>
     public void LeaveLoop() => _reader.LeaveLoop();

@@ -11,48 +11,36 @@ namespace Grid.Transport.Sockets;
 /// </remarks>
 public sealed class SocketLoop : IDisposable
 {
-    /// <summary>Shorter than the default slice, so that a request doesn't wait behind the JIT compiler or background work on a busy CPU.</summary>
-    internal static readonly TimeSpan Slice = TimeSpan.FromMicroseconds(400);
-
     [ThreadStatic]
-    private static SocketLoop? _current;
+    private static bool _isLoopThread;
 
     private readonly ConcurrentDictionary<long, SocketReader> _sockets = new();
     private readonly ConcurrentQueue<Action> _posted = new();
     private readonly Epoll _epoll = new();
     private readonly Lock _lock = new();
-    private readonly LoopLoad _load = new();
-    private readonly RoundPace _rounds = new(MachineIdleTime.Read);
-    private readonly SpinPace _spin;
-    private readonly Action _onMeasured;
+    private readonly SpinPace? _spin;
     private readonly Action<Exception> _onFault;
+    private long _busyTicks;
     private volatile bool _isDisposed;
 
     /// <summary>Starts the thread.</summary>
     /// <param name="maxSpin">The longest time for which the loop polls before it sleeps.</param>
-    /// <param name="onMeasured">Called on the thread, between reads, when <see cref="Load"/> has a new value.</param>
     /// <param name="onFault">Reports an exception from a deferred write or from posted work. The loop continues.</param>
-    public SocketLoop(TimeSpan maxSpin, Action onMeasured, Action<Exception> onFault)
+    public SocketLoop(TimeSpan maxSpin, Action<Exception> onFault)
     {
-        _spin = new SpinPace(maxSpin);
-        _onMeasured = onMeasured;
+        _spin = maxSpin > TimeSpan.Zero ? new SpinPace(maxSpin) : null;
         _onFault = onFault;
         new Thread(Run) { IsBackground = true, Name = "Grid sockets" }.UnsafeStart();
     }
 
     /// <summary>Gets whether the current thread belongs to a loop, and so must not run application code.</summary>
-    public static bool IsCurrentThread => _current is not null;
+    public static bool IsCurrentThread => _isLoopThread;
 
     /// <summary>Gets the number of watched sockets.</summary>
     public int Count => _sockets.Count;
 
-    /// <inheritdoc cref="LoopLoad.Current"/>
-    public double Load => _load.Current;
-
-    /// <summary>Lets the loop of the current thread, if it has one, read less often; see <see cref="RoundPace"/>.</summary>
-    /// <param name="connection">The sequential number of the connection that was just read.</param>
-    /// <param name="delay">How long its many requests wait anyway.</param>
-    public static void NoteDelay(long connection, TimeSpan delay) => _current?._rounds.NoteDelay(connection, delay, Stopwatch.GetElapsedTime(0));
+    /// <summary>Gets the total time that the loop has spent on its events, as opposed to waiting for them.</summary>
+    public TimeSpan BusyTime => Stopwatch.GetElapsedTime(0, Volatile.Read(ref _busyTicks));
 
     /// <summary>Watches a socket. Do not call this after <see cref="Dispose"/>.</summary>
     /// <returns>False if the socket is closed, or the system has reached its limit of watched sockets.</returns>
@@ -105,25 +93,20 @@ public sealed class SocketLoop : IDisposable
 
     private void Run()
     {
-        _current = this;
-        TimeSlice.Request(Slice);
-        for (long ended = Stopwatch.GetTimestamp(); !_isDisposed;)
+        _isLoopThread = true;
+        long idleSince = Stopwatch.GetTimestamp();
+        while (!_isDisposed)
         {
-            long began = Stopwatch.GetTimestamp();
-            _spin.NoteRound(Stopwatch.GetElapsedTime(ended, began));
-            TimeSpan pause = _rounds.PauseAfter(Stopwatch.GetElapsedTime(0, ended), Stopwatch.GetElapsedTime(0, began));
-            if (pause > TimeSpan.Zero)
-                ShortSleep.For(pause);
-            int events = Wait(began);
-            ended = Stopwatch.GetTimestamp();
-            _spin.NotePause(Stopwatch.GetElapsedTime(began, ended));
-            bool isMeasured = _load.NoteWait(began, ended);
+            int events = Wait(idleSince);
+            long busySince = Stopwatch.GetTimestamp();
+            _spin?.NotePause(Stopwatch.GetElapsedTime(idleSince, busySince));
 
             // After a failure, the next scope performs the writes that the failed one left behind.
             while (!TryHandle(events))
                 events = 0;
-            if (isMeasured)
-                ReportLoad();
+            idleSince = Stopwatch.GetTimestamp();
+            _spin?.NoteRound(Stopwatch.GetElapsedTime(busySince, idleSince));
+            Volatile.Write(ref _busyTicks, _busyTicks + idleSince - busySince);
         }
 
         lock (_lock)
@@ -134,23 +117,11 @@ public sealed class SocketLoop : IDisposable
 
     private int Wait(long began)
     {
-        TimeSpan spin = _spin.Next;
+        TimeSpan spin = _spin?.Next ?? TimeSpan.Zero;
         int events = 0;
         while (spin > TimeSpan.Zero && (events = _epoll.Wait(timeoutMs: 0)) == 0 && Stopwatch.GetElapsedTime(began) < spin)
             Thread.Yield();
         return events > 0 ? events : _epoll.Wait(Timeout.Infinite);
-    }
-
-    private void ReportLoad()
-    {
-        try
-        {
-            _onMeasured();
-        }
-        catch (OutOfMemoryException)
-        {
-            // The next measurement tries again.
-        }
     }
 
     private bool TryHandle(int events)

@@ -222,7 +222,7 @@ public sealed class LocalPrimaryTests
                 RoutingExtensions.ShardOf,
                 new OperationMeter(_services.GetRequiredService<IMeterFactory>()),
                 () => new Instant(Shard.NowMs, 1_700_000_000_000 + Shard.NowMs));
-            LocalChannel local = new(new InProcessShards(Hosts, reads), this, tryPost: isApplication ? TryPost : null);
+            LocalChannel local = new(new InProcessShards(Hosts, reads), this, tryPost: isApplication ? (_, work) => TryPost(work) : null);
             ShardRouter router = new(this, local: local);
             Dispatcher = new OperationDispatcher(new GridClientOptions(), router, this, new VirtualTime(), this, new Random(1));
             Keyspace = new GridClient(Dispatcher, new SimulatedCluster.FailingSerializer()).GetKeyspace("k");

@@ -100,7 +100,7 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
 
     public void Dispose() => _transport.Dispose();
 
-    Task<RequestConnection?> IConnector.ConnectAsync(FrontInfo front, CancellationToken cancellation)
+    Task<RequestConnection?> IConnector.ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation)
     {
         if (front.Silo == _unreachable)
             return Task.FromResult<RequestConnection?>(null);

@@ -142,7 +142,7 @@ public sealed class RouteTests
     public void A_route_uses_calls_until_its_connection_opens_and_breaks_when_that_closes()
     {
         RequestConnection? connection = null;
-        SiloRoute route = new(() => connection, Route(maxInFlight: 2));
+        SiloRoute route = new(Lanes.One, _ => connection, Route(maxInFlight: 2));
         _ = Add(route, 1);
         _work.RunAll();
         Assert.Equal([1], _carrier.Sent);
@@ -151,7 +151,7 @@ public sealed class RouteTests
         Task<PooledBuffer> direct = Add(route, 2);
         _work.RunAll();
         Assert.Equal([1], _carrier.Sent);
-        Assert.True(route.CanSendInline);
+        Assert.True(route.CanSendInline(0));
 
         connection.Close(new IOException("reset"));
         _work.RunAll();

@@ -52,8 +52,7 @@ public sealed class PairQueueTests
         Add(link, 1);
         PairCall first = Begins("1:1", connection: connection);
         Add(link, 2);
-        Assert.False(_queue.MayBegin(TimeSpan.Zero, connection));
-        PairCall second = Begins("1:2", Bounds.MinPipelineInterval, connection);
+        PairCall second = Begins("1:2", connection: connection);
 
         object next = new();
         Add(link, 3);

@@ -17,6 +17,7 @@ using Grid.Silo.Requests;
 using Grid.Silo.Shards;
 using Grid.Silo.Time;
 using Grid.Tests.Simulation;
+using Grid.Transport;
 using Grid.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -232,7 +233,8 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
         services.AddSingleton(new EventRing(Silo.Name, time));
         services.AddSingleton(SilenceLimits.Of(_cluster.Options, new ClusterMembershipOptions()));
         services.AddSingleton(NamedCalls.Of<ILocalShards>(NotSimulated)).AddSingleton(NamedCalls.Of<ISiloConnections>(NotSimulated));
-        services.AddSingleton(new PairFlush(time)).AddSingleton(static _ => new SocketLoops(maxLoops: 0, static _ => { }));
+        services.AddSingleton(Lanes.One).AddSingleton(static _ => new SocketLoops(Lanes.One, static _ => { }));
+        services.AddSingleton(_ => (Silo.Pairs ?? new SimPairs(Silo)).Sender);
         services.AddSingleton<ISiloReports>(static provider => provider.GetRequiredService<SiloFactsCache>());
         services.AddSingleton(_ => new DiskRecording(Get<CopyHost>(), writer: null!, Get<CopyDisk>(), time));
         services.AddSingleton<IMembershipTable>(_ => new LiveVoteFilter(

@@ -12,16 +12,16 @@ public sealed class DuplexConnectionTests : IDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
 
+    private readonly FakeMembership _members = new();
     private readonly PairEnd _lower;
     private readonly PairEnd _higher;
 
     public DuplexConnectionTests()
     {
-        FakeMembership members = new();
-        members.Set(new FakeSilo(1).SiloAddress, SiloStatus.Active);
-        members.Set(new FakeSilo(2).SiloAddress, SiloStatus.Active);
-        _lower = new PairEnd(new FakeSilo(1), members);
-        _higher = new PairEnd(new FakeSilo(2), members);
+        _members.Set(new FakeSilo(1).SiloAddress, SiloStatus.Active);
+        _members.Set(new FakeSilo(2).SiloAddress, SiloStatus.Active);
+        _lower = new PairEnd(new FakeSilo(1), _members);
+        _higher = new PairEnd(new FakeSilo(2), _members);
         _lower.Network.Port = _higher.AcceptAsync;
         _higher.Network.Port = _lower.AcceptAsync;
     }
@@ -84,12 +84,32 @@ public sealed class DuplexConnectionTests : IDisposable
         Assert.Equal((1, 1), (_lower.Network.Tries, _higher.Network.Tries));
     }
 
+    [Theory]
+    [InlineData(4, 4)]
+    [InlineData(4, 1)]
+    [InlineData(2, 3)]
+    public async Task Each_lane_has_its_own_connection_which_is_shared_if_both_silos_have_the_lane(int lowerLanes, int higherLanes)
+    {
+        using PairEnd lower = new(new FakeSilo(1), _members, lanes: lowerLanes);
+        using PairEnd higher = new(new FakeSilo(2), _members, lanes: higherLanes);
+        lower.Network.Port = higher.AcceptAsync;
+        higher.Network.Port = lower.AcceptAsync;
+
+        await ConnectAsync(lower, higher);
+        Assert.Distinct(await Task.WhenAll(Enumerable.Range(0, lowerLanes).Select(lane => ReplicateAsync(lower, higher, lane))));
+        await ConnectAsync(higher, lower);
+        Assert.Distinct(await Task.WhenAll(Enumerable.Range(0, higherLanes).Select(lane => ReplicateAsync(higher, lower, lane))));
+
+        Assert.Equal((lowerLanes, Math.Max(higherLanes - lowerLanes, 0)), (lower.Network.Tries, higher.Network.Tries));
+        Assert.Same(lower.Connections.Find(higher.Name, shard: 1), lower.Connections.Find(higher.Name, shard: lowerLanes + 1));
+    }
+
     private static Task ConnectAsync(PairEnd from, PairEnd to) => from.Connections.Want(to.Name).WaitAsync(Limit, Ending);
 
     /// <summary>Sends an item for a shard without a replica, checks the response, and returns the connection that carried it.</summary>
-    private static async Task<RequestConnection> ReplicateAsync(PairEnd from, PairEnd to)
+    private static async Task<RequestConnection> ReplicateAsync(PairEnd from, PairEnd to, int lane = 0)
     {
-        RequestConnection? connection = from.Connections.Find(to.Name);
+        RequestConnection? connection = from.Connections.Find(to.Name, lane);
         Assert.NotNull(connection);
         ReplyTask reply = new();
         Assert.True(connection.TrySend(FrameKind.Replicate, Frame.Copy(PairCodec.WriteItems([(7, [0])])), reply, inline: true));

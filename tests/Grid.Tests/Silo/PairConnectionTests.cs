@@ -48,7 +48,7 @@ public sealed class PairConnectionTests : IDisposable
         LocalShards shards = new();
         _sender = new PairSender(
             new SiloPeers(_services, _silo, _connections).Reach,
-            new PairFlush(TimeProvider.System),
+            Lanes.One,
             shards,
             new ReplicationInstruments(_services.GetRequiredService<IMeterFactory>()),
             TimeProvider.System,

@@ -8,6 +8,7 @@ using Grid.Silo.Pairs;
 using Grid.Silo.Requests;
 using Grid.Storage;
 using Grid.Streams.Queues;
+using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -25,7 +26,7 @@ internal sealed class PairEnd : IDisposable
     private readonly ServiceProvider _services;
     private readonly FrontCalls _calls = new(TimeProvider.System);
 
-    public PairEnd(FakeSilo silo, FakeMembership members, IStreamInbox? inbox = null)
+    public PairEnd(FakeSilo silo, FakeMembership members, IStreamInbox? inbox = null, int lanes = 1)
     {
         TimeProvider time = TimeProvider.System;
         SiloMembership membership = new(members, silo);
@@ -38,7 +39,10 @@ internal sealed class PairEnd : IDisposable
         // The connections' watchdogs must not close them on a starved machine.
         FakeTimeProvider stopped = new();
         SiloConnector connector = new(_services, membership, Options.Create(new SiloConnectionOptions()), stopped);
-        Connections = new PairConnections(connector, membership, stopped, NullLogger<PairConnections>.Instance) { ConnectTime = Limit };
+        Connections = new PairConnections(connector, membership, new Lanes(lanes), stopped, NullLogger<PairConnections>.Instance)
+        {
+            ConnectTime = Limit,
+        };
         Copies = new CopyHost(silo.Address, new PagePool());
 
         LocalShards shards = new();
@@ -51,7 +55,8 @@ internal sealed class PairEnd : IDisposable
             membership,
             Options.Create(new GridClientOptions()),
             time,
-            new PairFlush(time),
+            new Lanes(lanes),
+            replication: null!,
             loops: null!);
         Control = new ControlCalls(Connections, ControlTime);
         Responder = new ControlResponder(Copies, membership, Control, ControlTime) { CountPendingWork = () => PendingWork };

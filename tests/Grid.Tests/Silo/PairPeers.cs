@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using Grid.Silo.Membership;
 using Grid.Silo.Pairs;
+using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -27,7 +28,8 @@ internal sealed class PairPeers : IConnectionFactory
     public static PairConnections Connections(IServiceProvider services, IClusterMembershipService members)
     {
         SiloMembership membership = new(members, new FakeSilo());
-        return new PairConnections(new SiloConnector(services, membership, Options.Create(new SiloConnectionOptions()), TimeProvider.System), membership, TimeProvider.System, NullLogger<PairConnections>.Instance) { ConnectTime = TimeSpan.FromMinutes(2) };
+        SiloConnector connector = new(services, membership, Options.Create(new SiloConnectionOptions()), TimeProvider.System);
+        return new PairConnections(connector, membership, Lanes.One, TimeProvider.System, NullLogger<PairConnections>.Instance) { ConnectTime = TimeSpan.FromMinutes(2) };
     }
 
     public ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)

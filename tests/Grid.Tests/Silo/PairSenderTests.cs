@@ -39,16 +39,16 @@ public sealed class PairSenderTests : IDisposable
     public PairSenderTests()
     {
         _time.Advance(TimeSpan.FromSeconds(1));
-        _flush = new PairFlush(_time);
         _connections = PairPeers.Connections(_services, new FakeMembership());
         _sender = new PairSender(
             new SiloPeers(_services, _silo, _connections).Reach,
-            _flush,
+            Lanes.One,
             _shards,
             new ReplicationInstruments(_services.GetRequiredService<IMeterFactory>()),
-            TimeProvider.System,
+            new RealTimers(_time),
             ThreadPoolWorkQueue.Instance,
             NullLogger<PairSender>.Instance);
+        _flush = _sender.FlushOf(0);
     }
 
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
@@ -86,7 +86,7 @@ public sealed class PairSenderTests : IDisposable
     public async Task Only_the_attach_that_has_handed_off_uses_the_shared_link()
     {
         CommandSubscribers none = CommandSubscribersTests.Create(new());
-        ReplicaStreams streams = new(3, new NoStreams(), null!, _sender, _flush, none, static (_, _, reason) => Assert.Fail(reason));
+        ReplicaStreams streams = new(3, new NoStreams(), null!, _sender, none, static (_, _, reason) => Assert.Fail(reason));
         Assert.Null(streams.FindPairLink(Other, attach: 2));
 
         streams.UseSharedLink(Other, attach: 2);
@@ -225,5 +225,13 @@ public sealed class PairSenderTests : IDisposable
         public bool IsRewindable => false;
 
         public IAsyncStream<T> GetStream<T>(StreamId streamId) => null!;
+    }
+
+    /// <summary>A clock that the test advances, whose retry delays still pass by themselves.</summary>
+    private sealed class RealTimers(TimeProvider clock) : TimeProvider
+    {
+        public override long TimestampFrequency => clock.TimestampFrequency;
+
+        public override long GetTimestamp() => clock.GetTimestamp();
     }
 }

@@ -303,6 +303,7 @@ internal static partial class FaultProfile
             "RepeatsUnknownScripts", "IgnoresPushForBlocked", "GetOvertakesCall",
         ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)))),
         ([FrameTakeovers, "TakesItemsAfterTakeover", "DropsRestOfFrame", "RefusesWrongLink"], FrameWorkload.WithTakeovers),
+        ([MixedLanes], FrameWorkload.WithLanes),
         ([MixedVersions, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithOlderSilo),
         (["HandsOffUndrained", "SendsWhileDraining", "JoinsBeforeHandoff", "SkipsCommandStream", "NeverHandsOff"], HandoffCrash.AtAnyStep),
         ([SlowShard, "WaitsForSlowLink", "MergesShardsInResponse"], FrameWorkload.WithSlowShard),

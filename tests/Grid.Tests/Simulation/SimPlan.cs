@@ -55,6 +55,9 @@ internal sealed record SimPlan
     /// </summary>
     public bool HasPairs { get; init; }
 
+    /// <summary>Returns the number of lanes of the silo with an index, in a run with <see cref="HasPairs"/>.</summary>
+    public Func<int, int> LanesOf { get; init; } = static _ => 1;
+
     /// <summary>The time by which an item on a stream is slower than other messages.</summary>
     public int StreamDelayUs { get; init; }
 

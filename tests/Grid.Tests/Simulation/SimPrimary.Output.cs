@@ -24,7 +24,7 @@ internal sealed partial class SimPrimary
     /// <summary>The end of the log before the steps since the last turn, whose effects may have been deferred.</summary>
     public long DeferredFromOffset { get; private set; } = long.MaxValue;
 
-    IFlushable IShardOwner.Links => (IFlushable?)Silo.Pairs?.Flush ?? this;
+    IFlushable IShardOwner.Links => (IFlushable?)_pairLinks?.Flush ?? this;
 
     bool IShardOwner.ExpectTurn() => !_gone && _pairLinks?.ExpectTurn() == true;
 

@@ -65,6 +65,6 @@ internal sealed class SimRoutes
         if (_routes.GetValueOrDefault(silo) is { IsBroken: false } route)
             return route;
         BundleChannel bundles = new(new SimBundleCalls(_world, _home, silo), new ShardRouter(_grains), _maxBundles, _scheduler, new MonotonicClock(_scheduler));
-        return _routes[silo] = new SiloRoute(() => _connections.GetValueOrDefault(silo), bundles);
+        return _routes[silo] = new SiloRoute(Lanes.One, _ => _connections.GetValueOrDefault(silo), bundles);
     }
 }

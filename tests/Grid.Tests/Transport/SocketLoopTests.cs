@@ -19,7 +19,7 @@ public sealed class SocketLoopTests : IAsyncLifetime
 
     public SocketLoopTests()
     {
-        _loops = new SocketLoops(maxLoops: 1, fault => _faults.Writer.TryWrite(fault)) { MaxSpin = SpinPace.ShortSpin };
+        _loops = new SocketLoops(new Lanes(4), fault => _faults.Writer.TryWrite(fault)) { MaxSpin = SpinPace.ShortSpin };
         _listener = AcceptGuardTests.Listen(_loops);
     }
 
@@ -60,12 +60,12 @@ public sealed class SocketLoopTests : IAsyncLifetime
     [Fact]
     public async Task Posted_work_runs_on_the_loop_even_after_other_work_has_failed()
     {
-        Assert.False(_loops.TryPost(static () => { }));
+        Assert.False(_loops.TryPost(0, static () => { }));
         await ConnectAsync();
         TaskCompletionSource<bool> isOnLoop = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        Assert.True(_loops.TryPost(static () => throw new InvalidOperationException("posted")));
-        Assert.True(_loops.TryPost(() => isOnLoop.SetResult(SocketLoop.IsCurrentThread)));
+        Assert.True(_loops.TryPost(0, static () => throw new InvalidOperationException("posted")));
+        Assert.True(_loops.TryPost(0, () => isOnLoop.SetResult(SocketLoop.IsCurrentThread)));
 
         Assert.True(await isOnLoop.Task.WaitAsync(_deadline.Token));
         Assert.Equal("posted", (await _faults.Reader.ReadAsync(_deadline.Token)).Message);
@@ -77,48 +77,47 @@ public sealed class SocketLoopTests : IAsyncLifetime
         await ConnectAsync();
         TaskCompletionSource ran = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        _loops.TryPost(() =>
+        _loops.TryPost(0, () =>
         {
-            _loops.TryPost(ran.SetResult);
+            _loops.TryPost(0, ran.SetResult);
             _loops.Dispose();
         });
 
         await ran.Task.WaitAsync(_deadline.Token);
-        Assert.False(_loops.TryPost(static () => { }));
+        Assert.False(_loops.TryPost(0, static () => { }));
     }
 
-    [Fact]
-    public async Task A_loop_has_a_short_time_slice_that_its_new_threads_do_not_inherit()
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 2)]
+    [InlineData(7, 3)]
+    public async Task A_socket_is_read_on_the_thread_of_its_lane(int namedLane, int ownLane)
     {
-        Assert.SkipWhen(Environment.OSVersion.Version < new Version(6, 12) || ReadSlice() is null, "Time slices can be set since Linux 6.12.");
-        (SocketConnection served, SocketConnection peer) = await ConnectAsync(isInline: true);
-        (TimeSpan? own, TimeSpan? inherited) = (null, null);
-        for (bool isOnLoop = false; !isOnLoop;)
-        {
-            Task<bool> reading = ReadAsync(served, () =>
-            {
-                own = ReadSlice();
-                Thread child = new(() => inherited = ReadSlice());
-                child.Start();
-                child.Join();
-                return SocketLoop.IsCurrentThread;
-            });
-            await SendAsync(peer, [1]);
-            isOnLoop = await reading;
-        }
+        (SocketConnection served, SocketConnection peer) = await ConnectAsync();
+        served.MoveToLane(namedLane);
+        int[] threads = await Task.WhenAll(Enumerable.Range(0, 4).Select(FindThreadAsync));
 
-        Assert.Equal(SocketLoop.Slice, own);
-        Assert.True(inherited > SocketLoop.Slice, $"The new thread has a slice of {inherited}.");
+        Task<bool> isOnLane = ReadAsync(served, () => Environment.CurrentManagedThreadId == threads[ownLane]);
+        await SendAsync(peer, [1]);
 
-        // Does not use the code under test, so that a bug there fails the test instead of skipping it.
-        static TimeSpan? ReadSlice()
+        Assert.Distinct(threads);
+        Assert.True(await isOnLane);
+
+        Task<int> FindThreadAsync(int lane)
         {
-            const string Statistics = "/proc/thread-self/sched";
-            string[] lines = File.Exists(Statistics) ? File.ReadAllLines(Statistics) : [];
-            string? slice = Array.Find(lines, static line => line.StartsWith("se.slice", StringComparison.Ordinal));
-            return slice is null ? null : TimeSpan.FromMicroseconds(long.Parse(slice.Split(':')[1], provider: null) / 1000);
+            TaskCompletionSource<int> thread = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _loops.TryPost(lane, () => thread.SetResult(Environment.CurrentManagedThreadId));
+            return thread.Task;
         }
     }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(3, 1)]
+    [InlineData(4, 2)]
+    [InlineData(12, 4)]
+    [InlineData(128, 8)]
+    public void The_default_number_of_lanes_follows_the_CPUs(int cpus, int lanes) => Assert.Equal(lanes, Lanes.ForCpus(cpus).Count);
 
     [Theory]
     [InlineData(1)]
@@ -157,7 +156,7 @@ public sealed class SocketLoopTests : IAsyncLifetime
         Task echoes = Task.WhenAll(pairs.Select(pair => Task.Run(() => SendOneByOneAsync(pair.Served, pair.Peer))));
         for (int moves = 0; !echoes.IsCompleted; moves++)
         {
-            _loops.Resize(1 + (moves % 3));
+            pairs[moves % pairs.Length].Served.MoveToLane(moves);
             await Task.Yield();
         }
 
@@ -263,6 +262,7 @@ public sealed class SocketLoopTests : IAsyncLifetime
         SocketConnection peer = await SocketConnection.ConnectAsync((IPEndPoint)_listener.EndPoint, SocketSettings.Default, _loops, _deadline.Token);
         SocketConnection served = Assert.IsType<SocketConnection>(await _listener.AcceptAsync(_deadline.Token));
         _connections.AddRange([peer, served]);
+        served.MoveToLane(0);
         if (isInline)
             served.ReadInline();
         return (served, peer);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using CsCheck;
+using Grid.Transport;
 using Grid.Transport.Sockets;
 using Xunit;
 
@@ -11,7 +12,7 @@ namespace Grid.Tests.Transport;
 public sealed class SocketReaderTests : IAsyncLifetime
 {
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(1));
-    private readonly SocketLoops _loops = new(maxLoops: 1, static fault => Assert.Fail(fault.Message));
+    private readonly SocketLoops _loops = new(Lanes.One, static fault => Assert.Fail(fault.Message));
     private readonly Socket _peer = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private SocketConnection? _connection;
 

@@ -78,7 +78,7 @@ internal sealed class MemoryBench(MemoryOptions options, Action<string> progress
         IPeerServer? server = null;
         try
         {
-            PeersSetup setup = PeersSetup.Resp with { ExpectedKeys = data.Keys, KeepsUnusedCode = true };
+            PeersSetup setup = PeersSetup.Resp with { ExpectedKeys = data.Keys, CompactsHeap = true };
             await RunAloneAsync(async () => server = await peer.StartAsync(setup, folder, cancellation), cancellation);
             _versions[peer.Name] = server!.Version;
             using RedisConnection connection = await RedisConnection.OpenAsync(server.RespPort, cancellation);

@@ -72,8 +72,8 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup, ClientApi ap
             ("Grid:DataDirectory", setup.OnDisk ? Path.Combine(folder, "data") : ""),
             ("Grid:ProcedureAssemblies", setup.HasCollections ? typeof(TransferProcedure).Assembly.Location : ""),
         ];
-        if (setup.KeepsUnusedCode)
-            settings = [.. settings, ("Silo:ReleaseUnusedCode", false)];
+        if (setup.CompactsHeap)
+            settings = [.. settings, ("Silo:CompactHeapWhenIdle", true)];
         ServedSilos silos = new(setup.Servers, folder, settings)
         {
             Keepers = setup.IsProduction ? setup.Servers : 1,

@@ -56,8 +56,8 @@ internal sealed record PeersSetup(int Servers, bool OnDisk, Durability Durabilit
     /// <summary>Whether the servers hold collections and can run the transfer procedure or script.</summary>
     public bool HasCollections { get; init; }
 
-    /// <summary>Whether a silo keeps its unused code resident. Releasing it would hide some of the growth that its data causes.</summary>
-    public bool KeepsUnusedCode { get; init; }
+    /// <summary>Whether an idle silo compacts its heap, so that the garbage of a load does not count as data.</summary>
+    public bool CompactsHeap { get; init; }
 
     /// <summary>The number of keys for which a server with an index of a fixed size is configured. Default: 16 million.</summary>
     public int ExpectedKeys { get; init; } = 16_000_000;

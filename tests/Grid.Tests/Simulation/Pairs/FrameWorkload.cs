@@ -53,6 +53,9 @@ internal sealed class FrameWorkload : IWorkload
         Faults = [Fault.FalseDeath, Fault.FalseDeath, Fault.FalseDeath, Fault.Crash, Fault.Cut, Fault.HandOver, Fault.ReplicaReset],
     };
 
+    /// <summary>The same with four lanes on every other silo, and other numbers on the rest.</summary>
+    public static SimPlan WithLanes(SimPlan plan) => WithTakeovers(plan) with { LanesOf = static silo => silo % 2 == 0 ? 4 : silo };
+
     /// <summary>Gives one silo one-way connections or none, until it is upgraded. Only the network fails.</summary>
     public static SimPlan WithOlderSilo(SimPlan plan) => WithPairs(plan) with
     {

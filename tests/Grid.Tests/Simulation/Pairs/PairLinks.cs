@@ -11,6 +11,8 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
     private readonly Dictionary<string, (long Attach, CommandLink Link)> _links = [];
     private int _expectedTurns;
 
+    public PairFlush Flush => pairs.Sender.FlushOf(primary.Copy.Shard);
+
     public bool IsOpen(string silo, long attach) => _links.GetValueOrDefault(silo).Attach == attach;
 
     public void Open(string silo, long attach) =>
@@ -39,7 +41,7 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
 
     public bool ExpectTurn()
     {
-        bool isExpected = pairs.Flush.ExpectTurn();
+        bool isExpected = Flush.ExpectTurn();
         _expectedTurns += isExpected ? 1 : 0;
         return isExpected;
     }
@@ -47,7 +49,7 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
     public void EndTurn()
     {
         _expectedTurns--;
-        pairs.Flush.EndTurn();
+        Flush.EndTurn();
     }
 
     /// <summary>Releases the lines from a lost activation, whose remaining turns never run.</summary>

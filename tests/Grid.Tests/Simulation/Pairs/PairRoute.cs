@@ -8,7 +8,8 @@ namespace Grid.Tests.Simulation.Pairs;
 /// <summary>The routes from one silo to another: the real ends of their connections, and calls that stand in for grain calls.</summary>
 /// <param name="from">The sender.</param>
 /// <param name="target">The name of the receiver, which may be dead.</param>
-internal sealed class PairRoute(SimSilo from, string target) : IPairPeer
+/// <param name="lane">The sender's lane.</param>
+internal sealed class PairRoute(SimSilo from, string target, int lane) : IPairPeer
 {
     /// <summary>How long a large call takes to arrive.</summary>
     public const int SlowCallMs = 400;
@@ -72,6 +73,8 @@ internal sealed class PairRoute(SimSilo from, string target) : IPairPeer
         PairVersion version = from.Pairs!.Version < to.Pairs!.Version ? from.Pairs.Version : to.Pairs.Version;
         if (version == PairVersion.CallsOnly || !_world.Reaches(from, to) || !_world.Reaches(to, from))
             return;
+        if (lane > 0)
+            _world.Count(lane < to.Pairs.Lanes.Count ? "CommonLane" : "OneSidedLane");
         bool isOpener = from.Index < to.Index;
         bool isDuplex = version == PairVersion.Duplex && isOpener;
         _socket = new SimSocket(from, to)
@@ -79,7 +82,7 @@ internal sealed class PairRoute(SimSilo from, string target) : IPairPeer
             ResetsServer = true,
             OnRead = receiver => receiver!.Pairs!.BeginRead(isDuplex ? "DuplexRead" : "OneWayRead"),
         };
-        PairRoute reverse = to.Pairs.RouteTo(from.Name);
+        PairRoute reverse = to.Pairs.RouteTo(from.Name, lane);
         _socket.Serve(to.Pairs.Serve(from, _socket.ServerEnd, end => reverse._duplex = end.MakeDuplex(to.Scheduler, isOpener: false)));
         if (isDuplex)
         {

@@ -16,16 +16,16 @@ internal sealed class SimPairs : ISiloRoutes, ILogger<PairSender>
     private static readonly ReplicationInstruments Instruments = new(new Meters());
 
     private readonly SimSilo _silo;
-    private readonly Dictionary<string, PairRoute> _routes = [];
+    private readonly Dictionary<(string Silo, int Lane), PairRoute> _routes = [];
 
     public SimPairs(SimSilo silo)
     {
         _silo = silo;
-        Flush = new PairFlush(silo.Scheduler);
-        Sender = new PairSender(RouteTo, Flush, silo.Front.Shards, Instruments, silo.Scheduler, silo.Scheduler, this);
+        Lanes = new Lanes(silo.World.Plan.LanesOf(silo.Index));
+        Sender = new PairSender(RouteTo, Lanes, silo.Front.Shards, Instruments, silo.Scheduler, silo.Scheduler, this);
     }
 
-    public PairFlush Flush { get; }
+    public Lanes Lanes { get; }
 
     public PairSender Sender { get; }
 
@@ -40,8 +40,8 @@ internal sealed class SimPairs : ISiloRoutes, ILogger<PairSender>
 
     IShardTransport ISiloRoutes.Elsewhere => _silo.Front.Elsewhere;
 
-    public PairRoute RouteTo(string silo) =>
-        _routes.TryGetValue(silo, out PairRoute? route) ? route : _routes[silo] = new PairRoute(_silo, silo);
+    public PairRoute RouteTo(string silo, int lane) =>
+        _routes.TryGetValue((silo, lane), out PairRoute? route) ? route : _routes[(silo, lane)] = new PairRoute(_silo, silo, lane);
 
     public ServedSilo Serve(SimSilo other, IDuplexPipe pipe, Action<ServedSilo>? onDuplex)
     {
@@ -62,7 +62,10 @@ internal sealed class SimPairs : ISiloRoutes, ILogger<PairSender>
     public void Tick()
     {
         foreach (SimSilo other in _silo.World.Running.Where(other => other != _silo))
-            RouteTo(other.Name).Maintain(other);
+        {
+            for (int lane = 0; lane < Lanes.Count; lane++)
+                RouteTo(other.Name, lane).Maintain(other);
+        }
     }
 
     void ISiloRoutes.ReceiveMessage(int shard, ReadOnlySpan<byte> message) => throw new NotSupportedException();
