@@ -27,13 +27,13 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     public IEntropy Entropy { get; init; } = SiloEntropy.Instance;
 
     /// <summary>A snapshot of all copies, in the order of their shards.</summary>
-    public IReadOnlyList<HostedCopy> All => _copies.ToList();
+    public IReadOnlyList<HostedCopy> All => _copies.All;
 
     /// <summary>The size of the pages that the copies use for entries, as opposed to logs.</summary>
     public long PageBytes => Math.Max(pages.RentedBytes - pages.Memory.LogBytes, 0);
 
     /// <summary>Adds the copies to a list.</summary>
-    public void CopyTo(List<HostedCopy> all) => _copies.CopyTo(all);
+    public void CopyTo(List<HostedCopy> all) => all.AddRange(All);
 
     /// <summary>Returns the silo's copy of a shard, or null if there is none.</summary>
     public HostedCopy? Find(int shard) => _copies.Find(shard);

@@ -20,9 +20,6 @@ internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
     private long _quietSince;
     private bool _done;
 
-    /// <summary>Advances the state between probes, so that a late first probe does not have to wait for the settling time.</summary>
-    public void Poll() => _ = Obstacle();
-
     /// <summary>Evaluates the state and returns the reason why the silo is not ready, or null.</summary>
     public string? Obstacle()
     {

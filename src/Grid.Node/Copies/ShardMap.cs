@@ -10,30 +10,23 @@ internal sealed class ShardMap<T>
 
     private readonly Lock _lock = new();
     private T?[] _items = new T?[64];
+    private volatile Contents? _contents;
+    private long _changes;
+
+    /// <summary>A number that increases with every change.</summary>
+    public long Changes => Volatile.Read(ref _changes);
+
+    /// <summary>A snapshot of all objects, in the order of their shards.</summary>
+    public IReadOnlyList<T> All => (_contents ?? ListContents()).Items;
+
+    /// <summary>The shards that have an object, in order. The same array is returned until the next change.</summary>
+    public int[] Shards => (_contents ?? ListContents()).Shards;
 
     /// <summary>Returns the object of a shard, or null if it has none.</summary>
     public T? Find(int shard)
     {
         T?[] items = Volatile.Read(ref _items);
         return (uint)shard < (uint)items.Length ? items[shard] : null;
-    }
-
-    /// <summary>Adds all objects to a list, in the order of their shards.</summary>
-    public void CopyTo(List<T> all)
-    {
-        foreach (T? item in Volatile.Read(ref _items))
-        {
-            if (item is not null)
-                all.Add(item);
-        }
-    }
-
-    /// <summary>Returns all objects, in the order of their shards.</summary>
-    public List<T> ToList()
-    {
-        List<T> all = [];
-        CopyTo(all);
-        return all;
     }
 
     /// <summary>Returns the object of a shard. If it has none, adds one that is created under the map's lock.</summary>
@@ -55,6 +48,7 @@ internal sealed class ShardMap<T>
                 Array.Resize(ref items, Math.Clamp(2 * items.Length, shard + 1, MaxShards));
             Volatile.Write(ref items[shard], item);
             Volatile.Write(ref _items, items);
+            OnChanged();
             return item;
         }
     }
@@ -67,6 +61,7 @@ internal sealed class ShardMap<T>
             if (Find(shard) != item)
                 return false;
             Volatile.Write(ref _items[shard], null);
+            OnChanged();
             return true;
         }
     }
@@ -76,4 +71,21 @@ internal sealed class ShardMap<T>
         ArgumentOutOfRangeException.ThrowIfNegative(shard);
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(shard, MaxShards);
     }
+
+    private void OnChanged()
+    {
+        _contents = null;
+        Interlocked.Increment(ref _changes);
+    }
+
+    private Contents ListContents()
+    {
+        lock (_lock)
+        {
+            int[] shards = [.. Enumerable.Range(0, _items.Length).Where(shard => _items[shard] is not null)];
+            return _contents = new Contents(shards, Array.ConvertAll(shards, shard => _items[shard]!));
+        }
+    }
+
+    private sealed record Contents(int[] Shards, T[] Items);
 }

@@ -8,6 +8,19 @@ public sealed partial class ShardPrimary
     /// <summary>Returns the current status of each link.</summary>
     public LinkView[] ViewLinks() => [.. _links.Select(View)];
 
+    /// <summary>Returns the largest number of mutations that an online replica lacks.</summary>
+    internal long FindMaxLag()
+    {
+        long lag = 0;
+        foreach (PrimaryLink link in _links)
+        {
+            if (link.Phase == LinkPhase.Online)
+                lag = Math.Max(lag, LogEnd - LastHeld(link));
+        }
+
+        return lag;
+    }
+
     private LinkView View(PrimaryLink link) => new(
         link.Silo,
         link.Phase,

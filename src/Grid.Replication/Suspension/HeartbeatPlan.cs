@@ -32,6 +32,9 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
     private string[] _suspects = [];
     private long _needsAllUntilMs = long.MinValue;
 
+    /// <summary>Whether the last round found nothing unusual. Its receivers then stay the same until a round does.</summary>
+    private bool _wasQuiet;
+
     /// <summary>The silos that this silo reports as silent, sorted. The same instance is returned until they change.</summary>
     public string[] Suspects => Volatile.Read(ref _suspects);
 
@@ -97,23 +100,36 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
     {
         lock (_lock)
         {
-            if (!ReferenceEquals(active, _active))
-                OnSilosChanged(joined, active);
-            long suspectMs = suspendMs / 3;
-            Dictionary<string, long> reportedAtMs = FindReported();
-            UpdateSuspects(reportedAtMs, suspectMs, nowMs);
-            HashSet<string> previous = _receivers;
-            _receivers = ChooseReceivers(joined, active, reportedAtMs.Keys, nowMs);
-            silence.OnRound(_receivers, periodMs, nowMs);
-
-            // A witness starts late, which must not delay the failover. It still observes at least half of the silence itself.
-            foreach ((string suspect, long atMs) in reportedAtMs.Where(report => !previous.Contains(report.Key)))
-                silence.Extend(suspect, Math.Min(suspectMs + nowMs - atMs, suspendMs / 2));
+            bool isQuiet = ReferenceEquals(active, _active) && joined.Count == active.Count && !HasTrouble(nowMs);
+            if (isQuiet && _wasQuiet)
+                silence.OnRound(_receivers, periodMs, nowMs);
+            else
+                PlanRound(joined, active, suspendMs, periodMs, nowMs);
+            _wasQuiet = isQuiet;
             return [.. _receivers];
         }
     }
 
     private static ulong PositionOf(string silo, int ring) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(silo), ring);
+
+    private bool HasTrouble(long nowMs) =>
+        nowMs < _needsAllUntilMs || _reports.Count > 0 || _earlierVersions.Count > 0 || silence.LongestMs(nowMs) > 0;
+
+    private void PlanRound(IReadOnlyList<string> joined, IReadOnlyList<string> active, long suspendMs, long periodMs, long nowMs)
+    {
+        if (!ReferenceEquals(active, _active))
+            OnSilosChanged(joined, active);
+        long suspectMs = suspendMs / 3;
+        Dictionary<string, long> reportedAtMs = FindReported();
+        UpdateSuspects(reportedAtMs, suspectMs, nowMs);
+        HashSet<string> previous = _receivers;
+        _receivers = ChooseReceivers(joined, active, reportedAtMs.Keys, nowMs);
+        silence.OnRound(_receivers, periodMs, nowMs);
+
+        // A witness starts late, which must not delay the failover. It still observes at least half of the silence itself.
+        foreach ((string suspect, long atMs) in reportedAtMs.Where(report => !previous.Contains(report.Key)))
+            silence.Extend(suspect, Math.Min(suspectMs + nowMs - atMs, suspendMs / 2));
+    }
 
     private void OnSilosChanged(IReadOnlyList<string> joined, IReadOnlyList<string> active)
     {

@@ -67,5 +67,17 @@ internal sealed class SilenceClock
             return _silentSinceMs.TryGetValue(silo, out long sinceMs) ? RunningMs(nowMs) - sinceMs : 0;
     }
 
+    /// <summary>Returns the longest silence of any silo.</summary>
+    public long LongestMs(long nowMs)
+    {
+        lock (_lock)
+        {
+            long longestMs = 0;
+            foreach (long sinceMs in _silentSinceMs.Values)
+                longestMs = Math.Max(longestMs, RunningMs(nowMs) - sinceMs);
+            return longestMs;
+        }
+    }
+
     private long RunningMs(long nowMs) => _runningMs + Math.Clamp(nowMs - _roundAtMs, 0, _maxGapMs);
 }

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
 using Grid.Node.Time;
-using Grid.Replication.Primary;
 using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
@@ -65,11 +64,12 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
         double seconds = Math.Max(0.001, Stopwatch.GetElapsedTime(before.Timestamp, now.Timestamp).TotalSeconds);
         DurationCounts durations = now.Durations.Since(before.Durations);
         long dataBytes = 0;
+        long nowMs = time.NowMs;
         long lag = 0;
         double lagMs = 0;
         foreach (HostedCopy hosted in host.All)
         {
-            (long bytes, long behind, double behindMs) = hosted.Use(copy => Poll(hosted, copy));
+            (long bytes, long behind, double behindMs) = hosted.Use((hosted, nowMs), static (copy, at) => Poll(at.hosted, copy, at.nowMs));
             dataBytes += bytes;
             lag = Math.Max(lag, behind);
             lagMs = Math.Max(lagMs, behindMs);
@@ -91,13 +91,13 @@ internal sealed class SiloSampler(CopyHost host, OperationMeter operations, Time
         };
     }
 
-    private (long Bytes, long Lag, double LagMs) Poll(HostedCopy hosted, Replication.Copies.ShardCopy copy)
+    private static (long Bytes, long Lag, double LagMs) Poll(HostedCopy hosted, Replication.Copies.ShardCopy copy, long nowMs)
     {
         if (hosted.IsFreed)
             return default;
         if (hosted.Primary is { IsDown: false } primary)
-            return (copy.Store.MemoryBytes, primary.ViewLinks().Where(static link => link.Phase == LinkPhase.Online).Select(static link => link.LagMutations).DefaultIfEmpty().Max(), 0);
+            return (copy.Store.MemoryBytes, primary.FindMaxLag(), 0);
         long freshAtMs = copy.FreshAtMs;
-        return (copy.Store.MemoryBytes, 0, freshAtMs == long.MinValue ? 0 : Math.Max(0, time.NowMs - freshAtMs));
+        return (copy.Store.MemoryBytes, 0, freshAtMs == long.MinValue ? 0 : Math.Max(0, nowMs - freshAtMs));
     }
 }

@@ -51,6 +51,9 @@ internal sealed partial class ClusterWatch(
     /// <summary>The unrepaired problem with the cluster state, or null if there is none.</summary>
     public string? Problem => _problem;
 
+    /// <summary>Whether the store can lose single records unnoticed, as by eviction. The embedded store cannot.</summary>
+    public bool MayLoseRecords => _node is null;
+
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 

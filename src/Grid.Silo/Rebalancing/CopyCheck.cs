@@ -72,10 +72,11 @@ internal sealed partial class CopyCheck(
     private async Task InspectAsync(CancellationToken stopping)
     {
         MembershipVersion version = membership.Current.Version;
-        if (version != _membershipSeen || ++_polls % RecordPeriods == 0)
+        bool isChanged = version != _membershipSeen;
+        if (isChanged || ++_polls % RecordPeriods == 0)
         {
             _membershipSeen = version;
-            foreach (HostedCopy hosted in host.All.Where(static copy => copy.Primary is { IsDown: false }))
+            foreach (HostedCopy hosted in host.All.Where(copy => copy.Primary is { IsDown: false } && (isChanged || !IsConfirmed(copy))))
                 await CheckPrimaryAsync(hosted);
         }
 
@@ -85,6 +86,10 @@ internal sealed partial class CopyCheck(
             await OfferAsync(hosted, stopping);
         _idle = [.. idle];
     }
+
+    /// <summary>Returns whether a primary's replicas still grant its lease, which they would not do after a takeover.</summary>
+    private bool IsConfirmed(HostedCopy hosted) =>
+        hosted.Primary is { Record.InSync.Length: > 1 } && time.NowMs < hosted.Copy.FreshUntilMs;
 
     private async Task CheckPrimaryAsync(HostedCopy hosted)
     {

@@ -46,6 +46,8 @@ internal sealed partial class SiloSuspender(
         using PeriodicTimer timer = new(heartbeat.Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
+            if (membership.Current.Suspended.Count == 0 && heartbeat.LongestSilenceMs + timer.Period.TotalMilliseconds < limits.SuspendMs)
+                continue;
             await CheckAsync();
 
             // Shards wait for the suspension, so a silence that reaches its limit before the next tick is checked at that moment.

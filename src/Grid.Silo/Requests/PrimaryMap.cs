@@ -32,6 +32,9 @@ internal sealed partial class PrimaryMap(
     /// <summary>All silos are polled if a shard has had no location for this many polls, because a partition may hide its report.</summary>
     private const int PollsBeforeSearch = 4;
 
+    /// <summary>If no silo needs a poll, the map is still updated this often, for changes that no report announces.</summary>
+    private const int QuietPollsPerUpdate = 10;
+
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ReportPeriod = TimeSpan.FromMilliseconds(AlignedTime.BeatMs);
 
@@ -48,6 +51,8 @@ internal sealed partial class PrimaryMap(
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
+
+    private long Changes => reports.Changes + shards.Changes;
 
     /// <summary>Returns the silo of a shard's primary, or null if it is unknown.</summary>
     public string? SiloOf(int shard)
@@ -98,8 +103,13 @@ internal sealed partial class PrimaryMap(
     private async Task KeepAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(PollPeriod, AlignedTime.Of(time));
+        int quietPolls = 0;
         do
-            await PollAsync(TakeDueSilos());
+        {
+            IReadOnlyList<string> due = TakeDueSilos();
+            if (due.Count > 0 || ++quietPolls % QuietPollsPerUpdate == 0)
+                await PollAsync(due);
+        }
         while (await timer.WaitForNextTickAsync(stopping));
     }
 
@@ -109,7 +119,7 @@ internal sealed partial class PrimaryMap(
         using PeriodicTimer timer = new(ReportPeriod, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            if (reports.Changes != Volatile.Read(ref _appliedChanges))
+            if (Changes != Volatile.Read(ref _appliedChanges))
                 Update();
         }
     }
@@ -137,9 +147,9 @@ internal sealed partial class PrimaryMap(
                 isSearching |= _pollsWithoutLocation[shard] == PollsBeforeSearch;
             }
 
-            return isSearching
-                ? active
-                : [.. active.Where(silo => used.Contains(silo) || _locations.IsMissed(silo) || reports.FindPrimaries(silo) is null)];
+            return isSearching ? active : [.. active.Where(silo => silo != membership.Local && IsDue(silo))];
+
+            bool IsDue(string silo) => used.Contains(silo) || _locations.IsMissed(silo) || reports.FindPrimaries(silo) is null;
         }
     }
 
@@ -195,7 +205,7 @@ internal sealed partial class PrimaryMap(
     {
         lock (_locations)
         {
-            Volatile.Write(ref _appliedChanges, reports.Changes);
+            Volatile.Write(ref _appliedChanges, Changes);
             IReadOnlyList<string> active = membership.Current.Active;
             foreach (string silo in active)
             {

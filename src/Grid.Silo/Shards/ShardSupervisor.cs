@@ -32,6 +32,9 @@ internal sealed partial class ShardSupervisor(
     /// <summary>A shard with a known primary is checked only once in this many ticks.</summary>
     internal const int TicksPerRound = 20;
 
+    /// <summary>If the store cannot lose their records, such shards are checked in only one of this many rounds.</summary>
+    internal const int RoundsPerCheck = 30;
+
     /// <summary>Such shards are checked in this many groups. Checks that run together share their wake-ups and the writes to the voters.</summary>
     private const int Groups = 4;
 
@@ -116,22 +119,25 @@ internal sealed partial class ShardSupervisor(
         {
             int present = poll;
             bool isLost = time.NowMs - _records.LostAtMs <= LossMs;
-            await EnsureMineAsync(shard => IsDue(shard, present, isServed: !isLost && !_problems.ContainsKey(shard) && _map?.SiloOf(shard) is not null), stopping);
+            await EnsureMineAsync(shard => isLost || !IsServed(shard) || IsDue(shard, present, _watch.MayLoseRecords), stopping);
         }
     }
 
-    /// <summary>
-    /// Returns whether a shard is checked on a tick. Available shards are staggered, so that an idle silo does not call all of them every
-    /// second.
-    /// </summary>
-    internal static bool IsDue(int shard, int poll, bool isServed) =>
-        !isServed || (poll + (shard % Groups * (TicksPerRound / Groups))) % TicksPerRound == 0;
+    /// <summary>Returns whether a shard with a known primary is checked on a tick. The shards are staggered.</summary>
+    internal static bool IsDue(int shard, int poll, bool mayLoseRecords) =>
+        (poll + (shard % Groups * (TicksPerRound / Groups))) % TicksPerRound == 0
+        && (mayLoseRecords || ((poll / TicksPerRound) + shard) % RoundsPerCheck == 0);
+
+    private bool IsServed(int shard) => !_problems.ContainsKey(shard) && _map?.SiloOf(shard) is not null;
 
     private Task EnsureMineAsync(Func<int, bool> isDue, CancellationToken stopping)
     {
         IReadOnlyList<string> active = membership.Current.Active;
-        foreach (int others in _problems.Keys.Where(shard => !IsMine(shard)))
-            _problems.TryRemove(others, out _);
+        foreach ((int shard, _) in _problems)
+        {
+            if (!IsMine(shard))
+                _problems.TryRemove(shard, out _);
+        }
 
         // Ranking costs more than the other test, and few shards are due.
         int[] due = [.. Enumerable.Range(0, options.Value.ShardCount).Where(shard => isDue(shard) && IsMine(shard))];

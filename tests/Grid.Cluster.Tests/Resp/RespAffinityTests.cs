@@ -16,7 +16,7 @@ public sealed class RespAffinityTests
     private const int Keys = 300;
 
     [Fact]
-    public async Task The_primaries_move_to_the_busy_port_while_each_command_takes_effect_once_and_in_order()
+    public async Task The_primaries_move_to_the_busy_port_unnoticed_and_all_survive_a_kill_of_its_silo()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(
             3,
@@ -55,6 +55,16 @@ public sealed class RespAffinityTests
         await database.ListLeftPushAsync("c", "element");
         Assert.Contains("element", await waiting.ReadAsync(), StringComparison.Ordinal);
         await cluster.UntilDigestsAreEqualAsync(copies: 3);
+
+        int otherPort = cluster.SettingsOf(cluster.Silos.First(silo => silo != busy)).Current.RespPort;
+        await cluster.KillAsync(busy);
+        await cluster.UntilHealthyAsync(copies: 2);
+        using RespClient survivor = await RespClient.ConnectAsync(otherPort);
+        for (int key = 0; key < Keys; key++)
+        {
+            await survivor.SendAsync($"INCR counter{key}");
+            Assert.Equal($":{rounds + 1}", (await survivor.ReadAsync()).TrimEnd());
+        }
     }
 
     /// <summary>Reports the real counts without the times, which depend on the tests that share this process.</summary>

@@ -59,8 +59,10 @@ public sealed class ShardSupervisorTests
     {
         for (int shard = 0; shard < 2 * ShardSupervisor.TicksPerRound; shard++)
         {
-            Assert.Single(Enumerable.Range(3, ShardSupervisor.TicksPerRound), poll => ShardSupervisor.IsDue(shard, poll, isServed: true));
-            Assert.All(Enumerable.Range(3, ShardSupervisor.TicksPerRound), poll => Assert.True(ShardSupervisor.IsDue(shard, poll, isServed: false)));
+            Assert.Single(Enumerable.Range(3, ShardSupervisor.TicksPerRound), poll => ShardSupervisor.IsDue(shard, poll, mayLoseRecords: true));
+            Assert.Single(
+                Enumerable.Range(3, ShardSupervisor.TicksPerRound * ShardSupervisor.RoundsPerCheck),
+                poll => ShardSupervisor.IsDue(shard, poll, mayLoseRecords: false));
         }
     }
 

@@ -61,6 +61,7 @@ internal static partial class FaultProfile
 
     /// <summary>Copies are taken over between two items of a frame, while connections break.</summary>
     public const string FrameTakeovers = "FrameTakeovers";
+    public const string MixedLanes = "MixedLanes";
 
     /// <summary>One silo lacks duplex connections until it is upgraded, while connections break.</summary>
     public const string MixedVersions = "MixedVersions";
@@ -83,7 +84,7 @@ internal static partial class FaultProfile
     private static readonly string[] WithTests =
     [
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
-        PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedVersions, SlowShard, WriteBehind, WriteThrough,
+        PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
         PersistedWriteBehind, PersistedWriteThrough,
     ];
 

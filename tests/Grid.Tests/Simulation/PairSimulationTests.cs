@@ -20,6 +20,10 @@ public sealed class PairSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Silos_with_four_lanes_and_with_other_numbers_survive_takeovers_and_broken_connections() =>
+        Pass(FaultProfile.MixedLanes, RandomSeeds, "CommonLane", "OneSidedLane", "PairReset");
+
+    [Fact]
     public void A_slow_copy_delays_only_the_writes_of_its_own_shard() =>
         Pass(FaultProfile.SlowShard, RandomSeeds, "SlowPairCall", "DuplexRead");
 

@@ -28,12 +28,14 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     private SiloMembership.View? _seen;
     private long _polledAtMs = long.MinValue / 2;
     private bool _isAny;
+    private bool _hasNews;
 
     /// <summary>Records the facts that a silo reported.</summary>
     public void Note(in SiloFacts facts)
     {
         lock (_lock)
         {
+            _hasNews = true;
             _offered[facts.Silo] = facts.Offered;
             if (facts.Returns)
                 _withoutCopies.Remove(facts.Silo);
@@ -107,9 +109,12 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     private void Update(long nowMs)
     {
         SiloMembership.View view = membership.Current;
-        if (ReferenceEquals(view, _seen) && nowMs - _polledAtMs < PollPeriodMs)
+        bool mayChange = _hasNews || _isAny || view.Suspended.Count > 0 || _suspended.AreAwaited(nowMs);
+        if (ReferenceEquals(view, _seen) && (!mayChange || nowMs - _polledAtMs < PollPeriodMs))
             return;
-        (_seen, _polledAtMs) = (view, nowMs);
+        _seen = view;
+        _polledAtMs = nowMs;
+        _hasNews = false;
         _suspended.Update(view, settings.Current, nowMs);
 
         // The delay starts when the silo is no longer active, because its replicas leave the in-sync sets then.

@@ -86,9 +86,13 @@ internal sealed partial class DeathVotes(
     protected override async Task RunAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(heartbeat.Period, AlignedTime.Of(time));
+        IReadOnlyList<string>? known = null;
         while (await timer.WaitForNextTickAsync(stopping))
         {
             IReadOnlyList<string> joined = membership.Current.Joined;
+            if (ReferenceEquals(joined, known) && heartbeat.LongestSilenceMs < limits.QuickDeathMs)
+                continue;
+            known = joined;
             foreach (string left in _votedAtMs.Keys.Except(joined))
                 _votedAtMs.TryRemove(left, out _);
             foreach (string left in _portChecks.Keys.Except(joined))

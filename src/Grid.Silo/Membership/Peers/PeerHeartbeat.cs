@@ -57,6 +57,9 @@ internal sealed partial class PeerHeartbeat(
     /// <summary>The time between two heartbeats to a silo.</summary>
     public TimeSpan Period => TimeSpan.FromMilliseconds(Math.Min(settings.Current.ReplicaTimeoutMs / 12, settings.Current.ProbeTimeoutMs));
 
+    /// <summary>The longest <see cref="SilenceMs"/> of any silo.</summary>
+    public long LongestSilenceMs => _silence.LongestMs(time.NowMs);
+
     /// <summary>Whether the copies' clock starts the rounds, so that heartbeats share their writes with lease requests.</summary>
     private bool FollowsCopyClock => direct is not null && copies.IsRunning && Period.TotalMilliseconds == Ticks.RestMs;
 
