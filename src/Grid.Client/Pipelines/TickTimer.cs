@@ -1,11 +1,9 @@
 namespace Grid.Client.Pipelines;
 
-/// <summary>Ticks every <see cref="PipelineSettings.TickMs"/> while a client has work, and stops when it has been idle for a second.</summary>
+/// <summary>Ticks every <see cref="PipelineSettings.TickMs"/> while a client has work, and once more afterward.</summary>
 /// <remarks>Thread-safe. Ticks never overlap.</remarks>
 internal sealed class TickTimer : IAsyncDisposable
 {
-    private const int MaxIdleTicks = 64;
-
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(PipelineSettings.TickMs);
 
     private readonly Action _tick;
@@ -13,7 +11,6 @@ internal sealed class TickTimer : IAsyncDisposable
     private readonly ITimer _timer;
     private volatile bool _isRunning;
     private int _isTicking;
-    private int _idleTicks;
 
     public TickTimer(TimeProvider time, Action tick, Func<bool> isIdle)
     {
@@ -36,16 +33,15 @@ internal sealed class TickTimer : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _isTicking, 1) != 0)
             return;
+        bool wasIdle = _isIdle();
         _tick();
-        _idleTicks = _isIdle() ? _idleTicks + 1 : 0;
-        if (_idleTicks >= MaxIdleTicks)
+        if (wasIdle)
             Stop();
         Volatile.Write(ref _isTicking, 0);
     }
 
     private void Stop()
     {
-        _idleTicks = 0;
         _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _isRunning = false;
         Interlocked.MemoryBarrier();

@@ -41,7 +41,7 @@ public sealed class DirectReadTests : IAsyncDisposable
         _connection = new RequestConnection(clientEnd, _work, _time);
         _connection.Start();
         ImmediateShards transport = new(shards);
-        SiloRoute route = new(() => _connection, bundles: null!);
+        SiloRoute route = new(Lanes.One, _ => _connection, bundles: null!);
         ShardRouter router = new(transport, new RouteTable { PrimaryRoutes = [route, route] });
         _dispatcher = new OperationDispatcher(new GridClientOptions(), router, transport, _time, _work, new Random(1));
         _grid = new GridClient(_dispatcher, new SimulatedCluster.FailingSerializer());

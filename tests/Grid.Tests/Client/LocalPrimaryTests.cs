@@ -184,7 +184,7 @@ public sealed class LocalPrimaryTests
         rig.Hosts.Remove(rig.Shard.Host);
         Task<SetResult> set = rig.Set("new");
         TaskCompletionSource sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using SocketLoop loop = new(TimeSpan.Zero, static () => { }, sent.SetException);
+        using SocketLoop loop = new(TimeSpan.Zero, sent.SetException);
 
         loop.TryPost(() =>
         {

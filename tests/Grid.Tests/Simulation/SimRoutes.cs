@@ -1,6 +1,7 @@
 using Grid.Client.Local;
 using Grid.Client.Routes;
 using Grid.Silo.Requests;
+using Grid.Transport;
 using Grid.Transport.Connections;
 
 namespace Grid.Tests.Simulation;
