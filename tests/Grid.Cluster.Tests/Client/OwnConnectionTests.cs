@@ -94,7 +94,7 @@ public sealed class OwnConnectionTests
         IServiceProvider orleans = client.Services.GetRequiredService<OwnClient>().Services;
         FrontInfo front = await orleans.GetRequiredService<IGrainFactory>().GetGrain<IFrontGrain>(0).DescribeAsync();
         GatewayConnector connector = new(orleans, ThreadPoolWorkQueue.Instance, TimeProvider.System);
-        RequestConnection connection = Assert.IsType<RequestConnection>(await connector.ConnectAsync(front, Token));
+        RequestConnection connection = Assert.IsType<RequestConnection>(await connector.ConnectAsync(front, lane: 0, Token));
         await Until.TrueAsync("the new connection is notified", () => connection.RoutesChanged.IsCompleted);
 
         connection.ResetRoutesChanged();

@@ -63,7 +63,7 @@ public sealed class RespAffinityTests
         for (int key = 0; key < Keys; key++)
         {
             await survivor.SendAsync($"INCR counter{key}");
-            Assert.Equal($":{rounds + 1}", (await survivor.ReadAsync()).TrimEnd());
+            Assert.Equal($"{rounds + 1}", await survivor.ReadAsync());
         }
     }
 
