@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Grid.Replication.Primary;
 using Grid.Server.Terminals;
 using Spectre.Console;
 
@@ -47,6 +48,13 @@ internal static class ConfigCommand
             ServerConfiguration configuration = options.Load(parsed);
             ServerSettings? settings = ServerSettings.TryRead(
                 configuration, out List<string> errors, out List<SettingWarning> warnings, startsSilo: true);
+            if (settings is not null && SnapshotDirectoryCheck.FindProblem(settings.Grid.SnapshotDirectory) is { } problem)
+            {
+                if (settings.Grid.SyncTransport == SyncTransport.Disk)
+                    throw ServerSettings.Wrong([$"{problem} Every full sync would fail."]);
+                warnings.Add(new SettingWarning(SettingWarningKind.General, $"{problem} It is needed with Grid:SyncTransport Disk."));
+            }
+
             foreach (SettingWarning warning in warnings)
                 Terminal.Note($"warning: {warning.Text}");
             if (settings is null)
