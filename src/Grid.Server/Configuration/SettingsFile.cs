@@ -114,7 +114,7 @@ internal static class SettingsFile
     /// <summary>
     /// Detects the encoding from the byte order mark, or else from zero bytes next to the first character, which is ASCII in JSON.
     /// </summary>
-    private static (Encoding Encoding, int MarkBytes) EncodingOf(ReadOnlySpan<byte> content) => content switch
+    internal static (Encoding Encoding, int MarkBytes) EncodingOf(ReadOnlySpan<byte> content) => content switch
     {
         [0xEF, 0xBB, 0xBF, ..] => (Encoding.UTF8, 3),
         [0xFF, 0xFE, 0, 0, ..] => (Encoding.UTF32, 4),

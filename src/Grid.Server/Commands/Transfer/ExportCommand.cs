@@ -5,19 +5,20 @@ using Grid.Client.Cuts;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
+using Grid.Server.Commands.Transfer.Rows;
 using Grid.Server.Terminals;
 using Grid.Silo;
 
 namespace Grid.Server.Commands.Transfer;
 
-/// <summary><c>grid export</c>: writes keyspaces to an RDB file.</summary>
+/// <summary><c>grid export</c>: writes keyspaces to an RDB file, or one keyspace to CSV or JSON Lines.</summary>
 internal static class ExportCommand
 {
     public static Command Create()
     {
         Argument<string> file = new("FILE")
         {
-            Description = "The RDB file, or - for standard output. An existing file is replaced only when the new one is complete. " +
+            Description = "The file, or - for standard output. An existing file is replaced only when the new one is complete. " +
                 "A pipe or device is written directly.",
         };
         Option<Packing> compression = new("--compression")
@@ -30,7 +31,7 @@ internal static class ExportCommand
         };
         Option<string[]> keyspace = new("--keyspace", "-k")
         {
-            Description = "Export only this keyspace. Can be repeated. Default: all.",
+            Description = "Export only this keyspace. Can be repeated. Default: all. CSV and JSON Lines need exactly one.",
             HelpName = "NAME",
         };
         Option<bool> newListpacks = new("--new-listpacks")
@@ -45,21 +46,30 @@ internal static class ExportCommand
             HelpName = "redis|valkey|none",
             DefaultValueFactory = _ => FieldExpiryEncoding.Redis,
         };
+        FormatOption formats = new();
+        Option<bool> skipUnsupported = new(RowExport.SkipOption)
+        {
+            Description = "CSV and JSON Lines: leave out binary entries and collections other than hashes, instead of failing.",
+        };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         Option<bool> allowIncomplete = CaptureGuard.CreateOption();
         CutOption perShard = new();
         ConnectOptions connect = new();
         Command export = new("export",
-            "Export keyspaces to an RDB file, reading from in-sync replicas where possible. Every transaction is included " +
-            "completely or not at all.")
-        { file, compression, keyspace, newListpacks, fieldExpiry, perShard, allowIncomplete, json };
+            "Export keyspaces to an RDB file, or one to CSV or JSON Lines, reading from in-sync replicas where possible. Every " +
+            "transaction is included completely or not at all.")
+        { file, formats, compression, keyspace, newListpacks, fieldExpiry, skipUnsupported, perShard, allowIncomplete, json };
         connect.AddTo(export);
         export.SetAction(async (parsed, cancellation) =>
         {
+            FileFormat format = formats.FormatOf(parsed, parsed.GetValue(file)!);
+            FormatOption.Reject(parsed, format, format == FileFormat.Rdb ? [skipUnsupported] : [compression, newListpacks, fieldExpiry]);
+            string[] chosen = parsed.GetValue(keyspace) ?? [];
+            if (format != FileFormat.Rdb && chosen.Length != 1)
+                throw new CommandException(ExitCode.Usage, "a CSV or JSON Lines file holds one keyspace. Specify it with --keyspace.");
             ExportTarget target = ExportTarget.Find(parsed.GetValue(file)!);
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-            string[] chosen = parsed.GetValue(keyspace) ?? [];
             ICutSource? cutSource = perShard.SourceOf(parsed, cluster.Operator, status);
             CaptureGuard guard = new(
                 () => CaptureGuard.ReadStateAsync(cluster, cutSource is not null, cancellation), chosen, parsed.GetValue(allowIncomplete));
@@ -83,10 +93,35 @@ internal static class ExportCommand
                 target.CanRestart ? new CutSettings() : new CutSettings { MaxRuns = 1 },
                 TimeProvider.System);
             long began = Stopwatch.GetTimestamp();
-            ExportReport report = await WriteAsync(cut, settings, target, guard.ConfirmAsync, status.Shards.Count, cancellation);
-            Announce(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
-            Warn(report, settings);
+            int shards = status.Shards.Count;
+            if (format == FileFormat.Rdb)
+            {
+                ExportReport report =
+                    await WriteAsync(cut, target, shards, (stream, progress) => ReadAsync(stream.WriteAsync, progress), cancellation);
+                Announce(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
+                Warn(report, settings);
+            }
+            else
+            {
+                RowCounts counts = await WriteAsync(cut, target, shards, WriteRowsAsync, cancellation);
+                AnnounceRows(counts, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
+            }
+
             return ExitCode.Done;
+
+            async Task<ExportReport> ReadAsync(ExportWriter writer, Action<double> progress)
+            {
+                ExportReport read = await new RdbExport(cut, shards, settings, TimeProvider.System).RunAsync(writer, progress, cancellation);
+                await guard.ConfirmAsync();
+                return read;
+            }
+
+            async Task<RowCounts> WriteRowsAsync(Stream stream, Action<double> progress)
+            {
+                using RowExport rows = new(stream, format, parsed.GetValue(skipUnsupported));
+                await ReadAsync(rows.WriteAsync, progress);
+                return rows.Complete(cancellation);
+            }
         });
         return export;
     }
@@ -131,8 +166,8 @@ internal static class ExportCommand
         }
     }
 
-    private static async Task<ExportReport> WriteAsync(
-        ConsistentCut<ExportRead> cut, ExportSettings settings, ExportTarget target, Func<Task> confirm, int shards,
+    private static async Task<T> WriteAsync<T>(
+        ConsistentCut<ExportRead> cut, ExportTarget target, int shards, Func<Stream, Action<double>, Task<T>> write,
         CancellationToken cancellation)
     {
         try
@@ -155,15 +190,27 @@ internal static class ExportCommand
             throw new CommandException(ExitCode.Failed, $"{target.FullName} cannot be written: {failure.Message}", failure);
         }
 
-        async Task<ExportReport> RunAsync(Stream stream, Action<double> progress)
+        Task<T> RunAsync(Stream stream, Action<double> progress)
         {
             if (target.CanRestart)
                 stream.SetLength(0);
-            RdbExport export = new(cut, shards, settings, TimeProvider.System);
-            ExportReport report = await export.RunAsync(stream.WriteAsync, progress, cancellation);
-            await confirm();
-            return report;
+            return write(stream, progress);
         }
+    }
+
+    private static void AnnounceRows(RowCounts counts, ExportTarget target, TimeSpan took, bool json)
+    {
+        string summary = $"{Amounts.Count(counts.Written)} entries exported to {target.Name} in {Amounts.Seconds(took)}.";
+        if (target.IsStandardOutput)
+            Terminal.Note(summary);
+        else if (json)
+            Terminal.WriteJson(new { File = target.FullName, counts.Written, counts.Skipped, Seconds = Math.Round(took.TotalSeconds, 3) });
+        else
+            Console.WriteLine(summary);
+        if (counts.Hashes > 0)
+            Terminal.Note($"{Amounts.Count(counts.Hashes)} rows are hashes. An import stores them as JSON values, whose members do not expire.");
+        if (counts.Skipped > 0)
+            Terminal.Note($"warning: {Amounts.Count(counts.Skipped)} entries cannot be rows, and were skipped.");
     }
 
     private static void Announce(ExportReport report, ExportTarget target, TimeSpan took, bool json)

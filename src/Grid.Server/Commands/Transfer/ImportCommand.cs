@@ -1,24 +1,30 @@
 using System.CommandLine;
 using System.Diagnostics;
+using System.Text;
 using Grid.Client;
 using Grid.Client.Keyspaces;
 using Grid.Formats;
 using Grid.Formats.Collections;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.Entries;
+using Grid.Server.Commands.Transfer.Rows;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Transfer;
 
-/// <summary><c>grid import</c>: imports the entries of RDB files and append-only logs.</summary>
+/// <summary><c>grid import</c>: imports the entries of RDB files and append-only logs, or the rows of CSV and JSON Lines.</summary>
 internal static class ImportCommand
 {
+    private const int PreviewRows = 5;
+    private const int RdbHeaderBytes = 9;
+
     public static Command Create()
     {
         Argument<string> file = new("FILE")
         {
             Description = "An RDB file from Redis, Valkey or grid export (plain or compressed), an append-only file, or the directory of a " +
-                "multi-part append-only log (appendonlydir). Use - to read an RDB file from standard input.",
+                "multi-part append-only log (appendonlydir). Or a CSV or JSON Lines file. Use - for standard input.",
         };
         Option<string[]> map = new("--map", "-m")
         {
@@ -38,13 +44,17 @@ internal static class ImportCommand
         {
             Description = "Print the keyspace, reason and key of each skipped entry, separated by tabs. The summary goes to standard error.",
         };
+        FormatOption formats = new();
+        RowOptions rows = new();
         WritingOptions writing = new();
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         ConnectOptions connect = new(timeoutSeconds: 20);
         Command import = new("import",
             "Import the strings, hashes, lists, sets, sorted sets and streams of an RDB file or append-only log. Absolute expiry times " +
-            "are preserved. Expired entries, other types and the expiry of set members are skipped and counted. Safe to repeat.")
-        { file, map, baseOnly, dryRun, listSkipped, json };
+            "are preserved. Expired entries, other types and the expiry of set members are skipped and counted. Or import the rows of a CSV or " +
+            "JSON Lines file as JSON values, after validating all of them. Safe to repeat.")
+        { file, formats, map, baseOnly, dryRun, listSkipped, json };
+        Array.ForEach(rows.All, import.Add);
         writing.AddTo(import);
         connect.AddTo(import);
         map.Validators.Add(result =>
@@ -58,6 +68,15 @@ internal static class ImportCommand
                 result.AddError("--list-skipped and --json are mutually exclusive.");
         });
         import.SetAction(async (parsed, cancellation) =>
+        {
+            FileFormat format = formats.FormatOf(parsed, parsed.GetValue(file)!);
+            FormatOption.Reject(parsed, format, format == FileFormat.Rdb ? rows.All : [map, baseOnly, listSkipped]);
+            await (format == FileFormat.Rdb ? ImportEntriesAsync(parsed, cancellation) : ImportRowsAsync(parsed, format, cancellation));
+            return ExitCode.Done;
+        });
+        return import;
+
+        async Task ImportEntriesAsync(ParseResult parsed, CancellationToken cancellation)
         {
             ImportSource source = await FindAsync(parsed.GetValue(file)!, parsed.GetValue(baseOnly), cancellation);
             ImportSettings settings = new()
@@ -76,7 +95,7 @@ internal static class ImportCommand
                 settings with { OnDefinition = definitions is null ? null : definition => definitions.PrepareAsync(definition, cancellation) },
                 TimeProvider.System);
             long began = Stopwatch.GetTimestamp();
-            await RunAsync(run, source, isDryRun, cancellation);
+            await RunAsync(source.Title, source.TotalBytes, run.Report, isDryRun, progress => run.RunAsync(source, progress, cancellation));
             TimeSpan took = Stopwatch.GetElapsedTime(began);
             await (definitions?.CompleteAsync(cancellation) ?? Task.CompletedTask);
             TextWriter? output = parsed.GetValue(json) ? null : settings.Skipped is null ? Console.Out : Console.Error;
@@ -85,9 +104,66 @@ internal static class ImportCommand
             else
                 Announce(run.Report, took, isDryRun, output);
             definitions?.Print(output);
-            return ExitCode.Done;
-        });
-        return import;
+        }
+
+        Task ImportRowsAsync(ParseResult parsed, FileFormat format, CancellationToken cancellation)
+        {
+            bool isDryRun = parsed.GetValue(dryRun);
+            string keyspace = rows.KeyspaceOf(parsed, isDryRun);
+            ImportSettings settings = new() { Keyspaces = Keyspaces([]), Concurrency = writing.Concurrency(parsed) };
+            return ExamineRowsAsync(parsed.GetValue(file)!, format, rows.Read(parsed, format), WriteAsync, cancellation);
+
+            async Task WriteAsync(RowFile input, RowImport run)
+            {
+                await using ClusterConnection? cluster = isDryRun ? null : await connect.OpenAsync(parsed, cancellation);
+                using DryRunTarget nowhere = new();
+                IImportTarget target = cluster is null ? nowhere : new GridTarget(cluster.Grid, writing.Durability(parsed));
+                using EntryWriter writer = new(target, settings, run.Report);
+                long began = Stopwatch.GetTimestamp();
+                await RunAsync(input.Title, input.Content.Length, run.Report, isDryRun, async progress =>
+                {
+                    input.ExpectUnchanged();
+                    await run.WriteAsync(writer, keyspace, progress, cancellation);
+                    input.ExpectUnchanged();
+                });
+                AnnounceRows(run, Stopwatch.GetElapsedTime(began), isDryRun, parsed.GetValue(json));
+            }
+        }
+    }
+
+    /// <summary>Validates a file of rows, and then calls <paramref name="write"/>, which reports its own failures.</summary>
+    private static async Task ExamineRowsAsync(
+        string path, FileFormat format, RowSettings settings, Func<RowFile, RowImport, Task> write, CancellationToken cancellation)
+    {
+        bool isExamined = false;
+        try
+        {
+            using RowFile input = await RowFile.OpenAsync(path, cancellation);
+            using RowImport run = new(input.Content, format, settings);
+            await Terminal.ProgressAsync($"check {input.Title}", input.Content.Length, bytes: true, progress =>
+            {
+                run.Examine(progress, cancellation);
+                return Task.FromResult(true);
+            });
+            run.Notes.ForEach(Terminal.Note);
+            isExamined = true;
+            await write(input, run);
+        }
+        catch (Exception failure) when (!isExamined && failure is RowException or IOException or UnauthorizedAccessException)
+        {
+            string message = $"{RowFile.TitleOf(path)} cannot be imported, and nothing was written: {failure.Message}";
+            throw new CommandException(ExitCode.Failed, message, failure);
+        }
+    }
+
+    private static void AnnounceRows(RowImport run, TimeSpan took, bool isDryRun, bool json)
+    {
+        foreach (Row row in run.Rows.Take(isDryRun && !json ? PreviewRows : 0))
+            Console.Out.WriteLine($"{EntryText.Line(Encoding.UTF8.GetBytes(row.Key))}\t{EntryText.Line(row.Value.Span)}");
+        if (json)
+            WriteJson(run.Report, definitions: null, took, isDryRun);
+        else
+            Announce(run.Report, took, isDryRun, Console.Out);
     }
 
     private static async Task<ImportSource> FindAsync(string path, bool baseOnly, CancellationToken cancellation)
@@ -123,13 +199,13 @@ internal static class ImportCommand
         }
     }
 
-    private static async Task RunAsync(ImportRun run, ImportSource source, bool isDryRun, CancellationToken cancellation)
+    private static async Task RunAsync(string title, long totalBytes, ImportReport report, bool isDryRun, Func<Action<double>, Task> run)
     {
         try
         {
-            await Terminal.ProgressAsync($"import {source.Title}", source.TotalBytes, bytes: true, async progress =>
+            await Terminal.ProgressAsync($"import {title}", totalBytes, bytes: true, async progress =>
             {
-                await run.RunAsync(source, progress, cancellation);
+                await run(progress);
                 return true;
             });
         }
@@ -152,9 +228,9 @@ internal static class ImportCommand
                 $"a write failed: {failure.Message} When 'grid status' shows the shards online, run the same command again; rewriting the " +
                 $"imported entries is harmless.", failure);
         }
-        catch (ArgumentException outside)
+        catch (Exception invalid) when (invalid is ArgumentException or RowException)
         {
-            throw Stopped(outside.Message, outside);
+            throw Stopped(invalid.Message, invalid);
         }
         catch (IOException failure)
         {
@@ -163,13 +239,13 @@ internal static class ImportCommand
         catch (OperationCanceledException) when (!isDryRun)
         {
             throw new CommandException(ExitCode.Interrupted,
-                $"interrupted after writing {Amounts.Count(run.Report.Written)} entries of {source.Title}. Run the same command again to " +
+                $"interrupted after writing {Amounts.Count(report.Written)} entries of {title}. Run the same command again to " +
                 $"finish.");
         }
 
         CommandException Stopped(string why, Exception failure) => new(
             ExitCode.Failed,
-            $"the import of {source.Title} {(isDryRun ? "would stop" : "stopped")} after writing {Amounts.Count(run.Report.Written)} entries: {why}",
+            $"the import of {title} {(isDryRun ? "would stop" : "stopped")} after writing {Amounts.Count(report.Written)} entries: {why}",
             failure);
     }
 
@@ -183,6 +259,8 @@ internal static class ImportCommand
             "wrote it, delete the keys of that type, save, and import the new file.",
         { Fault: PayloadFault.Incompatible } =>
             "A newer version of grid may support it. Otherwise, save the file without compression on the server that wrote it.",
+        RdbFormatException { Offset: <= RdbHeaderBytes } =>
+            "If it is a CSV or JSON Lines file, add --format csv or --format jsonl. Save a workbook as CSV, and unpack an archive.",
         _ => "The file is corrupt. Copy it again, or examine it with redis-check-rdb or redis-check-aof.",
     };
 
@@ -190,6 +268,7 @@ internal static class ImportCommand
     {
         report.Written,
         report.Expired,
+        report.Duplicates,
         report.EmptyKeys,
         report.TooLong,
         TooLongKeys = report.TooLongNamed,

@@ -17,6 +17,9 @@ internal sealed record ImportReport
     /// <summary>The number of entries that had already expired when read.</summary>
     public long Expired { get; set; }
 
+    /// <summary>The number of rows that were skipped because another row has their key.</summary>
+    public long Duplicates { get; set; }
+
     /// <summary>The number of entries with an empty key, which Grid does not support.</summary>
     public long EmptyKeys { get; set; }
 

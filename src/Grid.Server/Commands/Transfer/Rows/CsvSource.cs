@@ -1,0 +1,148 @@
+using System.Buffers;
+using System.Text.Json;
+using Grid.Client.Serialization;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Transfer.Rows;
+
+/// <summary>Converts the rows of a CSV file to JSON objects. An empty cell leaves its member out.</summary>
+/// <remarks>Each column has one type, except in an export, whose text is marked wherever it looks like anything else.</remarks>
+internal sealed class CsvSource : IRowSource
+{
+    private readonly ArrayBufferWriter<byte> _value = new();
+    private readonly List<string> _notes = [];
+    private readonly RowSettings _settings;
+    private readonly CsvTable _table;
+    private readonly Column[] _members;
+    private readonly Column _key;
+
+    /// <exception cref="RowException">The header is missing, or does not match the settings.</exception>
+    public CsvSource(Stream file, RowSettings settings)
+    {
+        _settings = settings;
+        _table = new CsvTable(file, settings);
+        Column[] columns = [.. _table.Header.Index().Where(static cell => !string.IsNullOrWhiteSpace(cell.Item)).Select(CreateColumn)];
+        string[] names = [.. columns.Select(static column => column.Name)];
+        if (settings.Types.Keys.Concat(settings.Names.Keys).Except(names, StringComparer.OrdinalIgnoreCase).FirstOrDefault() is { } unknown)
+            throw new RowException(_table.HeaderLine, $"there is no column '{unknown}'. The columns are: {RowSettings.List(names)}.");
+
+        // Queries and typed keyspaces ignore the case of names.
+        StringComparer comparer = settings.IsExport ? StringComparer.Ordinal : StringComparer.OrdinalIgnoreCase;
+        if (columns.CountBy(static column => column.Member, comparer).FirstOrDefault(static name => name.Value > 1).Key is { } repeated)
+            throw new RowException(_table.HeaderLine, $"two columns are named {RowException.Show(repeated)}. Rename one in the file.");
+        _key = columns.First(column => settings.IsKey(column.Name));
+        _members = [.. columns.Where(column => column.Type != ColumnType.Skip && !(settings.IsExport && ExportColumns.Contains(column.Name)))];
+        if (_table.HeaderLine > 1)
+            _notes.Add($"The header is line {_table.HeaderLine}. The lines above it are ignored.");
+    }
+
+    public IReadOnlyList<string> Notes => _notes;
+
+    public IEnumerable<Row> Examine() => _settings.IsExport ? Read() : ExamineColumns();
+
+    public IEnumerable<Row> Read() => _table.Rows().Select(row => ToRow(row.Line, row.Cells));
+
+    private Column CreateColumn((int Index, string Cell) header)
+    {
+        string name = _settings.IsExport ? CellText.Unprotect(header.Cell) : header.Cell.Trim();
+        return new Column(header.Index, name, _settings.Names.GetValueOrDefault(name, name)) { Type = _settings.Types.GetValueOrDefault(name) };
+    }
+
+    private IEnumerable<Row> ExamineColumns()
+    {
+        (Column Column, ColumnProfile Profile)[] untyped = [.. _members
+            .Where(static column => column.Type is null)
+            .Select(column => (column, new ColumnProfile(column.Name, _settings.Decimal, _table.Separator == ',')))];
+        (long Line, string[] Cells) last = (0, []);
+        foreach ((long line, string[] cells) in _table.Rows())
+        {
+            foreach ((Column column, ColumnProfile profile) in untyped)
+            {
+                if (!string.IsNullOrWhiteSpace(cells[column.Index]))
+                    profile.Add(line, cells[column.Index]);
+            }
+
+            // A spreadsheet turns long IDs into 1.23E+15, and data frames turn 12 into 12.0.
+            string key = cells[_key.Index];
+            if (_key.Type is null && !CellText.IsInteger(key) && CellText.KindOf(key, _settings.Decimal) == CellKind.Number)
+                throw ColumnProfile.Ambiguous(line, _key.Name, key, CellKind.Number, "is a number, but not an integer as a key must be");
+            last = (line, cells);
+            yield return ToRow(line, cells);
+        }
+
+        if (_key.Type is null && last.Line > 0 && last.Cells[_key.Index].TrimEnd(':').ToUpperInvariant() is "TOTAL" or "GRAND TOTAL" or "SUM")
+            throw new RowException(last.Line, $"the row seems to hold totals. Remove it, or add --type {ToolName.Quote($"{_key.Name}=text")}.");
+        InferTypes(untyped);
+    }
+
+    /// <summary>Reports all doubtful columns at once, because each attempt reads the whole file.</summary>
+    private void InferTypes((Column Column, ColumnProfile Profile)[] untyped)
+    {
+        List<string> problems = [];
+        foreach ((Column column, ColumnProfile profile) in untyped)
+        {
+            try
+            {
+                column.Type = profile.Infer();
+            }
+            catch (RowException doubtful)
+            {
+                problems.Add(doubtful.Message);
+            }
+        }
+
+        if (problems.Count > 0)
+            throw new RowException(string.Join($"{Environment.NewLine}  ", problems));
+        _notes.Add($"Columns: {string.Join(", ", _members.Select(static column => $"{RowException.Show(column.Member)} {column.Type!.Name}"))}.");
+    }
+
+    private Row ToRow(long line, string[] cells)
+    {
+        _value.ResetWrittenCount();
+        using (Utf8JsonWriter writer = new(_value, JsonSettings.Writer))
+        {
+            writer.WriteStartObject();
+            foreach (Column column in _members)
+                Write(writer, line, column, cells[column.Index]);
+            writer.WriteEndObject();
+        }
+
+        return _settings.IsExport
+            ? ExportColumns.ToRow(line, TextOf(_key.Name) ?? "", _value.WrittenMemory, TextOf(ExportColumns.Value), TextOf(ExportColumns.Expires))
+            : new Row(line, cells[_key.Index], _value.WrittenMemory);
+
+        string? TextOf(string name) =>
+            Array.IndexOf(_table.Header, name) is >= 0 and int index && cells[index].Length > 0 ? CellText.Unprotect(cells[index]) : null;
+    }
+
+    /// <summary>Skips a column whose type is still being inferred.</summary>
+    private void Write(Utf8JsonWriter writer, long line, Column column, string cell)
+    {
+        bool isEmpty = column.Type == ColumnType.Text ? cell.Length == 0 : string.IsNullOrWhiteSpace(cell);
+        if (isEmpty || (column.Type is null && !_settings.IsExport))
+            return;
+        ColumnType type = column.Type ?? TypeOfExported(line, column, cell);
+        writer.WritePropertyName(column.Member);
+        if (!type.TryWrite(writer, _settings.IsExport ? CellText.Unprotect(cell) : cell, _settings.Decimal))
+        {
+            throw new RowException(line, $"{RowException.Show(cell)} in column {RowException.Show(column.Name)} is not of the type " +
+                $"{type.Name}. Correct the cell, --type or --decimal.");
+        }
+    }
+
+    private ColumnType TypeOfExported(long line, Column column, string cell) => CellText.KindOf(cell, _settings.Decimal) switch
+    {
+        CellKind.Text => ColumnType.Text,
+        CellKind.Number => ColumnType.Number,
+        CellKind.Code when CellText.IsJsonNumber(cell) => ColumnType.Number,
+        CellKind.Boolean => ColumnType.Boolean,
+        CellKind.Json => ColumnType.Json,
+        CellKind kind => throw ColumnProfile.Ambiguous(line, column.Name, cell, kind, "is neither a plain value nor marked as text"),
+    };
+
+    /// <summary>A column with its position, its name in the file and its name in JSON.</summary>
+    private sealed record Column(int Index, string Name, string Member)
+    {
+        public ColumnType? Type { get; set; }
+    }
+}
