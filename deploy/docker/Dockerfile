@@ -34,6 +34,7 @@ COPY src/Grid.Server/Grid.Server.csproj src/Grid.Server/packages.lock.json src/G
 RUN dotnet restore src/Grid.Server -p:ImageArchitecture=$TARGETARCH -p:RestoreLockedMode=true
 
 COPY .editorconfig silo.json ./
+COPY deploy/observability/rules/ deploy/observability/rules/
 COPY src/ src/
 # Analyzers run in development and CI, not in the image build.
 RUN dotnet publish src/Grid.Server --no-restore -c Release -p:ImageArchitecture=$TARGETARCH -p:RunAnalyzers=false -o /app

@@ -9,6 +9,7 @@ namespace Grid.Server;
 internal static class ChangingCommands
 {
     private const string Status = "Check with 'grid status'";
+    private const string Continue = "Run it again to continue";
 
     /// <summary>How to find out the outcome of each command.</summary>
     public static IReadOnlyDictionary<string, string> Checks { get; } = new Dictionary<string, string>
@@ -42,6 +43,13 @@ internal static class ChangingCommands
         ["user revoke"] = "Check with 'grid user list'",
         ["user password"] = "Check by logging in with the password",
         ["user remove"] = "Check with 'grid user list'",
+        ["cluster add"] = Continue,
+        ["cluster remove"] = Continue,
+        ["cluster apply"] = Continue,
+        ["cluster upgrade"] = Continue,
+        ["cluster renew"] = Continue,
+        ["cluster restart"] = Continue,
+        ["cluster backup"] = Continue,
         ["drop"] = Status,
         ["drain"] = Status,
         ["shard move"] = Status,

@@ -12,6 +12,7 @@ using Grid.Server.Commands.Init;
 using Grid.Server.Commands.Operations;
 using Grid.Server.Commands.Queries;
 using Grid.Server.Commands.Queues;
+using Grid.Server.Commands.Rollouts;
 using Grid.Server.Commands.Status;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Commands.Users;
@@ -90,6 +91,7 @@ internal static class GridCommand
     {
         serve ?? ServeCommand.Create(),
         InitCommand.Create(),
+        ClusterCommand.Create(),
         ConfigCommand.Create(),
         StatusCommand.Create(),
         TopCommand.Create(),

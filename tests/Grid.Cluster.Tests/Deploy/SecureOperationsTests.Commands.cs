@@ -13,11 +13,12 @@ namespace Grid.Cluster.Tests.Deploy;
 /// <content>Runs every <c>grid</c> command. Add a new command to <see cref="Scripts"/>.</content>
 public sealed partial class SecureOperationsTests
 {
-    /// <summary>The fixture runs the first two, and the others have tests in this class or <see cref="SecureStoreTests"/>.</summary>
+    /// <summary>These run in the fixture, in other tests of this class, <see cref="SecureStoreTests"/> or <see cref="RoutineTaskTests"/>.</summary>
     private static readonly string[] CoveredElsewhere =
     [
         "init", "serve", "watch", "doctor", "user password",
         "store list", "store flush", "store set-aside", "store retry", "store discard", "store evict", "store remove",
+        "cluster add", "cluster remove", "cluster apply", "cluster upgrade", "cluster renew", "cluster restart", "cluster backup",
     ];
 
     /// <summary>These commands start their own silos, and cannot connect to a cluster.</summary>

@@ -54,6 +54,16 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    public void Wrong_shards_zones_and_backup_locations_are_explained()
+    {
+        Assert.Contains("1 to 4096", Refusal(() => Plan(Addresses).With(0, null, null)));
+        Assert.Contains("one zone for each", Refusal(() => Plan(Addresses).With(null, "a,b", null)));
+        Assert.Contains("both select port 8080", Refusal(() => Plan(Addresses).With(null, null, new BackupSettings("/backups", 8080))));
+        foreach (string location in (string[])["", "backups", "ftp://host", "s3://", "/my backups"])
+            Refusal(() => BackupService.Validate(location, 9464, SiloRunner.Systemd));
+    }
+
+    [Fact]
     public void Hosts_are_accepted_as_people_type_them()
     {
         ClusterPlan plan = Plan("DB1.example., db2,[FD00:0::3]\r\n");
@@ -66,7 +76,8 @@ public sealed class InitTests : IDisposable
     [Fact]
     public void Every_silo_has_valid_production_settings_and_only_the_owner_can_read_secrets()
     {
-        string root = ClusterFiles.Write(Plan(Addresses), Output);
+        BackupSettings backup = BackupService.Validate("s3://bucket/grid", 9464, SiloRunner.Systemd);
+        string root = ClusterFiles.Write(Plan(Addresses, ports: Ports with { Resp = 6379 }).With(30, "z1, z2,z3", backup), Output);
 
         string password = File.ReadAllText(Path.Combine(root, "admin", "password")).Trim();
         foreach (string host in Addresses.Split(' '))
@@ -75,6 +86,7 @@ public sealed class InitTests : IDisposable
             Assert.Empty(silo.Warnings);
             Assert.Null(silo.SiloFault);
             Assert.Equal((GridProfile.Production, host), (silo.Grid.Profile, $"{silo.Address}"));
+            Assert.Equal((30, $"z{host[^1]}", $"{host}:6379"), (silo.Grid.ShardCount, silo.Silo.Zone, $"{silo.Grid.RespEndpoint}"));
             Assert.True(PasswordHash.Fits(password, silo.Security.AdministratorPassword));
         }
 
@@ -84,7 +96,7 @@ public sealed class InitTests : IDisposable
         Assert.Single(Directory.GetFiles(root, "ca.key", SearchOption.AllDirectories));
         foreach (string file in Directory.GetFiles(root, "*", SearchOption.AllDirectories))
         {
-            bool isPublic = Path.GetExtension(file) is ".crt" or ".service" or ".gitignore";
+            bool isPublic = Path.GetExtension(file) is ".crt" or ".service" or ".yml" or ".gitignore";
             Assert.True(isPublic || OperatingSystem.IsWindows() || (File.GetUnixFileMode(file) & OthersCanRead) == 0, file);
         }
     }

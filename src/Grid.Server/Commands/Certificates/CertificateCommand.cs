@@ -61,7 +61,7 @@ internal static class CertificateCommand
         HelpName = "NAME",
     };
 
-    private static Option<int> Days() => new("--days")
+    internal static Option<int> Days() => new("--days")
     {
         Description = $"The lifetime of a certificate, from 1 to {CertificateDirectory.MaxDays} days.",
         HelpName = "DAYS",

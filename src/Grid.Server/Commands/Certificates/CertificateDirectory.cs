@@ -79,7 +79,7 @@ internal sealed class CertificateDirectory(string location, TimeProvider time)
 
     /// <summary>Replaces a certificate with one for the same key, so that a renewal changes a single file. Returns that file.</summary>
     /// <exception cref="CommandException">An argument is not valid, or a file is missing.</exception>
-    public string Renew(string name, int days)
+    public string Renew(string name, int days, string? addedHost = null)
     {
         CheckName(name);
         CheckDays(days);
@@ -89,7 +89,12 @@ internal sealed class CertificateDirectory(string location, TimeProvider time)
         using X509Certificate2 old = X509Certificate2.CreateFromPem(File.ReadAllText(file));
         CertificateRequest request = new(old.SubjectName, old.PublicKey, HashAlgorithmName.SHA256);
         foreach (X509Extension extension in old.Extensions.Where(static extension => extension is not X509AuthorityKeyIdentifierExtension))
-            request.CertificateExtensions.Add(extension);
+        {
+            request.CertificateExtensions.Add(addedHost is not null && extension is X509SubjectAlternativeNameExtension names
+                ? AlternativeNames([.. names.EnumerateDnsNames(), .. names.EnumerateIPAddresses().Select(static ip => $"{ip}"), addedHost])
+                : extension);
+        }
+
         Write(file, Sign(request, days), overwrite: true);
         return file;
     }

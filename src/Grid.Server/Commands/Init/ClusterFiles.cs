@@ -1,7 +1,7 @@
+using System.Net;
 using System.Security.Cryptography;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Configuration;
@@ -30,14 +30,12 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
     /// <summary>The time that a silo may take to stop: the default drain and the shutdown after it, rounded up.</summary>
     public const int StopSeconds = 60;
 
-    private const int CertificateDays = 365;
+    public const int CertificateDays = 365;
+
     private const int SecretLength = 32;
 
     /// <summary>The percentage of the memory for all silos on one machine.</summary>
     private const int SharedMemoryPercent = 75;
-
-    private static readonly JsonSerializerOptions Readable =
-        new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private string Authority => Path.Combine(root, Certificates);
 
@@ -91,7 +89,7 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
             ["ConnectionStrings"] = new JsonObject { ["grid"] = Gateways },
             ["Security"] = SecurityWith($"{Administrator}.crt"),
         };
-        files.Write(administrator, ServerConfiguration.FileName, client.ToJsonString(Readable));
+        files.Write(administrator, ServerConfiguration.FileName, client.ToJsonString(SettingsText.Readable));
         if (plan.Runner == SiloRunner.Application)
             WriteApplication();
         else
@@ -108,10 +106,10 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
         {
             ["ConnectionStrings"] = new JsonObject { ["grid"] = $"silos={plan.ListWith(plan.Ports.Silo)};{Gateways}" },
             ["Silo"] = new JsonObject { ["SiloPort"] = plan.Ports.Silo, ["GatewayPort"] = plan.Ports.Gateway },
-            ["Grid"] = GridWith(plan.IsOnOneMachine ? $"{DefaultName}/data" : DataPath),
+            ["Grid"] = GridWith(plan.IsOnOneMachine ? $"{DefaultName}/data" : DataPath, plan.IsOnOneMachine ? plan.Hosts[0] : ""),
             ["Security"] = security,
         };
-        files.Write(Path.GetDirectoryName(root)!, ApplicationFile, settings.ToJsonString(Readable), NewFiles.Public);
+        files.Write(Path.GetDirectoryName(root)!, ApplicationFile, settings.ToJsonString(SettingsText.Readable), NewFiles.Public);
     }
 
     private void WriteServers(string administrator)
@@ -123,17 +121,23 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
         files.Write(administrator, "token", token);
         for (int silo = 0; silo < plan.Hosts.Count; silo++)
             WriteServer(silo, hash, token);
-        files.Write(root, "start", StartScripts.Start(plan), NewFiles.Executable);
-        if (plan.Runner == SiloRunner.Script)
-            files.Write(root, "stop", StartScripts.Stop(plan), NewFiles.Executable);
-        if (plan.Runner == SiloRunner.Compose)
-            files.Write(root, "compose.yaml", ServiceFiles.Compose(plan), NewFiles.Public);
+        ClusterManifest manifest = new(plan.Runner, ClusterManifest.OwnProgramFor(plan.Runner), plan.Ports.Http);
+        ClusterDirectory cluster = new(root, manifest, ClusterDirectory.ReadSilos(root));
+        if (plan.Backup is { } backup)
+        {
+            files.CreateDirectory(cluster.PathOf(BackupService.Name));
+            cluster = BackupService.AddTo(cluster, backup);
+        }
+
+        files.Write(root, ClusterManifest.FileName, cluster.Manifest.ToJson());
+        foreach (GeneratedFile file in cluster.GenerateFiles())
+            files.Write(Path.GetDirectoryName(cluster.PathOf(file.Name))!, Path.GetFileName(file.Name), file.Text, file.Mode);
     }
 
     private void WriteServer(int silo, string passwordHash, string token)
     {
         string host = plan.Hosts[silo];
-        string folder = Path.Combine(root, "silos", ClusterPlan.FolderOf(host));
+        string folder = Path.Combine(root, ClusterDirectory.SilosFolder, ClusterPlan.FolderOf(host));
         string localData = Path.Combine(root, "data", ClusterPlan.FolderOf(host));
         JsonObject security = SecurityWith("silo.crt");
         security["Administrator"] = Administrator;
@@ -150,11 +154,13 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
                 ["StopGraceSeconds"] = StopSeconds,
             },
             ["Clustering"] = new JsonObject { ["Provider"] = nameof(ClusteringProvider.Embedded), ["Silos"] = plan.ListWith(plan.Ports.Silo) },
-            ["Grid"] = GridWith(plan.Runner == SiloRunner.Script ? localData : DataPath),
+            ["Grid"] = GridWith(plan.Runner == SiloRunner.Script ? localData : DataPath, host),
             ["Security"] = security,
             ["Admin"] = new JsonObject { ["Token"] = token },
         };
-        files.Write(folder, ServerConfiguration.FileName, settings.ToJsonString(Readable));
+        if (plan.Zones.Count > 0)
+            settings["Silo"]!["Zone"] = plan.Zones[silo];
+        files.Write(folder, ServerConfiguration.FileName, settings.ToJsonString(SettingsText.Readable));
         CopyCertificate("silo", folder);
         if (plan.Runner == SiloRunner.Systemd)
         {
@@ -167,12 +173,27 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
         }
     }
 
-    private JsonObject GridWith(string dataDirectory)
+    private JsonObject GridWith(string dataDirectory, string host)
     {
         JsonObject grid = new() { ["Profile"] = nameof(GridProfile.Production), ["DataDirectory"] = dataDirectory };
         if (plan.IsOnOneMachine)
             grid["MemoryMax"] = $"{Math.Max(1, SharedMemoryPercent / plan.Hosts.Count)}%";
+        if (plan.Shards is { } shards)
+            grid["ShardCount"] = shards;
+        if (plan.Ports.Resp != 0)
+        {
+            grid["RespPort"] = plan.Ports.Resp;
+            grid["RespAddress"] = RespAddressOf(host);
+        }
+
         return grid;
+    }
+
+    /// <summary>The setting takes only an IP address, and that of a named machine or a container can change.</summary>
+    private string RespAddressOf(string host)
+    {
+        bool isFixed = IPAddress.TryParse(host, out _) || (plan.IsOnOneMachine && plan.Runner != SiloRunner.Compose);
+        return $"{(isFixed ? HostNames.Resolve(host) : IPAddress.Any)}";
     }
 
     private void CopyCertificate(string name, string folder)

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client.Hosting;
+using Grid.Server.Configuration;
+using Grid.Silo;
 
 namespace Grid.Server.Commands.Init;
 
@@ -20,8 +22,8 @@ internal enum SiloRunner
     Application,
 }
 
-/// <summary>The ports of a new cluster's silos.</summary>
-internal readonly record struct ClusterPorts(int Silo, int Gateway, int Http);
+/// <summary>The ports of a silo. The Redis port is 0 if there is none.</summary>
+internal readonly record struct ClusterPorts(int Silo, int Gateway, int Http, int Resp = 0);
 
 /// <summary>The validated arguments of <c>grid init</c>. Host names are safe to use in scripts and file names without escaping.</summary>
 /// <param name="Hosts">The silos' DNS names in lowercase, or their IP addresses.</param>
@@ -32,9 +34,18 @@ internal readonly record struct ClusterPorts(int Silo, int Gateway, int Http);
 internal sealed record ClusterPlan(
     IReadOnlyList<string> Hosts, SiloRunner Runner, ClusterPorts Ports, bool IsOnOneMachine, IReadOnlyList<string> Warnings)
 {
-    private const int MinHosts = 3;
+    public const int MinHosts = 3;
+
     private const int MaxNameLength = 253;
     private const string Trial = "For a trial on this machine, use 127.0.0.1 127.0.0.2 127.0.0.3.";
+
+    /// <summary>The number of shards, or null for the default.</summary>
+    public int? Shards { get; private init; }
+
+    /// <summary>The zone of each host, or none.</summary>
+    public IReadOnlyList<string> Zones { get; private init; } = [];
+
+    public BackupSettings? Backup { get; private init; }
 
     /// <summary>Validates the arguments.</summary>
     /// <param name="arguments">The hosts. An argument can list several, separated by commas or spaces.</param>
@@ -53,12 +64,38 @@ internal sealed record ClusterPlan(
             throw Invalid($"{repeated} is listed more than once. Each silo needs its own host. {Trial}");
 
         List<string> warnings = [];
-        bool isOnOneMachine = true;
-        if (runner == SiloRunner.Compose)
-            CheckServiceNames(hosts);
-        else
-            isOnOneMachine = CheckAddresses(hosts, resolve, warnings);
+        bool isOnOneMachine = CheckHosts(hosts, runner, resolve, warnings);
         ClusterPlan plan = new(hosts, runner ?? (isOnOneMachine ? SiloRunner.Script : SiloRunner.Systemd), ports, isOnOneMachine, warnings);
+        plan.CheckPorts();
+        return plan;
+    }
+
+    /// <summary>Checks that the hosts can reach each other. Returns whether they are all on this machine.</summary>
+    /// <exception cref="CommandException">They cannot form a cluster.</exception>
+    public static bool CheckHosts(string[] hosts, SiloRunner? runner, Func<string, IPAddress?> resolve, List<string> warnings)
+    {
+        if (runner != SiloRunner.Compose)
+            return CheckAddresses(hosts, resolve, warnings);
+        CheckServiceNames(hosts);
+        return true;
+    }
+
+    /// <summary>Returns the plan with the optional arguments.</summary>
+    /// <exception cref="CommandException">An argument is not valid.</exception>
+    public ClusterPlan With(int? shards, string? zones, BackupSettings? backup)
+    {
+        SettingAttribute range = SettingsCatalog.Find("Grid:ShardCount")!.Rule;
+        if (shards < range.Least || shards > range.Most)
+            throw Invalid($"--shards is {shards}; it must be {range.Least} to {range.Most}.");
+        string[] names = zones?.Split(',', StringSplitOptions.TrimEntries) ?? [];
+        if (zones is not null && Runner == SiloRunner.Application)
+            throw Invalid("--zones does not apply to --embedded, because all instances share one file. Set Silo__Zone for each instance.");
+        if (zones is not null && (names.Length != Hosts.Count || names.Contains("")))
+            throw Invalid($"--zones must list one zone for each of the {Hosts.Count} hosts, in their order and separated by commas.");
+        string[] warnings = names.Distinct().Count() is > 0 and < MinHosts
+            ? [$"with fewer than {MinHosts} zones, the loss of one can stop writes and failovers."]
+            : [];
+        ClusterPlan plan = this with { Shards = shards, Zones = names, Backup = backup, Warnings = [.. Warnings, .. warnings] };
         plan.CheckPorts();
         return plan;
     }
@@ -72,10 +109,12 @@ internal sealed record ClusterPlan(
     /// <summary>Returns the HTTP port of a silo. Silos on one machine need different ones, because each also listens on 127.0.0.1.</summary>
     public int HttpPortOf(int silo) => Ports.Http + (IsOnOneMachine ? silo : 0);
 
-    private static string Normalize(string host)
+    /// <summary>Returns a host's name as it appears in files and scripts.</summary>
+    /// <exception cref="CommandException">It is not the name or address of a machine.</exception>
+    public static string Normalize(string host)
     {
         if (host.StartsWith('-'))
-            throw Invalid($"'{host}' is not an option of init. See grid init --help.");
+            throw Invalid($"'{host}' is not an option of this command. See its --help.");
         if (host.Contains('@', StringComparison.Ordinal))
             throw Invalid($"'{host}' has a user name. Specify only the host, and set the user for ssh in ~/.ssh/config.");
         bool isBracketed = host.StartsWith('[') && host.EndsWith(']');
@@ -99,7 +138,7 @@ internal sealed record ClusterPlan(
     private static void CheckServiceNames(string[] hosts)
     {
         string? host = hosts.FirstOrDefault(
-            static name => IPAddress.TryParse(name, out _) || name is "localhost" or ClusterFiles.Administrator);
+            static name => IPAddress.TryParse(name, out _) || name is "localhost" or ClusterFiles.Administrator or BackupService.Name);
         if (host is not null)
             throw Invalid($"'{host}' cannot be the name of a silo's Compose service. Use names such as silo1 silo2 silo3.");
     }
@@ -135,7 +174,18 @@ internal sealed record ClusterPlan(
 
     private void CheckPorts()
     {
-        List<(string Option, int Port)> ports = [("--silo-port", Ports.Silo), ("--gateway-port", Ports.Gateway)];
+        List<(string Option, int Port)> ports = [("--silo-port", Ports.Silo)];
+
+        // Compose publishes the ports for clients at consecutive numbers.
+        for (int silo = 0; silo < (Runner == SiloRunner.Compose ? Hosts.Count : 1); silo++)
+        {
+            ports.Add(("--gateway-port", Ports.Gateway + silo));
+            if (Ports.Resp != 0)
+                ports.Add(("--resp-port", Ports.Resp + silo));
+        }
+
+        if (Backup is not null)
+            ports.Add(("--backup-port", Backup.MetricsPort));
         if (Runner != SiloRunner.Application)
             ports.AddRange(Hosts.Select((_, silo) => ("--http-port", HttpPortOf(silo))).Distinct());
         string hint = IsOnOneMachine && Runner != SiloRunner.Application ? $" The silos use {Hosts.Count} consecutive HTTP ports." : "";

@@ -28,9 +28,18 @@ internal static class InitCommand
         Option<int> siloPort = Port("--silo-port", "The port for other silos.", ConnectionText.SiloPort);
         Option<int> gatewayPort = Port("--gateway-port", "The port for clients.", ConnectionText.GatewayPort);
         Option<int> httpPort = Port("--http-port", "The port for health probes, metrics and the admin page.", new SiloSettings().HttpPort);
+        Option<int?> respPort = new("--resp-port") { Description = "Open this port for Redis clients, such as 6379.", HelpName = "PORT" };
+        Option<int?> shards = new("--shards")
+        {
+            Description = "The number of shards, which is fixed for the life of the cluster. Choose about ten for each silo. Default: 64.",
+            HelpName = "NUMBER",
+        };
+        Option<string?> zones = new("--zones") { Description = "The zone of each host, in their order, such as a,b,c.", HelpName = "LIST" };
+        Option<string?> backup = new("--backup") { Description = $"Back up continuously to {BackupService.Locations}.", HelpName = "URL" };
+        Option<int> backupPort = Port("--backup-port", "The port for the backup's metrics.", BackupService.DefaultMetricsPort);
         Command init = new("init", "Create the settings, certificates, administrator and start script of a production cluster.")
         {
-            hosts, output, systemd, compose, embedded, siloPort, gatewayPort, httpPort,
+            hosts, output, systemd, compose, embedded, siloPort, gatewayPort, httpPort, respPort, shards, zones, backup, backupPort,
         };
         init.Validators.Add(result =>
         {
@@ -45,13 +54,23 @@ internal static class InitCommand
                 : parsed.GetValue(compose) ? SiloRunner.Compose
                 : parsed.GetValue(systemd) ? SiloRunner.Systemd
                 : null;
-            ClusterPorts ports = new(parsed.GetValue(siloPort), parsed.GetValue(gatewayPort), parsed.GetValue(httpPort));
+            ClusterPorts ports = new(
+                parsed.GetValue(siloPort), parsed.GetValue(gatewayPort), parsed.GetValue(httpPort), parsed.GetValue(respPort) ?? 0);
             ClusterPlan plan = ClusterPlan.Create(parsed.GetValue(hosts)!, runner, ports, HostNames.Resolve);
+            BackupSettings? service =
+                parsed.GetValue(backup) is { } location ? BackupService.Validate(location, parsed.GetValue(backupPort), plan.Runner) : null;
+            plan = plan.With(parsed.GetValue(shards), parsed.GetValue(zones), service);
             string directory = parsed.GetValue(output) ?? (runner == SiloRunner.Application ? "." : ClusterFiles.DefaultName);
             string root = ClusterFiles.Write(plan, GivenPath.Full(directory, "--output"));
             foreach (string warning in plan.Warnings)
                 Terminal.Note($"warning: {warning}");
             Console.Out.WriteLine(runner == SiloRunner.Application ? DescribeApplication(plan, root) : DescribeServers(plan, root));
+            if (service is { IsDirectory: false })
+            {
+                string file = Show(root, Path.Combine(BackupService.Name, BackupService.EnvironmentFile));
+                Console.Out.WriteLine($"Before you start, put the region and credentials of the backup's store into {file}.");
+            }
+
             return ExitCode.Done;
         });
         return init;
@@ -78,6 +97,8 @@ internal static class InitCommand
               Start       {Show(root, "start")}    # {effect}
               Check       {status}
               Admin page  https://{page}/ as '{ClusterFiles.Administrator}'; the password and token are in {credentials}
+              Monitor     prometheus --config.file {Show(root, PrometheusFiles.Configuration)}
+              Change      {ToolName.Current} cluster --help
             {DescribeSecrets(root)}
             """;
     }
@@ -86,7 +107,7 @@ internal static class InitCommand
     {
         string certificates = $"{ClusterFiles.DefaultName}/{ClusterFiles.ApplicationCertificates}";
         IEnumerable<string> steps = plan.IsOnOneMachine
-            ? ["dotnet build", .. plan.Hosts.Select(RunCommandOf)]
+            ? ["dotnet build", .. plan.Hosts.Select((host, index) => RunCommandOf(host, index, plan.Ports.Resp != 0))]
             : [$"Run the application on each host, with a copy of {certificates} in its directory and write access to {ClusterFiles.DataPath}."];
         return $"""
             Created {Path.Combine(Path.GetDirectoryName(root)!, ClusterFiles.ApplicationFile)} and {root}.
@@ -97,8 +118,9 @@ internal static class InitCommand
     }
 
     /// <summary>A launch profile would select the Development environment.</summary>
-    private static string RunCommandOf(string host, int index) =>
+    private static string RunCommandOf(string host, int index, bool hasRespPort) =>
         $"dotnet run --no-build --no-launch-profile --urls http://127.0.0.1:{FirstApplicationPort + index} --Silo:Address={host} " +
+        (hasRespPort ? $"--Grid:RespAddress={HostNames.Resolve(host)} " : "") +
         $"--Grid:DataDirectory={ClusterFiles.DefaultName}/data/{ClusterPlan.FolderOf(host)} &";
 
     private static string StatusCommandOf(string root) =>

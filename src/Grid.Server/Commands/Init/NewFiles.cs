@@ -2,10 +2,11 @@ using System.Runtime.Versioning;
 using System.Security.AccessControl;
 using System.Security.Principal;
 using System.Text;
+using Grid.Node.Files;
 
 namespace Grid.Server.Commands.Init;
 
-/// <summary>Creates private files and directories. Never overwrites, and removes its work unless it is committed.</summary>
+/// <summary>Creates private files and directories. An instance never overwrites, and removes its work unless it is committed.</summary>
 internal sealed class NewFiles : IDisposable
 {
     /// <summary>The mode of a file that holds no secret.</summary>
@@ -17,6 +18,21 @@ internal sealed class NewFiles : IDisposable
     private const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private readonly List<string> _created = [];
+
+    /// <summary>Returns a text with the line endings that a shell requires.</summary>
+    public static string Normalize(string text) => $"{text.ReplaceLineEndings("\n").TrimEnd('\n')}\n";
+
+    /// <summary>Creates or replaces a single file atomically.</summary>
+    public static void Replace(string path, string text, UnixFileMode mode = Secret)
+    {
+        string folder = Path.GetDirectoryName(path)!;
+        string temporary = $".{Guid.NewGuid():N}.tmp";
+        using NewFiles files = new();
+        files.Write(folder, temporary, text, mode);
+        File.Move(Path.Combine(folder, temporary), path, overwrite: true);
+        files.Commit();
+        DiskFlush.FlushDirectory(folder);
+    }
 
     /// <summary>Creates a directory and its parents, unless it exists. Returns its path.</summary>
     public string CreateDirectory(string path)
@@ -43,7 +59,7 @@ internal sealed class NewFiles : IDisposable
             options.UnixCreateMode = mode;
         using FileStream file = new(path, options);
         _created.Add(path);
-        file.Write(Encoding.UTF8.GetBytes($"{text.ReplaceLineEndings("\n").TrimEnd('\n')}\n"));
+        file.Write(Encoding.UTF8.GetBytes(Normalize(text)));
     }
 
     /// <summary>Keeps everything that was created.</summary>

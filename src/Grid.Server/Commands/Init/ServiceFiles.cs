@@ -40,22 +40,29 @@ internal static partial class ServiceFiles
         WantedBy=multi-user.target
         """;
 
-    public static string Compose(ClusterPlan plan)
+    public static string Compose(ClusterDirectory cluster)
     {
         string user = OperatingSystem.IsWindows() ? "1654:1654" : $"{GetUserId()}:{GetGroupId()}";
-        IEnumerable<string> silos = plan.Hosts.Select((host, silo) => $"""
-              "{host}":
+        IEnumerable<string> services = cluster.Silos.Select(silo => $"""
+              "{silo.Host}":
                 <<: *container
                 command: [serve, --config, /etc/grid/silo.json]
                 restart: unless-stopped
                 stop_grace_period: {ClusterFiles.StopSeconds}s
-                ports: ["127.0.0.1:{plan.HttpPortOf(silo)}:{plan.HttpPortOf(silo)}"]
-                volumes: ["./silos/{host}:/etc/grid:ro", "./data/{host}:{ClusterFiles.DataPath}"]
+                ports: [{string.Join(", ", PublishedPortsOf(cluster, silo))}]
+                volumes: ["./silos/{silo.Host}:/etc/grid:ro", "./data/{silo.Host}:{ClusterFiles.DataPath}"]
             """);
+        BackupSettings? backup = cluster.Manifest.Backup;
+        if (backup is not null)
+            services = services.Append(BackupService.ComposeService(backup));
+        string image = $"${{GRID_IMAGE:-{cluster.Manifest.Program}}}";
+        string published = string.Join(',', cluster.Silos.Select(silo => $"127.0.0.1:{cluster.PublishedPortOf(silo, silo.Ports.Gateway)}"));
         return $"""
-            # Applications on this project's network connect to {plan.ListWith(plan.Ports.Gateway)}.
+            # 'grid cluster' regenerates this file. Put your changes and your own services into compose.override.yaml.
+            # Applications on this project's network connect to {cluster.Gateways},
+            # and those on this machine to {published}.
             x-container: &container
-              image: {Image}
+              image: {image}
               pull_policy: never
               # The owner of the private keys.
               user: "{user}"
@@ -66,15 +73,26 @@ internal static partial class ServiceFiles
                 nofile: 65536
 
             services:
-            {string.Join('\n', silos)}
+            {string.Join('\n', services)}
               # Runs a grid command as the administrator: docker compose run --rm {ClusterFiles.Administrator} status
               {ClusterFiles.Administrator}:
                 <<: *container
                 profiles: [tools]
                 command: [status]
                 working_dir: /etc/grid
-                volumes: ["./{ClusterFiles.Administrator}:/etc/grid:ro"]
+                volumes: ["./{ClusterFiles.Administrator}:/etc/grid:ro", "./files:/files"{BackupService.ComposeVolume(backup)}]
+                env_file: [{(backup is null ? "" : $"./{BackupService.Name}/{BackupService.EnvironmentFile}")}]
             """;
+    }
+
+    private static IEnumerable<string> PublishedPortsOf(ClusterDirectory cluster, PlannedSilo silo)
+    {
+        ClusterPorts ports = silo.Ports;
+        if (ports.Http == 0)
+            yield break;
+        yield return $"\"127.0.0.1:{ports.Http}:{ports.Http}\"";
+        foreach (int port in new[] { ports.Gateway, ports.Resp }.Where(static port => port != 0))
+            yield return $"\"127.0.0.1:{cluster.PublishedPortOf(silo, port)}:{port}\"";
     }
 
     [LibraryImport("libc", EntryPoint = "geteuid")]

@@ -1,0 +1,218 @@
+using System.CommandLine;
+using System.Security.Cryptography;
+using Grid.Client.Hosting;
+using Grid.Node.Files;
+using Grid.Server.Commands.Certificates;
+using Grid.Server.Commands.Init;
+using Grid.Server.Configuration;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Rollouts;
+
+/// <summary><c>grid cluster</c>: the routine changes to a running cluster that <c>grid init</c> created.</summary>
+internal static class ClusterCommand
+{
+    private const string Renew = "renew";
+
+    private delegate Task Work(ParseResult parsed, Rollout rollout, Shell shell);
+
+    public static Command Create() => new("cluster",
+        "Change a running cluster that 'grid init' created. Each command goes silo by silo, waits until the cluster is healthy, stops " +
+        "at the first failure, and is safe to repeat.")
+    { CreateAdd(), CreateRemove(), CreateApply(), CreateUpgrade(), CreateRenew(), CreateRestart(), CreateBackup() };
+
+    private static Command CreateAdd()
+    {
+        Argument<string> host = new("HOST") { Description = "The DNS name or IP address of the machine, or the name of a Compose service." };
+        Option<string?> zone = new("--zone") { Description = "The silo's zone. Required if the other silos have one.", HelpName = "NAME" };
+        Command add = new("add", "Install a silo on another host, and wait until it has its share of the data.") { host, zone };
+        return Define(add, async (parsed, rollout, shell) =>
+        {
+            await new HostAddition(rollout, HostNames.Resolve).RunAsync(ClusterPlan.Normalize(parsed.GetValue(host)!), parsed.GetValue(zone));
+
+            // The service needs the new gateway, but its host may be the lost one that this silo replaces.
+            if (rollout.Cluster.Manifest.Backup?.Host is not { } backupHost || await IsMemberAsync(rollout, backupHost))
+                await RestartBackupAsync(rollout, shell);
+        });
+    }
+
+    private static Command CreateRemove()
+    {
+        Argument<string> host = new("HOST") { Description = "The host, as it was added." };
+        Option<bool> lost = new("--lost") { Description = "The host is gone for good, so do not contact it." };
+        Command remove = new("remove", "Move a silo's data to the others, and uninstall it. Its data directory is kept.") { host, lost };
+        return Define(remove, async (parsed, rollout, shell) =>
+        {
+            await new HostRemoval(rollout).RunAsync(ClusterPlan.Normalize(parsed.GetValue(host)!), parsed.GetValue(lost));
+            await RestartBackupAsync(rollout, shell);
+        });
+    }
+
+    private static Command CreateApply()
+    {
+        Option<string[]> set = new("--set") { Description = "Change a setting of every silo. Can be repeated.", HelpName = "KEY=VALUE" };
+        Option<string[]> unset = new("--unset") { Description = "Return a setting to its default. Can be repeated.", HelpName = "KEY" };
+        Option<bool> dryRun = new("--dry-run") { Description = "Validate and list the changes, without applying them." };
+        Option<bool> overwrite = new("--overwrite") { Description = "Discard edits that were made on the hosts." };
+        Option<bool> force = new("--force") { Description = "Skip all health checks, to repair a cluster that is down. Calls can fail." };
+        Command apply = new("apply", "Apply the settings in the directory's silos/HOST/silo.json. Restarts a silo only if necessary.")
+        {
+            set, unset, dryRun, overwrite, force,
+        };
+        return Define(apply, async (parsed, rollout, _) =>
+        {
+            Dictionary<string, string?> edits = ParseEdits(parsed.GetValue(set) ?? [], parsed.GetValue(unset) ?? []);
+            List<SiloChange> changes = await new SettingsRollout(rollout, edits, parsed.GetValue(overwrite)).PlanAsync();
+            if (!parsed.GetValue(dryRun))
+                await (parsed.GetValue(force) ? rollout.ForceAsync(changes) : rollout.RunAsync(changes));
+        });
+    }
+
+    private static Command CreateUpgrade()
+    {
+        Option<string?> requested = new("--program")
+        {
+            Description = "A directory with grid.dll, or an image for Compose. Use it to roll back. Default: this tool's version.",
+            HelpName = "PATH",
+        };
+        Command upgrade = new("upgrade", "Install this version of Grid on every silo.") { requested };
+        return Define(upgrade, async (parsed, rollout, shell) =>
+        {
+            (string program, string fingerprint) = await ProgramRollout.IdentifyAsync(rollout.Cluster.Runner, parsed.GetValue(requested), shell);
+            await ProgramRollout.RunAsync(rollout, program, fingerprint);
+            await RestartBackupAsync(rollout, shell);
+        });
+    }
+
+    private static Command CreateRenew()
+    {
+        Option<int> days = CertificateCommand.Days();
+        Command renew = new(Renew, "Renew and distribute the certificates of the silos, the administrator and the backup service.") { days };
+        return Define(renew, async (parsed, rollout, shell) =>
+        {
+            await new CertificateRollout(rollout).RunAsync(parsed.GetValue(days));
+            await RestartBackupAsync(rollout, shell);
+        });
+    }
+
+    private static Command CreateRestart() => Define(
+        new Command("restart", "Restart every silo, for example after an update of the .NET runtime."),
+        static (_, rollout, _) => rollout.RunAsync([.. rollout.Cluster.Silos.Select(static silo => new SiloChange(silo, Restarts: true))]));
+
+    private static Command CreateBackup()
+    {
+        Argument<string> url = new("URL") { Description = $"The location: {BackupService.Locations}." };
+        Option<int?> port = new("--backup-port") { Description = "The port for its metrics. Default: unchanged, or 9464.", HelpName = "PORT" };
+        Command backup = new("backup", "Run the continuous backup as a service, or change its location.") { url, port };
+        return Define(backup, (parsed, rollout, shell) =>
+        {
+            ClusterDirectory cluster = rollout.Cluster;
+            int metricsPort = parsed.GetValue(port) ?? cluster.Manifest.Backup?.MetricsPort ?? BackupService.DefaultMetricsPort;
+            rollout.Cluster = BackupService.AddTo(cluster, BackupService.Validate(parsed.GetValue(url)!, metricsPort, cluster.Runner));
+            rollout.Cluster.Save();
+            return RestartBackupAsync(rollout, shell);
+        });
+    }
+
+    private static Dictionary<string, string?> ParseEdits(string[] assignments, string[] removals)
+    {
+        Dictionary<string, string?> edits = new(StringComparer.OrdinalIgnoreCase);
+        foreach (string assignment in assignments)
+        {
+            if (assignment.Split('=', 2) is not [{ Length: > 0 } key, string value])
+                throw new CommandException(ExitCode.Usage, $"--set {assignment}: expected KEY=VALUE, for example Grid:MemoryMax=8GiB.");
+            Add(key, value);
+        }
+
+        Array.ForEach(removals, key => Add(key, null));
+        return edits;
+
+        void Add(string key, string? value)
+        {
+            if (!edits.TryAdd(key, value))
+                throw new CommandException(ExitCode.Usage, $"{key} is specified more than once.");
+        }
+    }
+
+    private static async Task<bool> IsMemberAsync(Rollout rollout, string name) =>
+        RolloutHealth.Find(await rollout.Control.GetStatusAsync(), name) is not null;
+
+    private static async Task RestartBackupAsync(Rollout rollout, Shell shell)
+    {
+        if (rollout.Cluster.Manifest.Backup is null)
+            return;
+
+        // Hosts have their own copy of the program, and the original may have been deleted.
+        string tool = rollout.Cluster.Runner == SiloRunner.Systemd ? $"GRID_PROGRAM={ToolName.Quote(AppContext.BaseDirectory)} " : "";
+        rollout.Report((await shell.RunAsync("restart the backup service", $"{tool}sh {BackupService.StartScript}")).TrimEnd());
+    }
+
+    /// <summary>Adds the shared options, and runs the work while the directory is locked.</summary>
+    private static Command Define(Command command, Work work)
+    {
+        Option<string> directory = new("--directory", "-d")
+        {
+            Description = "The directory that 'grid init' wrote.",
+            HelpName = "DIRECTORY",
+            DefaultValueFactory = static _ => ClusterFiles.DefaultName,
+        };
+        Option<int> wait = new("--wait")
+        {
+            Description = "How long each step waits for the cluster to become healthy, in seconds.",
+            HelpName = "SECONDS",
+            DefaultValueFactory = static _ => 900,
+        };
+        command.Add(directory);
+        command.Add(wait);
+        command.SetAction(async (parsed, cancellation) =>
+        {
+            if (parsed.GetValue(wait) < 1)
+                throw new CommandException(ExitCode.Usage, "--wait must be at least 1.");
+            string root = Path.TrimEndingDirectorySeparator(GivenPath.Full(parsed.GetValue(directory)!, "--directory"));
+            try
+            {
+                await RunAsync(parsed, root, TimeSpan.FromSeconds(parsed.GetValue(wait)), work, cancellation);
+                return ExitCode.Done;
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or CryptographicException
+                or CommandException { ExitCode: ExitCode.Failed })
+            {
+                const string Advice = "No further silo was changed. Remove the cause, and run the command again to continue.";
+                throw new CommandException(ExitCode.Failed, $"{failure.Message}\n{Advice}", failure);
+            }
+        });
+        return command;
+    }
+
+    private static async Task RunAsync(ParseResult parsed, string root, TimeSpan maxWait, Work work, CancellationToken cancellation)
+    {
+        if (ClusterDirectory.Read(root).Runner == SiloRunner.Application && parsed.CommandResult.Command.Name != Renew)
+            throw new CommandException(ExitCode.Usage, "your application hosts these silos, so change them through its own deployment.");
+        await using FileStream held = Lock(root);
+        ClusterDirectory cluster = ClusterDirectory.Read(root);
+        Shell shell = new(root, cancellation);
+        await using IClusterControl control = cluster.Runner == SiloRunner.Compose
+            ? new ComposeControl(shell)
+            : new GatewayControl(cluster.PathOf(ClusterFiles.Administrator, ServerConfiguration.FileName), cancellation);
+        Rollout rollout = new(cluster, control, (current, silo) => ScriptedHost.Create(shell, current, silo), Console.Out)
+        {
+            MaxWait = maxWait,
+            Time = TimeProvider.System,
+            Pause = () => Task.Delay(TimeSpan.FromSeconds(1), cancellation),
+        };
+        await work(parsed, rollout, shell);
+    }
+
+    /// <summary>Two concurrent rollouts could each stop a silo. The operating system releases the lock of a killed command.</summary>
+    private static FileStream Lock(string root)
+    {
+        try
+        {
+            return PrivateFiles.Open(Path.Combine(root, ".lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        }
+        catch (IOException held)
+        {
+            throw new CommandException(ExitCode.Failed, $"another 'grid cluster' command may be running: {held.Message}", held);
+        }
+    }
+}
