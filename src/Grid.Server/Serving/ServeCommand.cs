@@ -26,7 +26,7 @@ internal static class ServeCommand
         Option<string?> name = new("--name") { Description = "The silo's name in status output and logs (Silo:Name).", HelpName = "NAME" };
         Option<string?> first = new("--first")
         {
-            Description = "The first silo's address and silo port, for development clustering (Clustering:FirstSilo).",
+            Description = "One seed silo, which overrides --join (Clustering:FirstSilo). Only Development clustering needs it.",
             HelpName = "HOST:PORT",
         };
         Option<string?> join = new("--join")
