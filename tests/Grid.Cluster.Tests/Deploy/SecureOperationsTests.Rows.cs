@@ -26,7 +26,7 @@ public sealed partial class SecureOperationsTests
 
         IKeyspace<int, Sale> copy = Secure.Admin.Grid.GetKeyspace<int, Sale>("sales-copy");
         Assert.Equal(first, (await copy.GetAsync(1, cancellationToken: Token)).Value);
-        Assert.Equal("007", (await copy.GetAsync(3, cancellationToken: Token)).Value.Zip);
+        Assert.Equal("007", (await copy.GetAsync(3, cancellationToken: Token)).Value?.Zip);
     }
 
     private sealed record Sale(int Id, string Zip, decimal Total, DateOnly SoldOn);
