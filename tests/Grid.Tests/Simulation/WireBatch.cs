@@ -39,7 +39,7 @@ internal sealed record WireBatch(RequestHeader Header, IReadOnlyList<WireOperati
         {
             OperationResult result = OperationResult.Read(ref reader);
             WireOperation? operation = Operations.ElementAtOrDefault(i);
-            bool isPacked = operation is { ReadsKeyspace: true };
+            bool isPacked = operation is { ReadsKeyspace: true } && result.Status != OperationStatus.Overloaded;
             WireResult decoded = new(
                 result.Status,
                 result.Version,
