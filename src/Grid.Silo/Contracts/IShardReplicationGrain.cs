@@ -80,11 +80,11 @@ internal interface IReplicaGrain : IGrainWithStringKey
 {
     /// <summary>
     /// Asks the replica to attach to the primary of <paramref name="epoch"/>, even if it considers the link <paramref name="endedAttach"/>
-    /// to be open.
+    /// to be open. <paramref name="primarySilo"/> is null from callers other than the primary, and before version 0.5.0.
     /// </summary>
     [Alias("Follow")]
     [AlwaysInterleave]
-    Task FollowAsync(long epoch, long endedAttach);
+    Task FollowAsync(long epoch, long endedAttach, string? primarySilo = null);
 
     /// <summary>Reports that the rebalancer has no use for the silo's spare copy, which is deleted once its primary confirms that.</summary>
     [Alias("ReleaseSpare")]

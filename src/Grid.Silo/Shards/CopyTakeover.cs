@@ -20,7 +20,8 @@ internal sealed class CopyTakeover(
     ShardSupervisor supervisor,
     GridSettings settings,
     CopyDisk disk,
-    TimeProvider time)
+    TimeProvider time,
+    PrimaryHints? hints = null)
 {
     /// <summary>
     /// How long a handover receiver has to respond before the shard is sealed. A slower receiver would also be slow to take over.
@@ -84,8 +85,12 @@ internal sealed class CopyTakeover(
     public void Surrender(HostedCopy hosted, long epoch, CopyName receiver)
     {
         hosted.Surrendered = new SurrenderedReign(epoch, receiver);
+        Redirect(hosted.Shard, receiver.Silo);
         Wake(hosted.Shard);
     }
+
+    /// <inheritdoc cref="PrimaryHints.Note"/>
+    public void Redirect(int shard, string silo) => hints?.Note(shard, silo);
 
     /// <summary>Triggers the takeover of a shard on whichever silo it belongs.</summary>
     public void Wake(int shard) => supervisor.Wake(shard);

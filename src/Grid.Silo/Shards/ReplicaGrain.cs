@@ -35,6 +35,7 @@ internal sealed partial class ReplicaGrain(
     GridSettings settings,
     CommandSubscribers subscribers,
     ShardSupervisor supervisor,
+    PrimaryHints hints,
     ILogger<ReplicaGrain> logger) : Grain, IReplicaGrain, IReplicaOwner, IStreamSubscriptionObserver
 {
     private int _shard;
@@ -74,8 +75,10 @@ internal sealed partial class ReplicaGrain(
     }
 
     /// <inheritdoc/>
-    public Task FollowAsync(long epoch, long endedAttach)
+    public Task FollowAsync(long epoch, long endedAttach, string? primarySilo)
     {
+        if (primarySilo is not null)
+            hints.Note(_shard, primarySilo);
         _host!.Follow(epoch, endedAttach);
         return Task.CompletedTask;
     }

@@ -71,10 +71,16 @@ internal sealed class ShardDirectory(IServiceProvider services) : IGrainDirector
         grain.Type == Shards
         && grain.TryGetIntegerKey(out long shard, out _)
         && shard is >= 0 and < ClusterInfo.ShardCountMax
-        && services.GetRequiredService<PrimaryMap>().SiloOf((int)shard) is { } silo
+        && SiloOf((int)shard) is { } silo
         && Membership.Current.Active.Contains(silo)
             ? silo
             : null;
+
+    private string? SiloOf(int shard)
+    {
+        string? reported = services.GetRequiredService<PrimaryMap>().SiloOf(shard);
+        return reported == Membership.Local ? reported : services.GetRequiredService<PrimaryHints>().Find(shard) ?? reported;
+    }
 
     private GrainAddress AddressOf(GrainId grain, string silo) =>
         new() { GrainId = grain, SiloAddress = SiloAddress.FromParsableString(silo), MembershipVersion = Membership.Current.Version };

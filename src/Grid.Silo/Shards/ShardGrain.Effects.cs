@@ -116,7 +116,7 @@ internal sealed partial class ShardGrain : IShardOwner
     {
         try
         {
-            await GrainFactory.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(_shard, silo)).FollowAsync(epoch, endedAttach);
+            await GrainFactory.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(_shard, silo)).FollowAsync(epoch, endedAttach, takeover.Silo);
         }
         catch (Exception failure)
         {

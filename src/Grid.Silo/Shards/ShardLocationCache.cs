@@ -34,6 +34,7 @@ internal sealed class ShardLocationCache(
 #pragma warning restore CS0618
             return GrainDirectoryCacheFactory.CreateGrainDirectoryCache(provider, builtIn);
         });
+        services.AddSingleton<PrimaryHints>();
         services.AddLoop<ShardLocationCache>();
     }
 

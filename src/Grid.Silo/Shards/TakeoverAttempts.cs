@@ -53,6 +53,7 @@ internal sealed class TakeoverAttempts(
             if (decided.Value.Plan is { Silo.Length: > 0 } plan && plan.Silo != takeover.Silo)
             {
                 reports.LogMovesOn(shard, plan.Silo, plan.Reason);
+                takeover.Redirect(shard, plan.Silo);
                 await moveOn();
                 return;
             }
@@ -129,6 +130,7 @@ internal sealed class TakeoverAttempts(
             return $"Shard {shard} is unavailable: {plan.Reason}.";
         if (plan.Silo != takeover.Silo)
         {
+            takeover.Redirect(shard, plan.Silo);
             await moveOn();
             return $"Shard {shard} belongs on silo {plan.Silo}: {plan.Reason}.";
         }
