@@ -36,7 +36,8 @@ public sealed partial class GridOptions
     /// <summary>
     /// How long after joining a silo is not suspended for missing probes, in milliseconds. A new silo is busy with JIT compilation and
     /// loading copies, and a failover would add more load. A silo that freezes during this period is suspended only when it ends, but a
-    /// process that exits is still detected immediately. 0 = no grace period.
+    /// process that exits is still detected immediately. No silo is demoted for twice this time after a silo joins or fails. 0 = no
+    /// grace period.
     /// </summary>
     [Setting(Least = 0, Most = 600_000, FixedBecause = "it is read when the silo starts")]
     public int JoinGraceMs { get; set; } = 10_000;
@@ -48,6 +49,27 @@ public sealed partial class GridOptions
     /// </summary>
     [Setting(Least = 0, Most = 600_000, FixedBecause = "it is read when the silo starts")]
     public int StallGraceMs { get; set; } = 10_000;
+
+    /// <summary>
+    /// Whether this silo is demoted while it is much slower than the others. Its primaries then move, and commits stop waiting for its
+    /// replicas, so new writes have one copy fewer. At least one replica and <see cref="MinInSync"/> always remain.
+    /// </summary>
+    [Setting]
+    public bool DemoteSlowSilos { get; set; } = true;
+
+    /// <summary>
+    /// The delay of a silo's responses or disk from which it can be demoted, in milliseconds. The delay must also be three times that of
+    /// the other silos, in four of five seconds. Set it above the round trip to your farthest zone.
+    /// </summary>
+    [Setting(Least = 5, Most = 60_000)]
+    public int SlowSiloThresholdMs { get; set; } = 50;
+
+    /// <summary>
+    /// How long a demoted silo must be fast again before it is reinstated, in milliseconds. The time doubles with each demotion that
+    /// follows within ten minutes, up to 16 times this value.
+    /// </summary>
+    [Setting(Least = 100, Most = 3_600_000)]
+    public int SlowSiloProbationMs { get; set; } = 10_000;
 
     /// <summary>
     /// How long a vote against a silo is valid unless it is repeated. A voter repeats it once per probe timeout, so only votes about

@@ -97,6 +97,9 @@ Grid:ProbesMissedMax: restart
 Grid:MaxPauseMs: restart
 Grid:JoinGraceMs: restart
 Grid:StallGraceMs: restart
+Grid:DemoteSlowSilos: reload
+Grid:SlowSiloThresholdMs: reload
+Grid:SlowSiloProbationMs: reload
 Grid:ProcedureAssemblies: restart
 Grid:MaxProcedureOperations: reload
 Grid:MaxProcedureBytes: reload

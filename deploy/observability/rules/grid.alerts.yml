@@ -136,6 +136,16 @@ groups:
           description: "The primary has been the only in-sync copy of shard {{ $labels.grid_shard }} for 2 minutes. Losing its silo can lose data. If Grid:MinInSync is above 0, replicated writes are being rejected."
           runbook_url: deploy/README.md#gridshardunprotected
 
+      - alert: GridSiloDemoted
+        expr: grid_silo_demoted == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Silo {{ $labels.instance }} is slow"
+          description: "{{ $labels.instance }} has been demoted for 2 minutes because of its slow {{ $labels.grid_demotion_cause }}. Its primaries have moved, and writes can have one copy fewer."
+          runbook_url: deploy/README.md#gridsilodemoted
+
       - alert: GridShardUnderReplicated
         expr: job_shard:grid_shard_missing:max > 0
         for: 10m

@@ -100,7 +100,7 @@ function siloCard(overview, silo, place, redraw) {
   const known = state.samples.get(silo.address);
   const last = known?.samples.at(-1);
   const silent = state.silent.includes(silo.address);
-  const word = silent ? "No response" : silo.draining ? "Draining" : silo.state;
+  const word = silent ? "No response" : silo.draining ? "Draining" : silo.demotionReason ? "Demoted" : silo.state;
   const mood = silent ? "bad" : word === "Active" ? "good" : "warn";
   const held = overview.shards.map(shard => ({ shard, copy: shard.copies.find(copy => copy.silo === place) })).filter(one => one.copy);
   const share = last && known.limit ? last.processBytes / known.limit : 0;
@@ -109,6 +109,7 @@ function siloCard(overview, silo, place, redraw) {
       h("h4", null, silo.name), h("span", { class: `badge ${mood}` }, word), h("span", { class: "grow" }),
       state.unlocked ? h("button", { type: "button", class: "small", onclick: () => askDrain(silo, redraw) }, silo.draining ? "Resume …" : "Drain …") : null),
     h("p", { class: "faint address" }, address(silo.address)),
+    silo.demotionReason ? h("p", { class: "small-text" }, `Demoted because ${silo.demotionReason}.`) : null,
     h("dl", { class: "facts" },
       fact("ops/s", last ? short(last.reads + last.writes) : "–"), fact("p99", last ? micros(last.p99Us) : "–"),
       fact("CPU", last ? last.processors.toFixed(1) : "–"), fact("data", bytes(silo.dataBytes))),

@@ -8,7 +8,8 @@ const marks = { Info: "·", Warning: "!", Error: "✕" };
 const words = {
   ClusterCreated: "Cluster created", Failover: "Failover", HandOver: "Handover", SyncBegan: "Sync started", SyncEnded: "Sync ended", SyncFailed: "Sync failed", LinkEnded: "Link ended", InSyncChanged: "In-sync set",
   SiloJoined: "Silo joined", SiloLeft: "Silo left", SiloDead: "Silo dead",
-  SiloSuspended: "Silo suspended", SiloResumed: "Silo resumed", Drain: "Drain", Move: "Move", CopyDropped: "Copy dropped", LossAccepted: "Loss accepted", Damage: "Corruption", Failure: "Failure",
+  SiloSuspended: "Silo suspended", SiloResumed: "Silo resumed", SiloDemoted: "Silo demoted", SiloReinstated: "Silo reinstated",
+  Drain: "Drain", Move: "Move", CopyDropped: "Copy dropped", LossAccepted: "Loss accepted", Damage: "Corruption", Failure: "Failure",
 };
 
 export function events({ id, title, list, silos, redraw }) {

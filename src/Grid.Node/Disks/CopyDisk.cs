@@ -3,6 +3,7 @@ using Grid.Formats.Journal;
 using Grid.Node.Files;
 using Grid.Node.Settings;
 using Grid.Node.Time;
+using Grid.Replication.Demotion;
 using Grid.Replication.Disk;
 
 namespace Grid.Node.Disks;
@@ -51,6 +52,9 @@ internal sealed class CopyDisk(string? folder, INodeSettings settings, IDiskEven
 
     /// <summary>The journal's counters, or null before the writer starts.</summary>
     public JournalCounts? Counts { get; set; }
+
+    /// <summary>Measures how long persisted writes wait for the disk.</summary>
+    public FlushMeter Flushes { get; } = new(() => time.NowMs);
 
     /// <summary>The disk space available to this process in bytes, or null if unknown.</summary>
     public long? FreeBytes => _room?.Free;

@@ -68,9 +68,11 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     {
         if (_thread is null)
             return;
-        hosted.AwaitDisk();
-        if (!FlushScope.TryDefer(this))
-            Wake();
+
+        // A failing disk rejects persisted writes instead of delaying them.
+        if (host.KeepsOnDisk)
+            disk.Flushes.OnRequested();
+        RequestFlush(hosted);
     }
 
     void IFlushable.Flush() => Wake();
@@ -93,7 +95,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         lock (copy.Gate)
             isFarBehind = copy.Persisted > 0 && copy.Log.BytesFrom(copy.Persisted + 1) > bytesMax;
         if (isFarBehind)
-            Persist(hosted);
+            RequestFlush(hosted);
     }
 
     /// <summary>Writes the remaining data and stops. Only the first call waits; later calls return the current state.</summary>
@@ -118,6 +120,13 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     {
         if (_thread is not { IsAlive: true })
             _wake.Dispose();
+    }
+
+    private void RequestFlush(HostedCopy hosted)
+    {
+        hosted.AwaitDisk();
+        if (!FlushScope.TryDefer(this))
+            Wake();
     }
 
     private void Wake()
@@ -159,6 +168,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         _copies.Clear();
         _reported.Clear();
         host.CopyTo(_copies);
+        disk.Flushes.OnFlushStarted();
         try
         {
             _isComplete = Write(all);
@@ -190,6 +200,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         }
         finally
         {
+            disk.Flushes.OnFlushEnded();
             disk.Counts = _journal!.Counts;
             foreach (HostedCopy hosted in _reported)
                 hosted.Persisted?.Invoke();
@@ -261,7 +272,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
                 return result;
             hasSkipped = true;
             if (_reported.Remove(hosted))
-                Persist(hosted);
+                RequestFlush(hosted);
             return null;
         }
     }

@@ -1,4 +1,5 @@
 using Grid.Formats.Buffers;
+using Grid.Replication.Demotion;
 using Grid.Replication.Pairs;
 using Grid.Transport.Connections;
 
@@ -7,6 +8,9 @@ namespace Grid.Node.Pairs;
 /// <summary>The routes on which replication calls reach one other silo. Thread-safe.</summary>
 internal interface IPairPeer
 {
+    /// <summary>Receives the round trips of small calls, or null if they are not measured.</summary>
+    DelayMeter? Delays => null;
+
     /// <summary>Returns the direct connection to the silo, or null if there is none. It must not block.</summary>
     RequestConnection? FindConnection();
 

@@ -1,6 +1,7 @@
 using Grid.Formats.Buffers;
 using Grid.Node.Primaries;
 using Grid.Node.Telemetry;
+using Grid.Replication.Demotion;
 using Grid.Replication.Links;
 using Grid.Replication.Pairs;
 using Grid.Transport;
@@ -39,6 +40,9 @@ internal sealed partial class PairCarrier(
             return _connection = peer.FindConnection() is { IsOpen: true } found ? found : null;
         }
     }
+
+    /// <inheritdoc cref="IPairPeer.Delays"/>
+    public DelayMeter? Delays { get; } = peer.Delays;
 
     /// <summary>Starts a call without blocking or throwing, and reports its outcome to the line within a timeout.</summary>
     public void Carry(PairLine line, PairCall call)

@@ -100,6 +100,8 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
     public void OnAnswered(PairCall call)
     {
         TimeSpan now = Now;
+        if (call.Bytes <= MaxProbeBytes)
+            carrier.Delays?.Record((long)(now - call.BeganAt).TotalMilliseconds);
         lock (_lock)
         {
             if (call.Bytes <= MaxProbeBytes)

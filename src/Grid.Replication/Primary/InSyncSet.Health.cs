@@ -40,13 +40,14 @@ internal sealed partial class InSyncSet
     /// </summary>
     public bool NeedsMajority(Instant now)
     {
-        if (IsAlone || Required.Length > Options.Replicas)
+        if (IsAlone || Required.Length > Options.Replicas || FindMemberToDemote(Required, now) is not null)
             return true;
         int prompt = 0;
         foreach (PrimaryLink link in _links)
         {
-            bool isLate = now.MonotonicMs - link.AcknowledgedAtMs >= Options.ReplicaTimeoutMs / 4;
-            if (isLate || link.Phase != LinkPhase.Online || !IsRequired(link.Copy) || _targets.IsAvoided(link.Silo))
+            if (StaysOut(link, now) && !IsRequired(link.Copy))
+                continue;
+            if (IsLate(link, now) || link.Phase != LinkPhase.Online || !IsRequired(link.Copy) || _targets.IsAvoided(link.Silo))
                 return true;
             prompt++;
         }
@@ -88,6 +89,8 @@ internal sealed partial class InSyncSet
     /// for a silo to be declared dead.
     /// </summary>
     private bool IsInTouch(Instant now) => now.MonotonicMs - _majorityAtMs < Options.ReplicaTimeoutMs / 4;
+
+    private bool IsLate(PrimaryLink link, Instant now) => now.MonotonicMs - link.AcknowledgedAtMs >= Options.ReplicaTimeoutMs / 4;
 
     /// <summary>Returns whether a member's silo is alive and is not known to hold a different copy.</summary>
     private bool IsThere(CopyName member) =>

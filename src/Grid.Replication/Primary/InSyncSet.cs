@@ -124,7 +124,8 @@ internal sealed partial class InSyncSet
         && !link.Handoff.IsPending
         && _lease.HasGrant(link.Copy, now.MonotonicMs)
         && link.Acknowledged >= mustHave
-        && !AwaitsFirstBase(link, now);
+        && !AwaitsFirstBase(link, now)
+        && !StaysOut(link, now);
 
     /// <summary>Proposes the in-sync set that matches the state of the links.</summary>
     /// <param name="mustHave">The offset that a replica must have acknowledged to join.</param>
@@ -156,16 +157,18 @@ internal sealed partial class InSyncSet
 
     /// <summary>
     /// Returns whether the record certainly needs no change: its members are healthy and not too many, their disks are as it lists them,
-    /// and no other copy is online. Every tick checks this, so it does not allocate.
+    /// and no other copy could join. Every tick checks this, so it does not allocate.
     /// </summary>
     private bool IsSettled(Instant now)
     {
         int members = Record.InSync.Length - 1;
         if (Record.Unwritten || members > Options.Replicas || CountWell(now) < members)
             return false;
+        if (FindMemberToDemote(Required, now) is not null)
+            return false;
         foreach (PrimaryLink link in _links)
         {
-            if (link.Phase == LinkPhase.Online && !IsRequired(link.Copy))
+            if (link.Phase == LinkPhase.Online && !IsRequired(link.Copy) && !StaysOut(link, now))
                 return false;
         }
 
@@ -193,6 +196,8 @@ internal sealed partial class InSyncSet
         if (!MayLeaveOut(now))
             return [.. Record.Members.Where(IsThere)];
         List<CopyName> kept = [.. Record.Members.Where(member => IsWell(member, now))];
+        if (FindMemberToDemote([.. kept], now) is { } demoted)
+            kept.Remove(demoted);
         _targets.DropUnwanted(kept, Options.Replicas);
         int joining = _links.Count(link => !Record.Names(link.Copy) && MayJoin(link, mustHave, now));
         IEnumerable<CopyName> silent = Record.Members.Where(member => !kept.Contains(member) && IsSilent(member));

@@ -109,6 +109,7 @@ public sealed partial class ShardPrimary
     private void AdvanceCommitted(Instant now)
     {
         long committed = _inSync.HeldByAll(CommitLimit());
+        committed = Math.Min(committed, _inSync.RecallLimit);
         if (committed <= Committed)
             return;
         _term.Committed = committed;

@@ -11,11 +11,16 @@ namespace Grid.Replication.Primary;
 /// </content>
 public sealed partial class ShardPrimary
 {
+    /// <summary>A demoted silo may stay sealed this many times longer, because its last commits are slow too.</summary>
+    internal const int DemotedSealFactor = 4;
+
     private readonly HeldRequests _held;
     private PendingHandOver? _handOver;
 
     /// <summary>Whether requests are being held for a handover.</summary>
     public bool IsSealed => _handOver is { SealedAtMs: not null };
+
+    private int MaxSealedMs => _term.Options.SealedMs * (_inSync.IsDemoted(_copy.Name.Silo) ? DemotedSealFactor : 1);
 
     /// <summary>Starts a handover to the in-sync copy on a silo. <see cref="IPrimaryOutput.EndHandOver"/> reports the outcome.</summary>
     /// <returns>The reason why the handover cannot start, or null if it started.</returns>
@@ -61,7 +66,7 @@ public sealed partial class ShardPrimary
         {
             Surrender(handOver.Receiver);
         }
-        else if (now.MonotonicMs - sealedAtMs >= _term.Options.SealedMs)
+        else if (now.MonotonicMs - sealedAtMs >= MaxSealedMs)
         {
             Unseal($"{handOver.Receiver} did not receive the last mutations in time", now);
         }

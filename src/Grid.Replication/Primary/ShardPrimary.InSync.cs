@@ -1,3 +1,4 @@
+using Grid.Replication.Demotion;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 
@@ -24,6 +25,13 @@ public sealed partial class ShardPrimary
 
     /// <summary>The proposed record whose write is in flight, if any.</summary>
     public ShardRecord? ProposedRecord => _inSync.Proposed;
+
+    /// <summary>The latest demotion that this silo knows, if any. A change takes effect with the next tick.</summary>
+    internal LatestDemotion? Demotion
+    {
+        get => _inSync.Demotion;
+        set => _inSync.Demotion = value;
+    }
 
     /// <summary>Returns the replicas that must hold a mutation before it is committed.</summary>
     public IReadOnlyList<CopyName> RequiredMembers() => _inSync.Required;

@@ -46,7 +46,7 @@ public sealed partial class ShardPrimary
     /// </summary>
     private bool IsFinishingTransactions(Instant now) => _term.Locks.IsInUse
         && !(Transactions.Calls.IsEmpty && _executor.Waiting.IsEmpty)
-        && now.MonotonicMs - _handOver?.SealedAtMs < _term.Options.SealedMs / 2;
+        && now.MonotonicMs - _handOver?.SealedAtMs < MaxSealedMs / 2;
 
     private void TickTransactions(Instant now)
     {

@@ -156,6 +156,8 @@ public sealed partial class ShardPrimary
         _replies.ReleaseLeased(now);
         ResumeWhenConfirmed(now);
         _watchers.Answer(now);
+        if (_inSync.UpdateRecall(now))
+            AdvanceCommitted(now);
         AdvanceHandOver(now);
         if (_down)
             return;

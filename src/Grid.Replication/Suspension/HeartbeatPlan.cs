@@ -38,6 +38,13 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
     /// <summary>The silos that this silo reports as silent, sorted. The same instance is returned until they change.</summary>
     public string[] Suspects => Volatile.Read(ref _suspects);
 
+    /// <summary>The silos that other silos report as slow. They receive heartbeats, so that this silo can be a witness.</summary>
+    public string[] SlowSilos
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = [];
+
     /// <summary>
     /// Returns a silo's successors on several rings, each in another pseudorandom order. Every silo therefore has a watcher, each side of
     /// any partition watches a silo on the other side, and a membership change replaces few neighbors.
@@ -113,7 +120,7 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
     private static ulong PositionOf(string silo, int ring) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(silo), ring);
 
     private bool HasTrouble(long nowMs) =>
-        nowMs < _needsAllUntilMs || _reports.Count > 0 || _earlierVersions.Count > 0 || silence.LongestMs(nowMs) > 0;
+        nowMs < _needsAllUntilMs || _reports.Count > 0 || _earlierVersions.Count > 0 || SlowSilos.Length > 0 || silence.LongestMs(nowMs) > 0;
 
     private void PlanRound(IReadOnlyList<string> joined, IReadOnlyList<string> active, long suspendMs, long periodMs, long nowMs)
     {
@@ -181,6 +188,12 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
             return [.. joined.Where(silo => silo != own)];
         IEnumerable<string> unanswered = _receivers.Where(silo => _working.Contains(silo) && silence.IsUnanswered(silo));
         HashSet<string> receivers = [.. _neighbors, .. reported, .. unanswered];
+        foreach (string slow in SlowSilos)
+        {
+            if (slow != own && _working.Contains(slow))
+                receivers.Add(slow);
+        }
+
         if (joined.Count > active.Count && active.Take(DeathVoterCount).Contains(own))
             receivers.UnionWith(joined.Where(silo => !_working.Contains(silo)));
         return receivers;

@@ -53,6 +53,9 @@ internal readonly record struct SiloFacts(
     /// <summary>The silo's traffic counters; null in a broadcast and from version 0.3.0.</summary>
     [Id(17)] public SiloTraffic? Traffic { get; init; }
 
+    /// <summary>The silo's report on slow peers and on its own demotion; null before version 0.5.0.</summary>
+    [Id(18)] public SlownessFacts? Slowness { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.
@@ -63,6 +66,7 @@ internal readonly record struct SiloFacts(
         && StallMs == other.StallMs
         && Offered == other.Offered
         && IsDebugged == other.IsDebugged
+        && Slowness == other.Slowness
         && Suspensions?.Silos.Contains(Silo) == other.Suspensions?.Silos.Contains(Silo)
         && Shards.AsSpan().SequenceEqual(other.Shards)
         && (Suspects ?? []).SequenceEqual(other.Suspects ?? []);

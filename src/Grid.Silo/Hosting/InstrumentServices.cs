@@ -28,6 +28,7 @@ internal static class InstrumentServices
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SeriesBegin>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, RecordInstruments>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DiskInstruments>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DemotionInstruments>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ResourceInstruments>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TransactionInstruments>();
     }

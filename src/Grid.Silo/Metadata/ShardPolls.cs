@@ -1,4 +1,5 @@
 using Grid.Node.Copies;
+using Grid.Replication.Demotion;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
 using Grid.Silo.Contracts;
@@ -18,8 +19,11 @@ internal sealed partial class ShardPolls(
     SiloMembership membership,
     CopyHost host,
     IOptions<GridOptions> options,
-    ILogger<ShardPolls> logger)
+    ILogger<ShardPolls> logger,
+    PeerDelays? delays = null)
 {
+    private const int MaxExtraTimeoutMs = 2000;
+
     private static readonly TimeSpan LossAnswerTime = TimeSpan.FromSeconds(1);
 
     /// <summary>Plans a takeover from the record and the copies that respond in time.</summary>
@@ -127,11 +131,14 @@ internal sealed partial class ShardPolls(
     /// <summary>Polls a silo about its copy of a shard. Returns null on timeout.</summary>
     public async Task<CopyPoll?> AskAsync(int shard, string silo, TimeSpan timeout) => silo == host.Silo
         ? CopyReports.Poll(host, shard)
-        : await silos.AskAsync<CopyPoll?>(silo, async there => await there.PollAsync(shard), timeout, reason =>
+        : await silos.AskAsync<CopyPoll?>(silo, async there => await there.PollAsync(shard), timeout + ExtraTimeout(silo), reason =>
         {
             LogNoAnswer(shard, silo, reason);
             return null;
         });
+
+    /// <summary>Allows for a slow silo, because a shard that it has handed over is unavailable until it answers a poll.</summary>
+    private TimeSpan ExtraTimeout(string silo) => TimeSpan.FromMilliseconds(Math.Min(2 * (delays?.UsualMs(silo) ?? 0), MaxExtraTimeoutMs));
 
     [LoggerMessage(EventId = 2232, Level = LogLevel.Debug, Message = "Shard {Shard}: failed to poll the copy on silo {Silo}: {Reason}")]
     private partial void LogNoAnswer(int shard, string silo, string reason);

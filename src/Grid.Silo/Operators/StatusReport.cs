@@ -68,6 +68,7 @@ internal static class StatusReport
             warnings.Add($"Silo {failing.Silo} cannot write to its disk: {failing.Copies!.Disk!.Trouble!.TrimEnd('.')}. Its copies continue in memory, and writes that require persistence are rejected. It recovers automatically when the disk works again.");
         foreach (SiloAnswer full in answers.Where(static answer => answer.Copies is { MemoryBytesMax: > 0 } copies && MemoryBudget.IsFull(copies.MemoryBytes, copies.MemoryBytesMax)).Take(NamedMax))
             warnings.Add($"The data of silo {full.Silo} uses {full.Copies!.MemoryBytes >> 20} MiB of the {full.Copies.MemoryBytesMax >> 20} MiB that are allowed (Grid:MemoryMax) or available. If there is nothing to evict, writes that need memory are rejected. Add silos, give them more memory, or delete entries.");
+        warnings.AddRange(answers.Select(DemotionWarning).OfType<string>());
         warnings.AddRange(ResourceWarnings(answers).Take(NamedMax).Select(static warning => $"{warning.Problem} {warning.Remedy}"));
         warnings.AddRange((BackingStoreReport.Merge(answers) ?? []).SelectMany(BackingStoreReport.Warnings).Take(NamedMax));
         Name(warnings, shards.Where(shard => shard.Copies.Any(copy => copy.Faulted)), "a replica that received three corrupt payloads in a row and now requests uncompressed ones; check that silo's log, memory and network");
@@ -103,6 +104,10 @@ internal static class StatusReport
         if (state is { LostUnixMs: > 0 } && DateTimeOffset.FromUnixTimeMilliseconds(state.LostUnixMs) is var lost && now - lost < ReportPeriod)
             yield return string.Create(CultureInfo.InvariantCulture, $"The metadata store lost the cluster metadata at {lost:yyyy-MM-dd HH:mm:ss} UTC, and the silos restored what they knew. The store evicts keys, was emptied while silos were running, or restarted empty; next time, shards may be lost. Use a durable store (Redis: maxmemory-policy noeviction, appendonly yes; embedded clustering: Grid:DataDirectory).");
     }
+
+    private static string? DemotionWarning(SiloAnswer answer) => answer.Copies?.Facts.Slowness?.DescribeDemotion() is { } reason
+        ? $"Silo {answer.Silo} is demoted because {reason}. Until it is fast again, writes can have one copy fewer, and rebalancing waits."
+        : null;
 
     private static ShardStatus Merge(int shard, IEnumerable<(string Silo, PrimaryView View)> primaries, IEnumerable<CopyStatus> copies)
     {
@@ -140,6 +145,7 @@ internal static class StatusReport
         Zone = copies?.Facts.Zone ?? "",
         Weight = copies?.Facts.Weight ?? 0,
         Draining = copies?.Facts.Draining ?? false,
+        DemotionReason = copies?.Facts.Slowness?.DescribeDemotion(),
         Disk = copies?.Disk,
         CertificateExpiresAt = copies?.CertificateExpiresAt,
         MemoryBytes = copies?.MemoryBytes ?? 0,

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Node.Pairs;
+using Grid.Replication.Demotion;
 using Grid.Replication.Pairs;
 using Grid.Silo.Contracts;
 using Grid.Silo.Services;
@@ -18,11 +19,16 @@ internal sealed class SiloPeers(IServiceProvider services, IGridSiloServiceClien
     private readonly IGridStreamFaults? _faults = services.GetKeyedService<IGridStreamFaults>(GridConstants.StreamProvider);
 
     public IPairPeer Reach(string silo, int lane) =>
-        new Peer(silo, lane, silos.At(SiloAddress.FromParsableString(silo)), connections, _faults);
+        new Peer(silo, lane, silos.At(SiloAddress.FromParsableString(silo)), connections, _faults)
+        {
+            Delays = services.GetService<PeerDelays>()?.MeterOf(silo),
+        };
 
     private sealed class Peer(string silo, int lane, IGridSiloService service, PairConnections connections, IGridStreamFaults? faults)
         : IPairPeer
     {
+        public DelayMeter? Delays { get; init; }
+
         public RequestConnection? FindConnection() => connections.Find(silo, lane);
 
         public async Task<PairResults> CallAsync(List<(PairLink Link, PooledBuffer Item)> items)

@@ -20,7 +20,7 @@ internal sealed class AffinityWatch(SiloFactsCache siloFacts, EventRing events, 
     public async Task<string?> UpdateAsync(GridOptions options)
     {
         string? before = _affinity.Selected;
-        bool isEnabled = options is { Rebalance: true, PrimaryAffinity: true, Replicas: > 0 };
+        bool isEnabled = options is { Rebalance: true, PrimaryAffinity: true, Replicas: > 0 } && siloFacts.Demoted is null;
         if (!isEnabled || (before is not null && !siloFacts.Staying.Contains(before)))
         {
             _affinity.Reset();

@@ -19,7 +19,7 @@ internal sealed partial class Drainer(
     SiloRole role,
     CopyHost host,
     GridSettings settings,
-    HandOvers handOvers,
+    PrimaryEvacuation evacuation,
     Rebalancer rebalancer,
     DiskRecording recording,
     EventRing events,
@@ -119,7 +119,7 @@ internal sealed partial class Drainer(
         }
 
         events.Add(EventKind.Drain, EventSeverity.Warning, $"the silo is leaving {underReplicated.Length} shards under-replicated");
-        bool hasRemainingSilos = Targets().Length > 0;
+        bool hasRemainingSilos = evacuation.Targets().Length > 0;
         if (hasRemainingSilos)
             LogUnderReplicated(underReplicated.Length, List(underReplicated, static shard => $"{shard.Shard} ({shard.Elsewhere} of {shard.Wanted})"));
         ShardCover[] last = [.. underReplicated.Where(static shard => shard.IsLast)];
@@ -165,7 +165,7 @@ internal sealed partial class Drainer(
             try
             {
                 await siloFacts.RefreshAsync();
-                await HandOverAsync(enough);
+                await evacuation.HandOverAsync(isDrain: true, () => enough.IsCancellationRequested ? "the silo has stopped waiting" : null);
                 left = await CoverAsync();
                 ReportLastCopies(left);
             }
@@ -175,56 +175,20 @@ internal sealed partial class Drainer(
                 LogFailed(failure);
             }
 
-            if (enough.IsCancellationRequested || !isWanted() || (left is not null && left.All(static shard => shard.IsCovered) && !HasPrimaries()))
+            bool isCovered = left is not null && left.All(static shard => shard.IsCovered);
+            if (enough.IsCancellationRequested || !isWanted() || (isCovered && !evacuation.HasPrimaries()))
                 return left;
             await Task.Delay(Pause, time, enough).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private bool HasPrimaries() => Targets().Length > 0 && host.All.Any(copy => copy.Primary is { IsDown: false } primary && ReceiversOf(copy, primary).Length > 0);
-
-    /// <summary>Returns the other silos that are staying.</summary>
-    private string[] Targets() => [.. siloFacts.Staying.Where(silo => silo != host.Silo)];
-
     /// <summary>Returns whether a silo is joining, because it can take the copies when no other silo is left.</summary>
     private bool IsAnyJoining() => membership.Current.Members.Any(static member => member.Status is Orleans.Runtime.SiloStatus.Created or Orleans.Runtime.SiloStatus.Joining);
-
-    private string[] ReceiversOf(HostedCopy hosted, Replication.Primary.ShardPrimary primary)
-    {
-        string[] targets = Targets();
-        return hosted.Use(_ => primary.Record.Members.Select(member => member.Silo).Where(targets.Contains).ToArray());
-    }
-
-    /// <summary>Hands over each primary that can move now to the replica silo with the fewest primaries for its weight.</summary>
-    private async Task HandOverAsync(CancellationToken enough)
-    {
-        Dictionary<string, double> load = Targets().Select(siloFacts.Of).ToDictionary(facts => facts.Silo, facts => facts.Primaries / (double)facts.Weight);
-        List<(int Shard, string To)> moves = [];
-        foreach (HostedCopy hosted in host.All.OrderBy(hosted => hosted.Shard))
-        {
-            if (hosted.Primary is not { IsDown: false } primary)
-                continue;
-            string[] receivers = [.. ReceiversOf(hosted, primary).Where(silo => handOvers.Pauses.Left(hosted.Shard, silo, drains: true) == TimeSpan.Zero)];
-            if (receivers.Length == 0)
-                continue;
-            string receiver = receivers.MinBy(silo => (load.GetValueOrDefault(silo), silo))!;
-            load[receiver] = load.GetValueOrDefault(receiver) + (1.0 / siloFacts.Of(receiver).Weight);
-            moves.Add((hosted.Shard, receiver));
-        }
-
-        await Task.WhenAll(moves.Select(async move =>
-        {
-            if (await handOvers.MoveAsync(move.Shard, host.Silo, move.To, WhyNotNow) is { } problem)
-                LogNotHandedOver(move.Shard, move.To, problem);
-        }));
-
-        string? WhyNotNow() => enough.IsCancellationRequested ? "the silo has stopped waiting" : null;
-    }
 
     /// <summary>Counts the in-sync copies on remaining silos for each shard with a copy on this silo.</summary>
     private async Task<IReadOnlyList<ShardCover>> CoverAsync()
     {
-        string[] targets = Targets();
+        string[] targets = evacuation.Targets();
         int wanted = settings.Current.Replicas + 1;
 
         // Copies that will return with this silo are not replaced, as long as the shard stays writable without them.
@@ -287,9 +251,6 @@ internal sealed partial class Drainer(
     [LoggerMessage(EventId = 2514, Level = LogLevel.Warning,
         Message = "The silo is leaving without knowing whether its shards have other copies, because the other silos did not respond")]
     private partial void LogUnknown();
-
-    [LoggerMessage(EventId = 2515, Level = LogLevel.Debug, Message = "Shard {Shard} has not been handed over to silo {Silo} yet: {Reason}")]
-    private partial void LogNotHandedOver(int shard, string silo, string reason);
 
     [LoggerMessage(EventId = 2516, Level = LogLevel.Information, Message = "Failed to determine where this silo's shards are; retrying")]
     private partial void LogFailed(Exception failure);

@@ -57,6 +57,7 @@ internal sealed partial class Rebalancer(
     private long _handingOverSinceMs;
     private RebalanceStatus? _status;
     private Inputs? _settledOn;
+    private string? _demoted;
     private (string Leader, long Revision) _notified = ("", 0);
 
     /// <inheritdoc/>
@@ -143,10 +144,11 @@ internal sealed partial class Rebalancer(
         GridOptions options = settings.Current;
         string? affinity = await _affinity.UpdateAsync(options);
         Inputs inputs = new(view, options, affinity, siloFacts.Changes, siloFacts.Report().Revision, siloFacts.Placement.ReadRevision());
-        if (inputs == _settledOn)
+        if (inputs == _settledOn && siloFacts.Demoted == _demoted)
             return false;
         Volatile.Write(ref _settledOn, null);
         await siloFacts.CompleteAsync();
+        ForgetMovesOnDemotion();
         (ShardPresent[] present, bool isComplete, Dictionary<string, int[]> spares) = await PresentAsync(view);
         if (HandsOver(present, nowMs))
             return true;
@@ -157,8 +159,10 @@ internal sealed partial class Rebalancer(
         LayoutSilo[] layout = [.. siloFacts.Active.Select(facts =>
             facts.ToLayout() with { Spares = spares.GetValueOrDefault(facts.Silo), AttractsPrimaries = facts.Silo == affinity })];
         _plan.EnoughCopies = options.MinInSync + 1;
-        IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps = _plan.Next(present, options.Replicas, layout, options.Rebalance && isQuiet, options.MovesMax, nowMs);
-        string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : isQuiet ? "Settled" : "Waiting";
+        bool balances = options.Rebalance && isQuiet && _demoted is null;
+        IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps =
+            _plan.Next(present, options.Replicas, layout, balances, options.MovesMax, nowMs);
+        string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : balances ? "Settled" : "Waiting";
         Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs) with { Affinity = affinity });
         await Task.WhenAll(steps.Select(step => TakeAsync(step.Shard, step.Step)));
         await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && _plan.Left == 0)).SelectMany(ReleaseSpares));
@@ -169,6 +173,21 @@ internal sealed partial class Rebalancer(
             Volatile.Write(ref _settledOn, inputs);
         return isBusy;
     }
+
+    /// <summary>A running move could return a primary to the demoted silo, or wait for its replica forever.</summary>
+    private void ForgetMovesOnDemotion()
+    {
+        string? demoted = siloFacts.Demoted;
+        if (demoted is not null && demoted != _demoted)
+            _plan.Forget();
+        _demoted = demoted;
+    }
+
+    /// <summary>Counts a demoted replica as in sync until it has a replacement, so that a drain of its silo moves it.</summary>
+    private ShardPresent WithDemotedReplica(ShardPresent shard) =>
+        _demoted is { } demoted && shard.Linked.Contains(demoted) && shard.InSync.Count <= settings.Current.Replicas
+            ? shard with { InSync = [.. shard.InSync.Union([demoted])] }
+            : shard;
 
     private IEnumerable<Task> ReleaseSpares(LayoutSilo silo) =>
         (silo.Spares ?? []).Select(shard => grains.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(shard, silo.Silo)).ReleaseSpareAsync());
@@ -217,7 +236,7 @@ internal sealed partial class Rebalancer(
             foreach (PrimaryPlace place in places.Primaries.Where(place => place.Shard < present.Length && place.Epoch > epochs[place.Shard]))
             {
                 epochs[place.Shard] = place.Epoch;
-                present[place.Shard] = place.ToPresent(silo);
+                present[place.Shard] = WithDemotedReplica(place.ToPresent(silo));
             }
         }
 

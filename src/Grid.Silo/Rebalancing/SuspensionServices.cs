@@ -1,3 +1,4 @@
+using Grid.Replication.Demotion;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Grid.Silo.Time;
@@ -8,7 +9,7 @@ using Orleans.Configuration;
 
 namespace Grid.Silo.Rebalancing;
 
-/// <summary>Registers the services that suspend unresponsive silos and, much later, vote them dead.</summary>
+/// <summary>Registers the services that demote slow silos, suspend unresponsive silos and, much later, vote them dead.</summary>
 internal static class SuspensionServices
 {
     public static void AddGridSuspension(this IServiceCollection services)
@@ -19,6 +20,9 @@ internal static class SuspensionServices
         services.TryAddSingleton<HeartbeatTimes>();
         services.AddLoop<SuspensionStore>();
         services.AddLoop<SiloSuspender>();
+        services.AddSingleton<PeerDelays>();
+        services.AddSingleton<PrimaryEvacuation>();
+        services.AddLoop<SiloDemoter>();
         services.AddLoop<CopyReattacher>();
         services.AddLoop<DeathVotes>();
         RequestedKills.AddTo(services);

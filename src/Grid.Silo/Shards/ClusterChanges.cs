@@ -7,7 +7,8 @@ using Grid.Silo.Membership.Peers;
 namespace Grid.Silo.Shards;
 
 /// <summary>
-/// Notifies a shard's primary of cluster changes: which silos are alive, draining or awaited, and whether a majority is reachable.
+/// Notifies a shard's primary of cluster changes: which silos are alive, draining, demoted or awaited, and whether a majority is
+/// reachable.
 /// </summary>
 /// <remarks>Each activation has its own instance and uses it on its turns, except for <see cref="TryTick"/>.</remarks>
 internal sealed class ClusterChanges(
@@ -26,6 +27,9 @@ internal sealed class ClusterChanges(
 
     /// <summary>Canceled when this silo is stopping and its primaries must step down.</summary>
     public CancellationToken SiloEnds => role.Ended;
+
+    /// <summary>Whether the membership has changed since the last tick.</summary>
+    public bool HasNewView => !ReferenceEquals(membership.Current, _view);
 
     /// <summary>Why this silo must not have primaries, or null if it may.</summary>
     public string? WhyInactive => membership.Current switch
@@ -69,16 +73,16 @@ internal sealed class ClusterChanges(
         }
 
         UpdateDrainingSilos(primary, turns);
-        turns.Run(primary, TickNow, heartbeat);
+        turns.Run(primary, static (primary, changes, now) => changes.TickNow(primary, now), this);
     }
 
     /// <summary>Delivers a tick, unless there are changes to deliver first. Call this under the copy's lock, on any thread.</summary>
     public bool TryTick(ShardPrimary primary, Instant now)
     {
-        bool isUnchanged = ReferenceEquals(membership.Current, _view) && ReferenceEquals(siloFacts.Draining, _avoided) && Awaits(primary) == _awaits;
+        bool isUnchanged = !HasNewView && ReferenceEquals(siloFacts.Draining, _avoided) && Awaits(primary) == _awaits;
         if (!isUnchanged || WhyInactive is not null)
             return false;
-        TickNow(primary, heartbeat, now);
+        TickNow(primary, now);
         return true;
     }
 
@@ -89,8 +93,9 @@ internal sealed class ClusterChanges(
         return staying.Length > 0 && !primary.Record.InSync.Any(copy => staying.Contains(copy.Silo));
     }
 
-    private static void TickNow(ShardPrimary primary, PeerHeartbeat heartbeat, Instant now)
+    private void TickNow(ShardPrimary primary, Instant now)
     {
+        primary.Demotion = siloFacts.Demotion;
         if (primary.NeedsMajority(now))
             heartbeat.KeepMajority(now.MonotonicMs);
         primary.OnMajorityAnswered(heartbeat.MajorityAtMs(now.MonotonicMs), now);

@@ -205,7 +205,8 @@ internal sealed partial class ShardGrain(
 
     private bool TryTick(ShardPrimary primary, Instant now)
     {
-        if (primary.TryTickLightly(now))
+        // Commits may be waiting for a silo that has left.
+        if (!cluster.HasNewView && primary.TryTickLightly(now))
             return true;
         if (!primary.IsSteady || !cluster.TryTick(primary, now))
             return false;

@@ -18,7 +18,7 @@ public sealed class PauseTests
     private static readonly string[] Settings =
     [
         "--Clustering:Provider=Embedded", "--Grid:ShardCount=12", "--Grid:BootstrapSilos=3", "--Grid:Rebalance=false",
-        "--Grid:JoinGraceMs=0", "--Grid:StallGraceMs=0",
+        "--Grid:JoinGraceMs=0", "--Grid:StallGraceMs=0", "--Grid:DemoteSlowSilos=false",
     ];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -76,7 +76,15 @@ internal sealed class SimCalls(SimCluster cluster, SimNode node) : IGridSiloServ
 
     /// <summary>Removes the fields that version 0.3.0 neither sends nor reads. Both silos then poll, as that version does.</summary>
     private SiloFacts OnWire(SimNode other, SiloFacts facts) => node.IsEarlierVersion || other.IsEarlierVersion
-        ? facts with { Revision = 0, Shards = null, Suspects = null, Traffic = null, SupportedFormatLevel = FormatLevels.Extended }
+        ? facts with
+        {
+            Revision = 0,
+            Shards = null,
+            Suspects = null,
+            Traffic = null,
+            Slowness = null,
+            SupportedFormatLevel = FormatLevels.Extended,
+        }
         : facts;
 
     private ValueTask<string?> CallShard(int shard, string method, object?[] arguments)

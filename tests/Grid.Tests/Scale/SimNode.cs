@@ -2,6 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Local;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
+using Grid.Node.FullSync;
+using Grid.Node.Settings;
+using Grid.Replication.Demotion;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Silo;
@@ -72,6 +75,8 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
 
     public Suspicions Suspicions { get; }
 
+    public FlushMeter Flushes => Get<CopyDisk>().Flushes;
+
     public int Zone => Silo.Index % SimCluster.Zones;
 
     public string Name => $"silo-{Silo.Index}";
@@ -107,6 +112,7 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
         Run(Causes.Rebalancer, Rebalancer.RunInlineAsync);
         Run(Causes.Suspension, Suspicions.RunInlineAsync);
         Run(Causes.Suspension, Get<SiloSuspender>().RunInlineAsync);
+        Run(Causes.Drain, Get<SiloDemoter>().RunInlineAsync);
         Run(Causes.DeathVotes, Get<DeathVotes>().RunInlineAsync);
     });
 
@@ -245,12 +251,14 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<PeerHeartbeat>(provider, new CauseClock(Silo, Causes.Heartbeats)));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<Rebalancer>(provider, new CauseClock(Silo, Causes.Rebalancer)));
         services.AddSingleton(NodeServices.CreateCopies).AddSingleton(NodeServices.CreateDisk);
+        services.AddSingleton<INodeSettings>(_ => Get<GridSettings>());
         Type[] product =
         [
             typeof(GridSettings), typeof(CopyClock), typeof(FailureReporter), typeof(SiloRole),
             typeof(SiloStalls), typeof(AwaitedSilos), typeof(HeartbeatTimes), typeof(SiloFactsCache),
             typeof(Suspicions), typeof(SuspensionStore), typeof(SiloSuspender), typeof(DeathVotes), typeof(SiloTransport),
-            typeof(PrimaryMap), typeof(HandOvers), typeof(Drainer),
+            typeof(PrimaryMap), typeof(HandOvers), typeof(Drainer), typeof(PrimaryEvacuation), typeof(PeerDelays),
+            typeof(SyncSlots), typeof(SiloDemoter),
         ];
         foreach (Type service in product)
             services.AddSingleton(service);

@@ -64,15 +64,15 @@ public sealed class ClusterChangesTests : IDisposable
         string other = Other.ToParsableString();
         _changes.Start(_primary, _turns);
         Assert.Equal([_host.Silo, other], Assert.IsType<IReadOnlyList<string>>(Assert.Single(_turns.Reported), exactMatch: false));
-        Assert.Equal([_heartbeat], DeliveredByTick());
+        Assert.Equal([_changes], DeliveredByTick());
 
         _siloFacts.Note(Facts() with { Draining = true, Returns = true });
-        Assert.Equal([new[] { other }, _heartbeat], DeliveredByTick());
-        Assert.Equal([_heartbeat], DeliveredByTick());
+        Assert.Equal([new[] { other }, _changes], DeliveredByTick());
+        Assert.Equal([_changes], DeliveredByTick());
 
         _members.Set(Other, SiloStatus.Dead);
-        Assert.Equal([true, new[] { _host.Silo }, _heartbeat], DeliveredByTick());
-        Assert.Equal([_heartbeat], DeliveredByTick());
+        Assert.Equal([true, new[] { _host.Silo }, _changes], DeliveredByTick());
+        Assert.Equal([_changes], DeliveredByTick());
     }
 
     [Fact]

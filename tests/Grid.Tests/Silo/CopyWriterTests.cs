@@ -27,6 +27,7 @@ public sealed class CopyWriterTests : IDisposable
 
     private readonly CopyHost _host = new(new FakeSilo().Address, new PagePool());
     private readonly SimFolder _folder = new(new SimRandom(1));
+    private readonly CopyDisk _disk;
     private readonly CopyBases _bases;
     private readonly CopyWriter _writer;
 
@@ -34,9 +35,9 @@ public sealed class CopyWriterTests : IDisposable
     {
         // After the first round the next one is half a minute away. The memory limit leaves a backlog of 64 KiB for each of 64 shards.
         GridSettings settings = new(Options.Create(new GridOptions { FlushMs = 60_000, MemoryMax = "32MiB", ShardCount = 64 }));
-        CopyDisk disk = SiloDisk.Create(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
+        _disk = SiloDisk.Create(new FakeSilo(), settings, new FailureReporter(new EventRing(_host.Silo, new FakeTimeProvider()), new FakeTimeProvider()), TimeProvider.System);
         _bases = new CopyBases(_host, settings, OperationMeter.Unpublished, NullLogger<CopyBases>.Instance, TimeProvider.System);
-        _writer = new CopyWriter(_host, disk, _bases, settings, NullLogger<CopyWriter>.Instance);
+        _writer = new CopyWriter(_host, _disk, _bases, settings, NullLogger<CopyWriter>.Instance);
     }
 
     public void Dispose()
@@ -44,6 +45,22 @@ public sealed class CopyWriterTests : IDisposable
         _writer.Dispose();
         _bases.Dispose();
         _host.Dispose();
+    }
+
+    [Fact]
+    public void Only_a_flush_for_which_a_write_waits_counts_as_the_delay_of_the_disk()
+    {
+        HostedCopy hosted = _host.GetOrCreate(Shard);
+        ShardCopy copy = hosted.Use(Fill);
+        using CopyJournal journal = Open();
+        _writer.Start(journal);
+        Assert.True(SpinWait.SpinUntil(() => copy.Persisted == 1, TimeSpan.FromMinutes(2)));
+        Assert.Null(_disk.Flushes.EndWindow());
+
+        _writer.Persist(hosted);
+        _writer.End();
+        Assert.NotNull(_disk.Flushes.EndWindow());
+        Assert.Null(_disk.Flushes.EndWindow());
     }
 
     [Fact]

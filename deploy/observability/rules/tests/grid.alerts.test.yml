@@ -409,6 +409,37 @@ tests:
         alertname: GridShardUnprotected
         exp_alerts: []
 
+  - name: GridSiloDemoted fires
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_demoted{job="grid", instance="a:8080", grid_demotion_cause="disk"}'
+        values: '0 1x10'
+      - series: 'grid_silo_demoted{job="grid", instance="a:8080", grid_demotion_cause="responses"}'
+        values: '0x12'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: GridSiloDemoted
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              instance: "a:8080"
+              grid_demotion_cause: "disk"
+            exp_annotations:
+              summary: "Silo a:8080 is slow"
+              description: "a:8080 has been demoted for 2 minutes because of its slow disk. Its primaries have moved, and writes can have one copy fewer."
+              runbook_url: "deploy/README.md#gridsilodemoted"
+
+  - name: GridSiloDemoted is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_demoted{job="grid", instance="a:8080", grid_demotion_cause="responses"}'
+        values: '0 0 0 1 1 0x10'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: GridSiloDemoted
+        exp_alerts: []
+
   - name: GridShardUnderReplicated fires
     interval: 1m
     input_series:

@@ -82,6 +82,12 @@ public enum EventKind
 
     /// <summary>A caller requested a destructive operation, such as clearing a keyspace.</summary>
     Audit,
+
+    /// <summary>A silo was demoted because it is much slower than the others.</summary>
+    SiloDemoted,
+
+    /// <summary>A silo's demotion ended.</summary>
+    SiloReinstated,
 }
 
 /// <summary>An entry in the cluster's event log.</summary>

@@ -46,7 +46,9 @@ public sealed record RebalanceStatus
     /// <summary>The silo that leads rebalancing.</summary>
     [Id(0)] public required string Leader { get; init; }
 
-    /// <summary>The state: Settled, Moving, Waiting (the membership just changed) or Paused (Grid:Rebalance is false).</summary>
+    /// <summary>
+    /// The state: Settled, Moving, Waiting (the membership just changed, or a silo is demoted) or Paused (Grid:Rebalance is false).
+    /// </summary>
     [Id(1)] public required string State { get; init; }
 
     /// <summary>The number of shards that are being moved.</summary>

@@ -48,6 +48,9 @@ public sealed record SiloStatus
 
     /// <summary>The time at which the silo's certificate or one of its authorities expires, or null if it reports none.</summary>
     [Id(13)] public DateTimeOffset? CertificateExpiresAt { get; init; }
+
+    /// <summary>The reason why the silo is demoted as slow, or null if it is not. A demoted silo's state stays Active.</summary>
+    [Id(14)] public string? DemotionReason { get; init; }
 }
 
 /// <summary>The status of a silo's data directory.</summary>

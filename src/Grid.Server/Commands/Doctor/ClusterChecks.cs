@@ -10,6 +10,9 @@ internal static class ClusterChecks
     {
         SiloStatus[] active = [.. status.Silos.Where(static silo => silo.State == "Active" && !silo.Draining)];
         int wanted = status.Replicas + 1;
+        foreach (SiloStatus slow in status.Silos.Where(static silo => silo.DemotionReason is not null))
+            findings.Warn("silo.demoted", $"Silo {slow.Name} is demoted because {slow.DemotionReason}. Writes can have one copy fewer.",
+                "Check its CPU limit, network and disk, or replace it. To make commits wait for it, set Grid:DemoteSlowSilos to false.");
         CheckShards(status, wanted, Math.Min(wanted, active.Length), findings);
         if (active.Length < wanted)
             findings.Error("replicas.silos", $"Each shard needs {wanted} copies, but only {active.Length} silo(s) accept copies.",

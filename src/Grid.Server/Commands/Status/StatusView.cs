@@ -95,6 +95,7 @@ internal sealed class StatusView(bool all)
     private static string State(SiloStatus silo) => silo switch
     {
         { State: "Active", Draining: true } => "[yellow]Draining[/]",
+        { State: "Active", DemotionReason: not null } => "[yellow]Demoted[/]",
         { State: "Active" } => "[green]Active[/]",
         _ => $"[yellow]{Markup.Escape(silo.State)}[/]",
     };

@@ -97,6 +97,7 @@ internal sealed class TopView
     private static string StateOf(SiloRow poll) =>
         poll.Samples is { Answered: false } ? "[red]No response[/]"
         : poll.Silo.Draining ? "[yellow]Draining[/]"
+        : poll.Silo.DemotionReason is not null ? "[yellow]Demoted[/]"
         : poll.Silo.State == "Active" ? "[green]Active[/]"
         : $"[yellow]{Markup.Escape(poll.Silo.State)}[/]";
 

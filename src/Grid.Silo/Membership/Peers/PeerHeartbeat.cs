@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Grid.Node.Copies;
 using Grid.Node.Time;
+using Grid.Replication.Demotion;
 using Grid.Replication.Primary;
 using Grid.Replication.Suspension;
 using Grid.Replication.Time;
@@ -27,7 +28,8 @@ internal sealed partial class PeerHeartbeat(
     CopyClock copies,
     TimeProvider time,
     ILogger<PeerHeartbeat> logger,
-    ControlCalls? direct = null) : SiloLoop
+    ControlCalls? direct = null,
+    PeerDelays? delays = null) : SiloLoop
 {
     /// <summary>How long all silos receive heartbeats after a majority was last needed. The moves of one rebalance share this time.</summary>
     private const int MajorityLingerMs = 5000;
@@ -47,6 +49,9 @@ internal sealed partial class PeerHeartbeat(
 
     /// <summary>Occurs when <see cref="HeartbeatPlan.Suspects"/> has changed. Handlers must not block.</summary>
     public event Action? SuspectsChanged;
+
+    /// <summary>Occurs after each round of heartbeats, on one thread at a time. Handlers must not block.</summary>
+    public event Action? RoundSent;
 
     /// <summary>Selects the receivers.</summary>
     public HeartbeatPlan Plan => _plan ?? LazyInitializer.EnsureInitialized(ref _plan, CreatePlan);
@@ -179,6 +184,7 @@ internal sealed partial class PeerHeartbeat(
             if (Plan.Suspects != suspects)
                 SuspectsChanged?.Invoke();
             ForgetGone(view);
+            RoundSent?.Invoke();
         }
     }
 
@@ -245,6 +251,7 @@ internal sealed partial class PeerHeartbeat(
     private void NoteAnswer(string silo, long askedAtMs)
     {
         _silence.Reset(silo);
+        delays?.MeterOf(silo).Record(time.NowMs - askedAtMs);
         Note(silo, new Contact(askedAtMs, WasRefused: false));
     }
 

@@ -5,6 +5,7 @@ using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Primaries;
 using Grid.Node.Time;
+using Grid.Replication.Demotion;
 using Grid.Replication.Layout;
 using Grid.Replication.Replica;
 using Grid.Replication.Suspension;
@@ -50,6 +51,7 @@ internal sealed partial class SiloFactsCache(
     private readonly Lock _reporting = new();
     private SiloFacts _reported;
     private string[] _draining = [];
+    private LatestDemotion? _demotion;
     private long _changes;
 
     /// <inheritdoc/>
@@ -76,6 +78,7 @@ internal sealed partial class SiloFactsCache(
                 Suspensions = SuspensionFacts.From(membership.Current.Suspensions),
                 IsDebugged = Debugger.IsAttached,
                 SupportedFormatLevel = FormatLevels.Supported,
+                Slowness = role.Slowness,
             };
         }
     }
@@ -94,6 +97,12 @@ internal sealed partial class SiloFactsCache(
 
     /// <summary>The draining silos, sorted. The same array instance is returned until the set changes.</summary>
     public string[] Draining => Volatile.Read(ref _draining);
+
+    /// <summary>The latest demotion, if any. The same instance is returned until it changes.</summary>
+    public LatestDemotion? Demotion => Volatile.Read(ref _demotion);
+
+    /// <summary>The demoted silo, or null.</summary>
+    public string? Demoted => Demotion is { IsActive: true } demotion ? demotion.Silo : null;
 
     /// <summary>Returns the facts about a live silo, or defaults if it has not responded yet.</summary>
     public SiloFacts Of(string silo) => silo == host.Silo ? Own : _known.TryGetValue(silo, out SiloFacts facts) ? facts : new SiloFacts(silo, "", 100, false, false, 0);
@@ -167,7 +176,7 @@ internal sealed partial class SiloFactsCache(
     /// <summary>Sends this silo's facts to all other silos now.</summary>
     public async Task AnnounceAsync()
     {
-        UpdateDraining();
+        UpdateRoles();
         SiloFacts facts = Report(isChanged: true);
         await Task.WhenAll(membership.Current.Alive.Where(silo => silo != host.Silo).Select(silo => SendAsync(silo, facts)));
     }
@@ -265,7 +274,7 @@ internal sealed partial class SiloFactsCache(
         }
 
         await Task.WhenAll(alive.Where(silo => silo != host.Silo && isDue(silo)).Select(AskAsync));
-        UpdateDraining();
+        UpdateRoles();
     }
 
     /// <summary>Records late responses too, because the facts about a slow silo are the ones that matter most.</summary>
@@ -296,22 +305,27 @@ internal sealed partial class SiloFactsCache(
 
         if (facts.Suspensions is { } reported)
             membership.Learn(new Suspensions(reported.Version, [.. reported.Silos]), isStored: false);
-        if (facts.Draining || before?.Draining is true)
-            UpdateDraining();
+        if (facts.Draining || before?.Draining is true || facts.Slowness?.Cause != before?.Slowness?.Cause)
+            UpdateRoles();
         if (facts.Revision != before?.Revision)
             Interlocked.Increment(ref _changes);
         return facts.ToLayout() != before?.ToLayout();
     }
 
-    private void UpdateDraining()
+    private void UpdateRoles()
     {
         lock (_recording)
         {
             string[] draining = [.. membership.Current.Alive.Where(silo => Of(silo).Draining)];
             if (!draining.SequenceEqual(Draining))
                 Volatile.Write(ref _draining, draining);
+            string? demoted = membership.Current.Alive.FirstOrDefault(ReportsDemotion);
+            if (demoted != Demoted)
+                Volatile.Write(ref _demotion, new LatestDemotion(demoted ?? _demotion!.Silo, IsActive: demoted is not null));
         }
     }
+
+    private bool ReportsDemotion(string silo) => (silo == host.Silo ? role.Slowness : Find(silo)?.Slowness) is { IsDemoted: true };
 
     [LoggerMessage(EventId = 2114, Level = LogLevel.Debug, Message = "Failed to poll silo {Silo}: {Reason}; keeping its last known state")]
     private partial void LogNoAnswer(string silo, string reason);

@@ -1,6 +1,8 @@
+using Grid.Silo.Contracts;
+
 namespace Grid.Silo.Membership.Peers;
 
-/// <summary>The draining and shutdown state of this silo.</summary>
+/// <summary>The draining, demotion and shutdown state of this silo.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class SiloRole : IDisposable
 {
@@ -26,6 +28,13 @@ internal sealed class SiloRole : IDisposable
     /// in flight.
     /// </summary>
     public CancellationToken Ended => _ended.Token;
+
+    /// <summary>The silo's report on slow peers and on its own demotion.</summary>
+    public SlownessFacts Slowness
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = SlownessFacts.From(default);
 
     public void Leave() => _leaves = true;
 

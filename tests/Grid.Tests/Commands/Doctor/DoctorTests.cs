@@ -79,6 +79,8 @@ public sealed partial class DoctorTests
         ("descriptors.full", Severity.Error, all => Silos(all, Silo("a") with { DescriptorsOpen = 60_000 }, Silo("b"))),
         ("descriptors.limit", Severity.Warning, all => Silos(all, Silo("a") with { DescriptorsMax = 1024 }, Silo("b"))),
         ("shards.unserved", Severity.Error, all => ClusterChecks.Check(Status(Shard(0) with { Primary = null, Problem = "lost" }), all)),
+        ("silo.demoted", Severity.Warning, all =>
+            ClusterChecks.Check(Status(Shard(0)) with { Silos = [Member("a", "x") with { DemotionReason = "it is slow" }] }, all)),
         ("insync.below", Severity.Warning, all => ClusterChecks.Check(Status(Shard(0) with { InSync = ["a", "b"] }), all)),
         ("insync.faulted", Severity.Error, all => ClusterChecks.Check(Status(Shard(0) with { Copies = [new CopyStatus { Shard = 0, Silo = "b", CopyId = "", State = "", Phase = "", Faulted = true, Fault = "a block's checksum differs." }] }), all)),
         ("transactions.indoubt", Severity.Error, all => TransactionChecks.Check(new() { InDoubt = [new("1:1:1", 1, false, [2], 40_000, [])] }, all)),

@@ -1,0 +1,26 @@
+namespace Grid.Replication.Demotion;
+
+/// <summary>The settings and the state of the cluster at the end of a window.</summary>
+internal readonly record struct DemotionInputs
+{
+    /// <summary>Whether demotion is turned on, every silo supports it, and no other silo is draining.</summary>
+    public required bool IsAllowed { get; init; }
+
+    /// <summary>The shortest delay that counts as slow.</summary>
+    public required int ThresholdMs { get; init; }
+
+    /// <summary>The length of the first probation.</summary>
+    public required int ProbationMs { get; init; }
+
+    /// <summary>How long no demotion begins after the set of silos has changed.</summary>
+    public required int GraceMs { get; init; }
+
+    /// <summary>The latest reports of the other active silos.</summary>
+    public required IReadOnlyDictionary<string, SlownessReport> Peers { get; init; }
+
+    /// <summary>Whether this silo is sending or loading a snapshot.</summary>
+    public required bool IsSyncing { get; init; }
+
+    /// <summary>The result of <see cref="FlushMeter.EndWindow"/>.</summary>
+    public required long? DiskMs { get; init; }
+}

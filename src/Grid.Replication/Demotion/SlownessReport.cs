@@ -1,0 +1,24 @@
+namespace Grid.Replication.Demotion;
+
+/// <summary>The reason for a demotion. The numbers are sent between silos.</summary>
+internal enum DemotionCause
+{
+    None = 0,
+
+    /// <summary>A quorum of the silo's peers receives its responses late.</summary>
+    Responses = 1,
+
+    /// <summary>Persisted writes wait much longer for its disk than for those of its peers.</summary>
+    Disk = 2,
+}
+
+/// <summary>The part of a silo's report that concerns demotion. It does not change in a healthy, idle cluster.</summary>
+/// <param name="SlowPeer">The peer that responds late to this silo, or null.</param>
+/// <param name="SlowPeerMs">That peer's delay when it was first reported.</param>
+/// <param name="DiskMs">A coarse upper limit of this silo's disk delay, or 0 without recent persisted writes.</param>
+/// <param name="Cause">The reason why this silo is demoted.</param>
+/// <param name="CauseMs">The delay that caused the demotion.</param>
+internal readonly record struct SlownessReport(string? SlowPeer, long SlowPeerMs, long DiskMs, DemotionCause Cause, long CauseMs)
+{
+    public bool IsDemoted => Cause != DemotionCause.None;
+}

@@ -1,0 +1,28 @@
+using Grid.Replication.Demotion;
+
+namespace Grid.Silo.Contracts;
+
+/// <summary>The wire format of <see cref="SlownessReport"/>.</summary>
+[GenerateSerializer, Immutable, Alias("Grid.SlownessFacts")]
+internal sealed record SlownessFacts(
+    [property: Id(0)] string? SlowPeer,
+    [property: Id(1)] long SlowPeerMs,
+    [property: Id(2)] long DiskMs,
+    [property: Id(3)] int Cause,
+    [property: Id(4)] long CauseMs)
+{
+    public bool IsDemoted => ToReport().IsDemoted;
+
+    public static SlownessFacts From(SlownessReport report) =>
+        new(report.SlowPeer, report.SlowPeerMs, report.DiskMs, (int)report.Cause, report.CauseMs);
+
+    public SlownessReport ToReport() => new(SlowPeer, SlowPeerMs, DiskMs, (DemotionCause)Cause, CauseMs);
+
+    /// <summary>Returns the reason for the silo's demotion for operators, or null if it is not demoted.</summary>
+    public string? DescribeDemotion() => (DemotionCause)Cause switch
+    {
+        DemotionCause.None => null,
+        DemotionCause.Disk => $"persisted writes waited {CauseMs} ms for its disk",
+        _ => $"its responses to other silos took up to {CauseMs} ms",
+    };
+}

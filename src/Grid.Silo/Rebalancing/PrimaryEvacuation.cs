@@ -1,0 +1,51 @@
+using Grid.Node.Copies;
+using Grid.Silo.Membership.Peers;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Silo.Rebalancing;
+
+/// <summary>Hands this silo's primaries over to other silos, because it is draining or demoted.</summary>
+/// <remarks>Thread-safe.</remarks>
+internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHost host, HandOvers handOvers, ILogger<Drainer> logger)
+{
+    /// <summary>Returns the other silos that are staying.</summary>
+    public string[] Targets() => [.. siloFacts.Staying.Where(silo => silo != host.Silo)];
+
+    /// <summary>Returns whether a primary remains that another silo could take.</summary>
+    public bool HasPrimaries() => host.All.Any(copy => ReceiversOf(copy).Length > 0);
+
+    /// <summary>Hands over each primary that can move now to the replica silo with the fewest primaries for its weight.</summary>
+    /// <param name="isDrain">True to move pinned primaries too, and to retry failed handovers sooner.</param>
+    /// <param name="obstacle">Called just before each handover. Returns a reason to skip it, or null.</param>
+    public async Task HandOverAsync(bool isDrain, Func<string?> obstacle)
+    {
+        Dictionary<string, double> load = Targets()
+            .Select(siloFacts.Of)
+            .ToDictionary(static facts => facts.Silo, static facts => facts.Primaries / (double)facts.Weight);
+        List<(int Shard, string To)> moves = [];
+        foreach (HostedCopy hosted in host.All.Where(hosted => isDrain || !hosted.IsPinned).OrderBy(static hosted => hosted.Shard))
+        {
+            string? receiver = ReceiversOf(hosted)
+                .Where(silo => handOvers.Pauses.Left(hosted.Shard, silo, isDrain) == TimeSpan.Zero)
+                .MinBy(silo => (load.GetValueOrDefault(silo), silo));
+            if (receiver is null)
+                continue;
+            load[receiver] = load.GetValueOrDefault(receiver) + (1.0 / siloFacts.Of(receiver).Weight);
+            moves.Add((hosted.Shard, receiver));
+        }
+
+        await Task.WhenAll(moves.Select(async move =>
+        {
+            if (await handOvers.MoveAsync(move.Shard, host.Silo, move.To, obstacle) is { } problem)
+                LogNotHandedOver(move.Shard, move.To, problem);
+        }));
+    }
+
+    private string[] ReceiversOf(HostedCopy hosted) =>
+        hosted.Primary is { IsDown: false } primary && Targets() is { Length: > 0 } targets
+            ? hosted.Use(_ => primary.Record.Members.Select(static member => member.Silo).Where(targets.Contains).ToArray())
+            : [];
+
+    [LoggerMessage(EventId = 2515, Level = LogLevel.Debug, Message = "Shard {Shard} has not been handed over to silo {Silo} yet: {Reason}")]
+    private partial void LogNotHandedOver(int shard, string silo, string reason);
+}
