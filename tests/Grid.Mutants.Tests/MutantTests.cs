@@ -45,6 +45,7 @@ public sealed class MutantTests(ITestOutputHelper output)
             "pairs.txt" => new Search(300, typeof(Exception), static (seed, _) => new PairNetwork((int)seed).Run()),
             "following.txt" => new Search(2000, typeof(Exception), static (seed, _) => RunFollower(seed)),
             "regions.txt" => new Search(40, typeof(FailException), static (seed, _) => RunRegions((int)seed)),
+            "demotion.txt" => new Search(300, typeof(SimulationException), static (seed, _) => new DemotionSimulation(seed).Run()),
             "rollbacks.txt" => new Search(100, typeof(FailException), static (seed, _) => new RollbackSimulation((int)seed).Run()),
             _ => Cluster(mutant, RuntimeBug.None),
         };

@@ -169,6 +169,15 @@ internal static partial class FaultProfile
         NemesisMs = plan.NemesisMs == 0 ? 0 : plan.NemesisMs + 200,
     };
 
+    private static SimPlan Impairments(SimPlan plan) => plan with
+    {
+        Faults = [Fault.Delay, Fault.PacketLoss, Fault.Stutter, Fault.Demotion, Fault.Demotion, Fault.HandOver, Fault.Crash, Fault.Cut],
+        Silos = Math.Max(plan.Silos, 3),
+        NemesisMs = 400,
+        ChaosMs = 6000,
+        Primary = plan.Primary with { Replicas = Math.Max(plan.Primary.Replicas, 2) },
+    };
+
     private static SimPlan OwnKeys(SimPlan plan) => Repeats(plan) with
     {
         Shards = Math.Min(plan.Shards, 2),

@@ -81,11 +81,20 @@ internal static partial class FaultProfile
     /// <summary>As <see cref="PersistedWriteBehind"/>, with a write-through keyspace.</summary>
     public const string PersistedWriteThrough = "PersistedWriteThrough";
 
+    /// <summary>Silos have delay, packet loss and stutter, and are demoted rightly and wrongly, while others fail.</summary>
+    public const string SlowSilos = "SlowSilos";
+
+    /// <summary>As <see cref="SlowSilos"/>, while silos lose power.</summary>
+    public const string PersistedSlowSilos = "PersistedSlowSilos";
+
+    /// <summary>A slow replica is demoted, and is needed again.</summary>
+    public const string DemotedReplica = "DemotedReplica";
+
     private static readonly string[] WithTests =
     [
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
         PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
-        PersistedWriteBehind, PersistedWriteThrough,
+        PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica,
     ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
@@ -336,6 +345,9 @@ internal static partial class FaultProfile
             Primary = plan.Primary with { Replicas = 1, MinInSync = 0 },
         }),
         (["GoesOnFromDamaged"], plan => PowerLosses(plan) with { DiskCorruption = 0.5 }),
+        ([SlowSilos, "DemotesLastReplica"], Impairments),
+        ([PersistedSlowSilos], plan => PowerLosses(Impairments(plan)) with { NemesisMs = 250, PowerMs = 3000, DiskSlow = 0.05 }),
+        ([DemotedReplica, "RejoinsWhileDemoted", "ReliesOnDrainingMember", "NeverRecalls"], SlowReplica.AddTo),
         ([Placements], plan => plan with { PlacementChangeMs = 150, LeaveMs = 800 }),
         ([Quiet], plan => plan with
         {

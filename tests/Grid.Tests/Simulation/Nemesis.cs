@@ -1,4 +1,5 @@
 using Grid.Replication.Copies;
+using Grid.Replication.Demotion;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 
@@ -23,6 +24,12 @@ internal enum Fault
     HandOver,
     Split,
     Settings,
+    Delay,
+    PacketLoss,
+    Stutter,
+
+    /// <summary>Any silo is demoted or reinstated.</summary>
+    Demotion,
 }
 
 /// <summary>
@@ -146,6 +153,12 @@ internal sealed partial class Nemesis(World world)
                 Freeze(victim, world.Plan.Primary.LeaseMs + _random.Between(100, 400));
                 world.DeclareDead(victim);
                 Replace(victim);
+                break;
+            case (Fault.Delay or Fault.PacketLoss or Fault.Stutter) and var impairment:
+                Impair(victim, impairment);
+                break;
+            case Fault.Demotion:
+                Announce(new LatestDemotion(victim.Name, IsActive: _random.Chance(0.7)));
                 break;
             default:
                 Settings.Flip(world, victim);

@@ -23,7 +23,15 @@ internal sealed partial class Oracle
         foreach (CopyName member in proposed.Members.Where(member => !before.Names(member)))
             Require(_granted.Contains((proposed.Epoch, member)), $"lease: {member} is to join and has granted nothing to epoch {proposed.Epoch}");
         int stay = proposed.Members.Count(before.Names);
-        foreach (CopyName member in before.Members.Where(member => !proposed.Names(member) && primary.FindsWell(member)))
+        CopyName[] leaving = [.. before.Members.Where(member => !proposed.Names(member) && primary.FindsWell(member))];
+        foreach (CopyName member in leaving.Where(member => primary.FindsDemoted(member.Silo)))
+        {
+            world.Count("DemotedMemberLeft");
+            int healthy = proposed.Members.Count(other => before.Names(other) && primary.FindsWell(other));
+            Require(healthy >= Math.Max(1, primary.Options.MinInSync), $"26: the demoted {member} leaves {healthy} replicas: {proposed}");
+        }
+
+        foreach (CopyName member in leaving.Where(member => !primary.FindsDemoted(member.Silo)))
             Require(stay >= primary.Options.Replicas, $"in-sync: {member}, which is well, is to leave {before} when only {stay} others have everything: {proposed}; replicas are wanted on {string.Join(" ", primary.Core.Wanted ?? [])}");
     }
 

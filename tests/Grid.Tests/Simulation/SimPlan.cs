@@ -151,7 +151,8 @@ internal sealed record SimPlan
     /// <summary>The faults from which the nemesis draws. Some are listed several times, so that they are more frequent.</summary>
     public IReadOnlyList<Fault> Faults { get; init; } =
     [
-        .. Enum.GetValues<Fault>(), Fault.Crash, Fault.Freeze, Fault.Cut, Fault.ForceTakeover, Fault.ForceTakeover, Fault.Slow, Fault.Orphan, Fault.Settings,
+        .. Enum.GetValues<Fault>().Except([Fault.Delay, Fault.PacketLoss, Fault.Stutter, Fault.Demotion]),
+        Fault.Crash, Fault.Freeze, Fault.Cut, Fault.ForceTakeover, Fault.ForceTakeover, Fault.Slow, Fault.Orphan, Fault.Settings,
     ];
 
     /// <summary>The interval between planned handovers, in milliseconds; 0 leaves them to the nemesis.</summary>

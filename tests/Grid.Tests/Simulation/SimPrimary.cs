@@ -67,6 +67,9 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
 
     private long MajorityAtMs => Silo.Contacts.MajorityAtMs(Silo.Working, Silo.Name, Now.MonotonicMs);
 
+    /// <summary>Returns whether a silo is demoted, as far as this primary knows.</summary>
+    public bool FindsDemoted(string silo) => Core.Demotion is { IsActive: true } demotion && demotion.Silo == silo;
+
     /// <summary>Returns whether the link to a copy is healthy. Any other copy may be timing out at this moment.</summary>
     public bool FindsWell(CopyName member) => Core.Links.Any(link =>
         link.Copy == member && link.Phase != LinkPhase.Leaving && Now.MonotonicMs - link.AcknowledgedAtMs < Options.ReplicaTimeoutMs);
@@ -277,6 +280,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
             return true;
         }
 
+        Core.Demotion = Silo.Demotion;
         Core.OnMajorityAnswered(MajorityAtMs, Now);
         Core.Tick(Now);
         return true;

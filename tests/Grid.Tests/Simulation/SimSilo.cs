@@ -1,4 +1,5 @@
 using Grid.Replication.Copies;
+using Grid.Replication.Demotion;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
@@ -75,6 +76,15 @@ internal sealed class SimSilo
 
     public int SlowFactor { get; set; }
 
+    /// <summary>The time that every message to the silo takes in addition.</summary>
+    public int DelayMs { get; set; }
+
+    /// <summary>The fraction of the messages to the silo that TCP must retransmit.</summary>
+    public double PacketLoss { get; set; }
+
+    /// <summary>The demotion that the silo's primaries learn with their next tick, in runs that model the control plane.</summary>
+    public LatestDemotion? Demotion { get; set; }
+
     /// <summary>The settings of the silo's primaries. Like those of its replicas, they can change at any time.</summary>
     public PrimaryOptions PrimaryOptions { get; set; }
 
@@ -135,6 +145,15 @@ internal sealed class SimSilo
         World.After(ms * 1000L, null, () => World.NoteCause(this, "was frozen"));
         if (World.Plan.Broken.HasFlag(RuntimeBug.ClockStandsStill))
             _stalls.Add((World.NowMs, ms));
+    }
+
+    /// <summary>Pauses the silo at the start of each period.</summary>
+    public void Stutter(int pauseMs, int periodMs, int forMs)
+    {
+        if (FrozenUntilUs <= World.NowUs)
+            Freeze(pauseMs);
+        if (forMs > periodMs)
+            World.After(periodMs * 1000L, null, () => Stutter(pauseMs, periodMs, forMs - periodMs));
     }
 
     /// <summary>Converts a monotonic time to virtual time, accurate to one millisecond.</summary>

@@ -154,7 +154,13 @@ internal static class Simulator
         world.Heal();
         world.Note($"calm");
         foreach (SimSilo silo in world.Silos)
+        {
             silo.SlowFactor = 1;
+            silo.DelayMs = 0;
+            silo.PacketLoss = 0;
+            if (silo.Demotion is { } demotion)
+                silo.Demotion = demotion with { IsActive = false };
+        }
     }
 
     private static void Expect(World world, string broken, Func<bool> holds)

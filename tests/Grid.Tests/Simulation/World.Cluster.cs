@@ -3,6 +3,8 @@ namespace Grid.Tests.Simulation;
 /// <content>Silos, membership, calls and the routing to primaries.</content>
 internal sealed partial class World
 {
+    private const long RetransmissionUs = 200_000;
+
     private readonly HashSet<(int From, int To)> _cut = [];
     private readonly Dictionary<int, List<SimSilo>> _hosts = [];
 
@@ -154,7 +156,9 @@ internal sealed partial class World
     public long CallDelayUs(SimSilo? to)
     {
         long stuck = Chaos && Random.Chance(Plan.CallStuck) ? Random.Below(400_000) : 0;
-        return stuck + ((50 + Random.Below(Plan.CallDelayUsMax)) * (to?.SlowFactor ?? 1));
+        long retransmission = to is { PacketLoss: > 0 } && Random.Chance(to.PacketLoss) ? RetransmissionUs : 0;
+        long lasting = 1000L * (to?.DelayMs ?? 0);
+        return stuck + retransmission + lasting + ((50 + Random.Below(Plan.CallDelayUsMax)) * (to?.SlowFactor ?? 1));
     }
 
     /// <summary>Calls a shard's primary at the location that the caller has cached. The call fails if no reply arrives.</summary>

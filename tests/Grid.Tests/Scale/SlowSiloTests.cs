@@ -1,0 +1,134 @@
+using Grid.Replication.Records;
+using Grid.Tests.Simulation;
+using Xunit;
+
+namespace Grid.Tests.Scale;
+
+/// <summary>Tests demotion with the product's heartbeats, reports, handovers and rebalancer.</summary>
+public sealed class SlowSiloTests
+{
+    private const int DelayMs = 100;
+
+    /// <summary>Several times as long as a demotion takes.</summary>
+    private const int ObservationMs = 15_000;
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(12)]
+    public void A_silo_that_responds_late_is_demoted_without_a_sync_and_gets_its_share_back(int silos) => Run(silos, static (cluster, slow) =>
+    {
+        int fullSyncs = cluster.World.Oracles.Sum(static oracle => oracle.FullSyncs);
+        slow.Silo.DelayMs = DelayMs;
+        Assert.InRange(UntilDemoted(cluster, slow), 3000, ObservationMs);
+        Assert.Contains("responses", slow.Facts.Own.Slowness!.DescribeDemotion(), StringComparison.Ordinal);
+
+        cluster.World.RunFor(5000);
+        Costs demoted = cluster.BeginPhase();
+        cluster.World.RunFor(5000);
+        Assert.Equal(0, demoted.CallsOf(Causes.Rebalancer));
+        Assert.Equal(0, demoted.LongestOutageMs);
+
+        slow.Silo.DelayMs = 0;
+        Assert.InRange(cluster.Until("the silo is back in sync", () => cluster.IsHealthy), cluster.Options.SlowSiloProbationMs, 20_000);
+        cluster.Until("it has primaries again", () => slow.Silo.Front.Shards.Shards().Length > 0);
+        Assert.Equal(fullSyncs, cluster.World.Oracles.Sum(static oracle => oracle.FullSyncs));
+    });
+
+    [Fact]
+    public void A_silo_that_stutters_is_demoted() => Run(3, static (cluster, slow) =>
+    {
+        slow.Silo.Stutter(pauseMs: 350, periodMs: 1000, forMs: 2 * ObservationMs);
+        UntilDemoted(cluster, slow);
+    });
+
+    [Fact]
+    public void A_silo_that_loses_packets_is_demoted() => Run(3, static (cluster, slow) =>
+    {
+        slow.Silo.PacketLoss = 0.3;
+        UntilDemoted(cluster, slow);
+    });
+
+    [Theory]
+    [InlineData(DelayMs)]
+    [InlineData(600_000)]
+    public void A_silo_whose_disk_delays_persisted_writes_is_demoted(int flushMs) => Run(3, (cluster, slow) =>
+    {
+        foreach (SimNode node in cluster.Nodes)
+            KeepFlushing(node, node == slow ? flushMs : 5);
+        UntilDemoted(cluster, slow);
+        Assert.Contains("disk", slow.Facts.Own.Slowness!.DescribeDemotion(), StringComparison.Ordinal);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_demotion_ends_when_another_silo_stops(bool isCrash) => Run(3, (cluster, slow) =>
+    {
+        slow.Silo.DelayMs = DelayMs;
+        UntilDemoted(cluster, slow);
+        SimNode stopping = cluster.Nodes.Last();
+        if (isCrash)
+            cluster.World.Crash(stopping.Silo, restart: false);
+        else
+            stopping.Leave();
+
+        long afterMs = cluster.Until("two silos serve", () => !stopping.Silo.Up && cluster.Shards.All(cluster.IsAvailable));
+        Assert.InRange(afterMs, 0, 6000);
+        cluster.Until("the demotion has ended", () => slow.Facts.Demoted is null);
+    });
+
+    [Fact]
+    public void A_demoted_silo_can_be_drained() => Run(4, static (cluster, slow) =>
+    {
+        slow.Silo.DelayMs = DelayMs;
+        UntilDemoted(cluster, slow);
+        slow.Leave();
+        Assert.InRange(cluster.Until("the silo has stopped", () => !slow.Silo.Up), 0, cluster.Options.DrainMs / 2);
+        Assert.True(cluster.IsHealthy);
+    });
+
+    [Fact]
+    public void The_setting_ends_a_demotion_and_prevents_the_next() => Run(3, static (cluster, slow) =>
+    {
+        slow.Silo.DelayMs = DelayMs;
+        UntilDemoted(cluster, slow);
+        cluster.Options.DemoteSlowSilos = false;
+        Assert.InRange(cluster.Until("the demotion has ended", () => slow.Facts.Demoted is null), 0, 2000);
+        AssertNoDemotion(cluster, slow);
+    });
+
+    [Fact]
+    public void No_silo_is_demoted_while_one_runs_an_earlier_version() => Run(3, static (cluster, slow) =>
+    {
+        cluster.Grow(4, isEarlierVersion: true);
+        cluster.World.RunFor(3 * cluster.Options.JoinGraceMs);
+        slow.Silo.DelayMs = DelayMs;
+        AssertNoDemotion(cluster, slow);
+    });
+
+    /// <summary>The silo that the scenario slows down is a voter and, in a small cluster, the leader of the rebalance.</summary>
+    private static void Run(int silos, Action<SimCluster, SimNode> scenario) => SimCluster.Run(silos, cluster =>
+    {
+        cluster.Start(silos);
+        cluster.Settle();
+        cluster.World.RunFor(2 * cluster.Options.JoinGraceMs);
+        scenario(cluster, cluster.Nodes.First());
+    });
+
+    private static long UntilDemoted(SimCluster cluster, SimNode slow) => cluster.Until("no commit waits for the silo", () =>
+        slow.Facts.Demoted == slow.Silo.Name
+        && cluster.Shards.All(shard => cluster.IsAvailable(shard) && !Names(cluster.World.Store.Current(shard), slow.Silo)));
+
+    private static bool Names(ShardRecord record, SimSilo silo) => record.InSync.Any(copy => copy.Silo == silo.Name);
+
+    private static void AssertNoDemotion(SimCluster cluster, SimNode slow) =>
+        Assert.False(cluster.World.RunUntil(cluster.World.NowMs + ObservationMs, () => slow.Facts.Demoted is not null));
+
+    private static void KeepFlushing(SimNode node, int flushMs)
+    {
+        node.Flushes.OnFlushEnded();
+        node.Flushes.OnRequested();
+        node.Flushes.OnFlushStarted();
+        node.Silo.World.After(flushMs * 1000L, node.Silo, () => KeepFlushing(node, flushMs));
+    }
+}
