@@ -229,6 +229,9 @@ internal sealed class ChaosCluster : IAsyncDisposable
         "--set", "Grid:Replicas=2",
         "--set", "Grid:MinInSync=1",
 
+        // Repeated demotions would otherwise make the probation longer than the wait for recovery.
+        "--set", "Grid:SlowSiloProbationMs=100",
+
         // Log every change of primary, which is needed to diagnose a failed round.
         "--set", "Logging:LogLevel:Grid.Silo.Grains=Debug",
         .. _options.Settings.SelectMany(static setting => (string[])["--set", setting]),

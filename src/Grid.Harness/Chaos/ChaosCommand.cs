@@ -26,7 +26,7 @@ internal static class ChaosCommand
         Option<string?> plan = new("--plan") { Description = "An alternative to --rounds: a JSON array of rounds. Each can override seed, seconds, count, faults, overlap, durability and mustLose.", HelpName = "FILE" };
         Option<int?> seed = new("--seed") { Description = "The random seed. Default: a new seed, which is printed." };
         Option<bool> overlap = new("--overlap") { Description = "Inject up to three faults at once, without waiting for the cluster to recover." };
-        Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all except Bridge, Rolling and PoisonEvent, KillMost only with --durability Persisted, and those of the database only with --database.", AllowMultipleArgumentsPerToken = true };
+        Option<FaultKind[]> faults = new("--faults") { Description = "The faults to inject. Default: all except Bridge, Rolling, PoisonEvent, Delay, PacketLoss and Stutter, KillMost only with --durability Persisted, and those of the database only with --database.", AllowMultipleArgumentsPerToken = true };
         Option<Durability> durability = new("--durability") { Description = "The durability of writes. Primary loses acknowledged writes, which the checker must detect with exit code 4.", DefaultValueFactory = _ => round.Durability };
         Option<int> silos = new("--silos") { Description = "The number of silos.", DefaultValueFactory = _ => defaults.Silos };
         Option<int> shards = new("--shards") { Description = "The number of shards.", DefaultValueFactory = _ => defaults.Shards };

@@ -16,6 +16,9 @@ internal sealed record ChaosReport
     /// <summary>The injected faults in order, with the recovery time if the round waited for recovery.</summary>
     public IReadOnlyList<string> Faults { get; init; } = [];
 
+    /// <summary>The number of demotions of slow silos that the status has shown.</summary>
+    public int Demotions { get; init; }
+
     /// <summary>The number of calls with each outcome.</summary>
     public IReadOnlyDictionary<string, int> Outcomes { get; init; } = new Dictionary<string, int>();
 

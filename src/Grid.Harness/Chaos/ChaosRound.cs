@@ -223,6 +223,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Seed = plan.Seed,
             MustLose = plan.MustLose,
             Faults = _faults,
+            Demotions = observer.Demotions,
             Outcomes = ChaosReport.Count(history),
             LongestMs = history.Operations.Select(static operation => ((operation.ReturnUs ?? 0) - operation.CallUs) / 1000.0).DefaultIfEmpty().Max(),
             Keys = verdicts.Count,

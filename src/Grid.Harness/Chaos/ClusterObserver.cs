@@ -12,7 +12,12 @@ internal sealed class ClusterObserver(HarnessClient client)
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<string, bool> _gone = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> _demoted = new(StringComparer.Ordinal);
     private volatile ClusterStatus? _latest;
+    private int _demotions;
+
+    /// <summary>The number of demotions that the polls have shown.</summary>
+    public int Demotions => Volatile.Read(ref _demotions);
 
     /// <summary>The operator grain.</summary>
     public IGridOperatorGrain Operator => client.Grains.GetGrain<IGridOperatorGrain>(0);
@@ -22,7 +27,9 @@ internal sealed class ClusterObserver(HarnessClient client)
     {
         try
         {
-            return _latest = await Operator.GetStatusAsync().WaitAsync(AnswerTime);
+            ClusterStatus status = await Operator.GetStatusAsync().WaitAsync(AnswerTime);
+            CountDemotions(status);
+            return _latest = status;
         }
         catch (Exception failure) when (failure is TimeoutException or OrleansException)
         {
@@ -107,9 +114,23 @@ internal sealed class ClusterObserver(HarnessClient client)
             return "a terminated silo is still a member";
         if (active.Length != silos || status.Silos.Any(static silo => silo.State is not ("Active" or "Dead")))
             return string.Create(CultureInfo.InvariantCulture, $"{active.Length} of {silos} silos are active ({string.Join(", ", status.Silos.Select(static silo => $"{silo.Name} {silo.State}"))})");
+        if (status.Silos.FirstOrDefault(static silo => silo.DemotionReason is not null) is { } demoted)
+            return $"{demoted.Name} is demoted because {demoted.DemotionReason}";
         int copies = Math.Min(status.Replicas + 1, silos);
         ShardStatus[] wanting = [.. status.Shards.Where(shard => !IsWhole(shard, copies, active))];
         return wanting.Length == 0 ? null : string.Join("; ", wanting.Take(3).Select(Describe)) + (wanting.Length > 3 ? string.Create(CultureInfo.InvariantCulture, $"; and {wanting.Length - 3} more") : "");
+    }
+
+    /// <summary>A silo that did not respond has no weight in the status, and its state is unknown.</summary>
+    private void CountDemotions(ClusterStatus status)
+    {
+        foreach (var silo in status.Silos.Where(static silo => silo.Weight > 0))
+        {
+            if (silo.DemotionReason is null)
+                _demoted.TryRemove(silo.Address, out _);
+            else if (_demoted.TryAdd(silo.Address, true))
+                Interlocked.Increment(ref _demotions);
+        }
     }
 
     private static bool IsWhole(ShardStatus shard, int copies, string[] active) =>

@@ -21,7 +21,8 @@ internal sealed record RoundPlan
 
     /// <summary>
     /// The faults to choose from. Default: all that must not lose acknowledged writes at this durability, except for
-    /// <see cref="FaultKind.Bridge"/>, <see cref="FaultKind.Rolling"/> and <see cref="FaultKind.PoisonEvent"/>, which last much longer.
+    /// <see cref="FaultKind.Bridge"/>, <see cref="FaultKind.Rolling"/>, <see cref="FaultKind.PoisonEvent"/> and those that slow a silo
+    /// down, which last much longer.
     /// </summary>
     public IReadOnlyList<FaultKind> Faults
     {
@@ -75,6 +76,7 @@ internal sealed record RoundPlan
     {
         FaultKind.KillMost => Durability == Durability.Persisted && !Overlap,
         FaultKind.Bridge or FaultKind.Rolling or FaultKind.PoisonEvent => false,
+        FaultKind.Delay or FaultKind.PacketLoss or FaultKind.Stutter => false,
         _ => HasDatabase || !NeedsDatabase(kind),
     };
 }

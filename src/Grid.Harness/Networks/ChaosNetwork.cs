@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using Grid.Server;
@@ -19,9 +20,13 @@ internal sealed class ChaosNetwork : IAsyncDisposable
     private const string Interface = "grid1";
     private const int NetworkBits = 24;
 
+    /// <summary>A bridge otherwise takes the lowest address of its ports, which changes when a silo is impaired.</summary>
+    private const string BridgeAddress = "02:00:00:00:00:01";
+
     private readonly string _id;
     private readonly SemaphoreSlim _lock = new(1);
     private readonly Dictionary<(int From, int To), int> _cuts = [];
+    private readonly ConcurrentDictionary<int, bool> _impaired = new();
 
     private ChaosNetwork(string id, int silos)
     {
@@ -109,12 +114,51 @@ internal sealed class ChaosNetwork : IAsyncDisposable
         }
     }
 
+    /// <summary>Impairs all traffic of a silo for some time. Does nothing if an overlapping fault already impairs it.</summary>
+    /// <remarks>Call this in the clients' namespace. The silo's port moves to a second bridge, which a relay joins to the first.</remarks>
+    public async Task ImpairAsync(int silo, LinkImpairment impairment, TimeSpan duration, CancellationToken cancellation)
+    {
+        if (!_impaired.TryAdd(silo, true))
+            return;
+        NetworkNamespace hub = SpaceOf(Hub);
+        string port = PortOf(silo);
+        string detour = $"{port}-bridge";
+        await hub.IpAsync("link", "add", detour, "up", "type", "bridge");
+        try
+        {
+            using TapDevice inner = new($"{port}-inner");
+            using TapDevice outer = new($"{port}-outer");
+            await PlugInAsync(inner, detour);
+            await PlugInAsync(outer, Bridge);
+            await hub.IpAsync("link", "set", port, "master", detour);
+            using CancellationTokenSource ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            ended.CancelAfter(duration);
+            await impairment.RelayAsync(inner, outer, ended.Token);
+            await hub.IpAsync("link", "set", port, "master", Bridge);
+        }
+        finally
+        {
+            await hub.IpAsync("link", "del", detour);
+            _impaired.TryRemove(silo, out _);
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+    }
+
     /// <summary>Kills the remaining processes in the namespaces, and removes the namespaces and their interfaces.</summary>
     public async ValueTask DisposeAsync()
     {
         foreach (NetworkNamespace space in Spaces())
             await space.RemoveAsync();
         _lock.Dispose();
+    }
+
+    private static string PortOf(int silo) => string.Create(CultureInfo.InvariantCulture, $"s{silo}");
+
+    private async Task PlugInAsync(TapDevice device, string bridge)
+    {
+        await SpaceOf(Clients).IpAsync("link", "set", device.Name, "netns", SpaceOf(Hub).Name);
+        await SpaceOf(Hub).IpAsync("link", "set", device.Name, "master", bridge, "up");
     }
 
     private async Task MakeAsync()
@@ -129,11 +173,11 @@ internal sealed class ChaosNetwork : IAsyncDisposable
         }
 
         NetworkNamespace hub = SpaceOf(Hub);
-        await hub.IpAsync("link", "add", Bridge, "type", "bridge");
+        await hub.IpAsync("link", "add", Bridge, "address", BridgeAddress, "type", "bridge");
         await hub.SetUpAsync(Bridge, StoreAddress, NetworkBits);
         await JoinAsync(SpaceOf(Clients), "c", AddressOf(-2));
         for (int silo = 0; silo < Silos; silo++)
-            await JoinAsync(SpaceOf(silo), string.Create(CultureInfo.InvariantCulture, $"s{silo}"), AddressOf(silo));
+            await JoinAsync(SpaceOf(silo), PortOf(silo), AddressOf(silo));
     }
 
     private async Task JoinAsync(NetworkNamespace space, string port, IPAddress address)
@@ -146,7 +190,7 @@ internal sealed class ChaosNetwork : IAsyncDisposable
 
     private NetworkNamespace[] Spaces() => [.. Enumerable.Range(0, Silos).Select(SpaceOf), SpaceOf(Clients), SpaceOf(Hub)];
 
-    private NetworkNamespace SpaceOf(int silo) => silo == Store ? SpaceOf(Hub) : SpaceOf(string.Create(CultureInfo.InvariantCulture, $"s{silo}"));
+    private NetworkNamespace SpaceOf(int silo) => silo == Store ? SpaceOf(Hub) : SpaceOf(PortOf(silo));
 
     private NetworkNamespace SpaceOf(string part) => new(_id, part);
 }

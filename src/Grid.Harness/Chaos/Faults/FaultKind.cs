@@ -51,4 +51,13 @@ internal enum FaultKind
 
     /// <summary>Publishes an event whose handler kills its process, and restarts silos until the event is a dead letter.</summary>
     PoisonEvent,
+
+    /// <summary>Delays all packets of a silo.</summary>
+    Delay,
+
+    /// <summary>Drops some of a silo's packets at random.</summary>
+    PacketLoss,
+
+    /// <summary>Freezes a silo for a part of every second, as CPU throttling does.</summary>
+    Stutter,
 }

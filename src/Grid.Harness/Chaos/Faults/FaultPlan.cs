@@ -1,3 +1,5 @@
+using Grid.Harness.Networks;
+
 namespace Grid.Harness.Chaos.Faults;
 
 /// <summary>Generates a deterministic sequence of faults from a seed.</summary>
@@ -29,12 +31,21 @@ internal sealed class FaultPlan(int seed, int silos, IReadOnlyList<FaultKind> ki
             FaultKind.DatabaseRestart => new Fault(kind, [], Seconds(0, 2, rng), false),
             FaultKind.DatabaseFreeze => new Fault(kind, [], Seconds(1, 5, rng), false),
             FaultKind.PoisonEvent => new Fault(kind, [], TimeSpan.Zero, false),
+            FaultKind.Delay or FaultKind.PacketLoss or FaultKind.Stutter =>
+                new Fault(kind, order[..1], Seconds(5, 10, rng), false) { Impairment = NextImpairment(kind) },
             _ => new Fault(kind, order[..(withStore ? 2 : 1)], Seconds(0.5, 5, rng), false),
         };
     }
 
     /// <summary>Returns the delay before the next overlapping fault.</summary>
     public TimeSpan NextPause() => Seconds(0.3, 3, _random.NextDouble());
+
+    private LinkImpairment? NextImpairment(FaultKind kind) => kind switch
+    {
+        FaultKind.Delay => new LinkImpairment(RoundTripMs: _random.Next(60, 400), LossPercent: 0),
+        FaultKind.PacketLoss => new LinkImpairment(RoundTripMs: 0, LossPercent: _random.Next(2, 20)),
+        _ => null,
+    };
 
     private static TimeSpan Seconds(double least, double most, double rng) => TimeSpan.FromSeconds(least + ((most - least) * rng));
 }

@@ -9,6 +9,8 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
     /// <summary>Longer than the slowest shutdown: up to 25 s for handovers, plus 30 s for the host.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan StutterPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StutterPause = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Injects a fault and waits for its duration.</summary>
     /// <exception cref="CommandException">A silo did not exit after SIGTERM, or a rolling restart stalled.</exception>
@@ -43,6 +45,12 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
                 foreach (int silo in cluster.ProcessesOn(fault.Silos))
                     cluster.Silo(silo)?.Freeze();
                 break;
+            case FaultKind.Delay or FaultKind.PacketLoss:
+                await network.ImpairAsync(fault.Silos[0], fault.Impairment!, fault.Time, cancellation);
+                return;
+            case FaultKind.Stutter:
+                await StutterAsync(fault, cancellation);
+                return;
             default:
                 foreach ((int from, int to) in CutsOf(fault))
                     await network.CutAsync(from, to);
@@ -55,6 +63,13 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
     /// <summary>Heals a fault: removes its partitions, or resumes and restarts its silos.</summary>
     public async Task RepairAsync(Fault fault)
     {
+        if (fault.Kind is FaultKind.Delay or FaultKind.PacketLoss or FaultKind.Stutter)
+        {
+            // The fault has ended by itself. The observer counts a demotion only if it polls before that ends too.
+            await observer.TryGetStatusAsync();
+            return;
+        }
+
         if (fault.Kind is FaultKind.Isolate or FaultKind.Split or FaultKind.OneWay or FaultKind.Bridge)
         {
             foreach ((int from, int to) in CutsOf(fault))
@@ -66,6 +81,19 @@ internal sealed class FaultRunner(ChaosNetwork network, ChaosCluster cluster, Cl
         {
             cluster.Silo(silo)?.Thaw();
             cluster.StartSilo(silo);
+        }
+    }
+
+    private async Task StutterAsync(Fault fault, CancellationToken cancellation)
+    {
+        for (TimeSpan elapsed = TimeSpan.Zero; elapsed < fault.Time; elapsed += StutterPeriod)
+        {
+            foreach (int silo in cluster.ProcessesOn(fault.Silos))
+                cluster.Silo(silo)?.Freeze();
+            await Task.Delay(StutterPause, cancellation);
+            foreach (int silo in cluster.ProcessesOn(fault.Silos))
+                cluster.Silo(silo)?.Thaw();
+            await Task.Delay(StutterPeriod - StutterPause, cancellation);
         }
     }
 
