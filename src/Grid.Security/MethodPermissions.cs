@@ -42,6 +42,8 @@ internal static class MethodPermissions
         nameof(IGridOperatorGrain.GetMarksAsync) or nameof(IGridOperatorGrain.PauseTransactionsAsync) => GridPermissions.Export,
         nameof(IUserGrain.GetUsersAsync) or nameof(IUserGrain.SetUserAsync) or nameof(IUserGrain.RemoveUserAsync) => GridPermissions.Administer,
         nameof(IUserGrain.EditUserAsync) => GridPermissions.Administer,
+        nameof(IUserGrain.ExportUsersAsync) or nameof(IUserGrain.RestoreUsersAsync) => GridPermissions.Administer,
+        nameof(IUserGrain.GetUsersVersionAsync) => GridPermissions.View,
         nameof(IBulkWriteGrain.AnnounceBulkWriteAsync) => GridPermissions.None,
         _ when IsRegionRead(call) => GridPermissions.Export,
         nameof(IRegionGrain.FreezeAsync) or nameof(IRegionGrain.ThawAsync) or nameof(IRegionGrain.FenceAsync) => GridPermissions.Administer,

@@ -35,6 +35,20 @@ internal sealed class UserGrain(ClusterUsers users, CallGate gate) : Grain, IUse
         return users.ChangeAsync(known => UserRules.Remove(known, name));
     }
 
+    public Task<long> GetUsersVersionAsync() => Task.FromResult(users.UsersVersion);
+
+    public async Task<UserRecord[]> ExportUsersAsync()
+    {
+        await users.InspectAsync();
+        return [.. users.Users];
+    }
+
+    public Task<UserAnswer> RestoreUsersAsync(UserRecord[] restored)
+    {
+        ArgumentNullException.ThrowIfNull(restored);
+        return users.ChangeAsync(known => UserRules.Restore(known, restored));
+    }
+
     private static UserRecord WithoutHashes(UserRecord user) => new()
     {
         Name = user.Name,

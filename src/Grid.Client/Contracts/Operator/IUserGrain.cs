@@ -23,6 +23,19 @@ internal interface IUserGrain : IGrainWithIntegerKey
     /// <summary>Removes a user. Removing the last user turns authentication off.</summary>
     [Alias("RemoveUser")]
     Task<UserAnswer> RemoveUserAsync(string name);
+
+    /// <summary>Returns a number that changes with the users, so that a backup can poll without filling the audit log.</summary>
+    /// <remarks>Silos before version 0.5.0 lack this method and the following ones.</remarks>
+    [Alias("GetUsersVersion")]
+    Task<long> GetUsersVersionAsync();
+
+    /// <summary>Returns all users with their password hashes, for a backup.</summary>
+    [Alias("ExportUsers")]
+    Task<UserRecord[]> ExportUsersAsync();
+
+    /// <summary>Adds those of the users that do not exist, in one change. Existing users are not modified.</summary>
+    [Alias("RestoreUsers")]
+    Task<UserAnswer> RestoreUsersAsync(UserRecord[] restored);
 }
 
 /// <summary>A stored user. This type is persisted, so its field ids and their meanings must never change.</summary>

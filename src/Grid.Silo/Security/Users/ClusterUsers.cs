@@ -38,6 +38,9 @@ internal sealed partial class ClusterUsers(
     /// <summary>The users as known to this silo.</summary>
     public IReadOnlyList<UserRecord> Users => Known.Users;
 
+    /// <summary>The version of <see cref="Users"/>.</summary>
+    public long UsersVersion => Known.Version;
+
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 

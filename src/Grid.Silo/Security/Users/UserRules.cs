@@ -50,6 +50,22 @@ internal static class UserRules
         return problem is null ? Replace(users, next) : Not(problem);
     }
 
+    /// <summary>Adds the users of a backup that do not exist.</summary>
+    public static (UserRecord[] Next, string? Problem) Restore(IReadOnlyList<UserRecord> users, IReadOnlyList<UserRecord> restored)
+    {
+        foreach (UserRecord user in restored)
+        {
+            string? problem = !IsName(user.Name) ? NamesAre
+                : user.Grants.Count > GrantsMax ? $"a user can have at most {GrantsMax} grants"
+                : FindProblem(user.Password.Length > 0 ? user.Password : null, user.Grants) ?? FindProblem(user.OldPassword, []);
+            if (problem is not null)
+                return Not(problem);
+        }
+
+        UserRecord[] next = [.. users.UnionBy(restored, static user => user.Name)];
+        return next.Length > UsersMax ? Not($"a cluster can have at most {UsersMax} users") : Checked(next);
+    }
+
     /// <summary>Removes a user.</summary>
     public static (UserRecord[] Next, string? Problem) Remove(IReadOnlyList<UserRecord> users, string name)
     {

@@ -1,0 +1,67 @@
+using Grid.Formats.Buffers;
+
+namespace Grid.Client.Contracts.Operator;
+
+/// <summary>
+/// Reads the committed mutations of one silo's primaries for a continuous backup. The key is <c>backup-log-GUID/SILO</c>. Silos before
+/// version 0.5.0 lack this grain.
+/// </summary>
+[Alias("Grid.IBackupLogGrain")]
+internal interface IBackupLogGrain : IGrainWithStringKey
+{
+    /// <summary>Starts a series of reads, which has one entry in the audit log.</summary>
+    /// <param name="codec">The compression, as a <see cref="Formats.Snapshots.SnapshotCodec"/> value.</param>
+    [Alias("Begin")]
+    Task BeginAsync(int codec);
+
+    /// <summary>Returns a run for each shard whose primary is on this silo and holds its lease.</summary>
+    /// <param name="cursors">For each shard of the cluster, the end of its previous run, or null to start at its committed offset.</param>
+    /// <exception cref="InvalidOperationException">The series has ended, because it was idle.</exception>
+    [Alias("Next")]
+    Task<BackupLogReply> NextAsync(BackupCursor?[] cursors);
+}
+
+/// <summary>A position in a shard's log. Persisted as JSON in backups.</summary>
+/// <param name="Mark">Identifies the shard's lineage and branch.</param>
+/// <param name="Epoch">The epoch of the last mutation that was read.</param>
+/// <param name="Offset">The offset of that mutation.</param>
+[GenerateSerializer, Immutable, Alias("Grid.BackupCursor")]
+internal sealed record BackupCursor([property: Id(0)] long Mark, [property: Id(1)] long Epoch, [property: Id(2)] long Offset);
+
+/// <summary>Describes the mutations of one shard in a reply.</summary>
+/// <param name="Shard">The shard.</param>
+/// <param name="End">The next cursor, or null if the log cannot continue after the requested one.</param>
+[GenerateSerializer, Immutable, Alias("Grid.BackupLogRun")]
+internal sealed record BackupLogRun([property: Id(0)] int Shard, [property: Id(1)] BackupCursor? End)
+{
+    /// <summary>Whether the run reaches everything that was committed when the call began.</summary>
+    [Id(2)] public bool IsCurrent { get; init; }
+
+    /// <summary>The size of the run's mutation file, or 0 if there are no mutations.</summary>
+    [Id(3)] public int Bytes { get; init; }
+
+    /// <summary>The keyspaces that the mutations clear.</summary>
+    [Id(4)] public string[] Cleared { get; init; } = [];
+}
+
+/// <summary>One silo's reply to a read of its logs.</summary>
+[GenerateSerializer, Immutable, Alias("Grid.BackupLogReply")]
+internal sealed record BackupLogReply
+{
+    [Id(0)] public required BackupLogRun[] Runs { get; init; }
+
+    /// <summary>The runs' mutation files, in order. Release the buffer with <see cref="PooledBuffer.ReleaseReceived"/>.</summary>
+    [Id(1)] public PooledBuffer? Files { get; init; }
+
+    /// <summary>The size of the mutations before compression.</summary>
+    [Id(2)] public long LogBytes { get; init; }
+
+    /// <inheritdoc cref="BackupStart.WallAheadMs"/>
+    [Id(3)] public long WallAheadMs { get; init; }
+
+    /// <summary>The number of conversions that had begun when the read ended.</summary>
+    [Id(4)] public long Conversions { get; init; }
+
+    /// <summary>Whether the last of those was still moving entries between shards.</summary>
+    [Id(5)] public bool IsConverting { get; init; }
+}

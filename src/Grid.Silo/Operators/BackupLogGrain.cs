@@ -1,0 +1,68 @@
+using Grid.Client.Contracts;
+using Grid.Client.Contracts.Operator;
+using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
+using Grid.Formats.Snapshots;
+using Grid.Node.Copies;
+using Grid.Node.Time;
+using Grid.Security;
+using Grid.Silo.Shards;
+using Grid.Silo.Snapshots;
+using Orleans.Placement;
+
+namespace Grid.Silo.Operators;
+
+/// <summary>Serves the logs of its silo's primaries to one continuous backup.</summary>
+[SiloBoundPlacement, Immovable, GrainType("grid-backup-log")]
+internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallGate gate, TimeProvider time)
+    : Grain, IBackupLogGrain, IIncomingGrainCallFilter
+{
+    private SnapshotCodec? _codec;
+
+    /// <summary>Returns a unique key for a reader on <paramref name="silo"/>.</summary>
+    public static string NewKey(string silo) => SiloBoundKey.For($"backup-log-{Guid.NewGuid():N}", silo);
+
+    public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IBackupLogGrain));
+
+    public Task BeginAsync(int codec)
+    {
+        _codec = (SnapshotCodec)codec;
+        return Task.CompletedTask;
+    }
+
+    public Task<BackupLogReply> NextAsync(BackupCursor?[] cursors)
+    {
+        ArgumentNullException.ThrowIfNull(cursors);
+        SnapshotCodec codec = _codec ?? throw new InvalidOperationException("The read of the logs has ended. Start it again.");
+
+        // Unlike a full backup, this has normal priority and no rate limit, because it must keep up with the writes.
+        return Task.Run(() => Read(cursors, codec));
+    }
+
+    private BackupLogReply Read(BackupCursor?[] cursors, SnapshotCodec codec)
+    {
+        LogHead[] heads = [.. host.All.Where(hosted => hosted.Shard < cursors.Length).Select(HeadOf).OfType<LogHead>()];
+        using LogTail tail = new(codec);
+        BackupLogReply reply = tail.Read(heads, cursors);
+
+        // The routing is read last, so it includes every conversion that has a mutation in the reply.
+        KeyspaceRouting routing = settings.Current.Routing;
+        return reply with
+        {
+            Files = reply.Files?.HandOver(),
+            WallAheadMs = time.Now.WallAheadMs,
+            Conversions = routing.Conversions,
+            IsConverting = routing.Relocation is not null,
+        };
+    }
+
+    private LogHead? HeadOf(HostedCopy hosted) => hosted.Use(copy =>
+    {
+        if (hosted.IsFreed || hosted.Primary is not { IsDown: false, OwnsCopy: true } primary || !primary.HoldsLease(time.Now))
+            return null;
+
+        // Until its barrier is committed, a primary's committed offset can be lower than its predecessor's.
+        LogPosition at = copy.IssuePosition(primary.Committed);
+        return at.Epoch == primary.Epoch ? new LogHead(hosted, copy, new BackupCursor(primary.Record.Mark, at.Epoch, at.Offset)) : null;
+    });
+}
