@@ -59,6 +59,9 @@ internal sealed class FileFolder : IDiskFolder, IDisposable
         return new FileFolder(full, File.Exists(held) ? new FileStream(held, FileMode.Open, FileAccess.Read, FileShare.Read) : null);
     });
 
+    /// <summary>Opens an existing directory without its lock, so another process may be changing it.</summary>
+    public static FileFolder OpenUnlocked(string path) => Try(path, static path => new FileFolder(System.IO.Path.GetFullPath(path), null));
+
     public IReadOnlyList<string> List() =>
         Try(CheckedPath(), static path => Directory.GetFiles(path).Select(static file => System.IO.Path.GetFileName(file)).Where(static name => name != HeldFile).ToArray());
 

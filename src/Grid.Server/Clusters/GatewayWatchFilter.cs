@@ -13,9 +13,9 @@ internal sealed class GatewayWatchFilter(GatewayWatch watch, ConnectPlan plan) :
         Type target = context.Request.GetInterfaceType();
         if (target.Namespace == typeof(IFrontGrain).Namespace)
             return context.Invoke();
-        string? silo = target == typeof(IBackupGrain) || target == typeof(IExportGrain) || target == typeof(ICopyReaderGrain)
-            ? SiloBoundKey.Parse(context.TargetId.Key.ToString()!).Silo.ToParsableString()
-            : null;
+        bool isSiloBound = target == typeof(IBackupGrain) || target == typeof(IBackupLogGrain)
+            || target == typeof(IExportGrain) || target == typeof(ICopyReaderGrain);
+        string? silo = isSiloBound ? SiloBoundKey.Parse(context.TargetId.Key.ToString()!).Silo.ToParsableString() : null;
         return watch.WaitAsync(context.Invoke(), silo: silo, maxSilence: plan.Timeout);
     }
 }

@@ -42,6 +42,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
             .Select(static match => match.Value)
             .Where(static metric => !metric.StartsWith("grid_follow_", StringComparison.Ordinal)) // This cluster has no link.
             .Except(Deploy.SecureOperationsTests.RuledMetrics)
+            .Except(Deploy.SecureOperationsTests.BackupMetrics)
             .Where(static metric => !metric.StartsWith(StorePrefix, StringComparison.Ordinal))
             .Distinct()
             .Order(StringComparer.Ordinal)];

@@ -185,12 +185,15 @@ public sealed partial class UserTests : IAsyncLifetime
         foreach (string silo in Silos())
         {
             await DeniedAsync(() => grains.GetGrain<IBackupGrain>(BackupGrain.NewKey(0, silo)).BeginAsync(new BackupRequest()));
+            await DeniedAsync(() => grains.GetGrain<IBackupLogGrain>(BackupLogGrain.NewKey(silo)).NextAsync([null]));
             await DeniedAsync(() => grains.GetGrain<IExportGrain>(SiloBoundKey.ForReader("export", 0, silo)).BeginAsync());
 
             // Continuing an export is denied too, even for a user who could start it earlier.
             await DeniedAsync(() => grains.GetGrain<IExportGrain>(SiloBoundKey.ForReader("export", 0, silo)).NextAsync().AsTask());
         }
 
+        await DeniedAsync(() => grains.GetGrain<IUserGrain>(0).ExportUsersAsync());
+        await DeniedAsync(() => grains.GetGrain<IUserGrain>(0).RestoreUsersAsync([]));
         await DeniedAsync(() => grains.GetGrain<IUserGrain>(0).SetUserAsync(new UserRecord { Name = "reader", Grants = ["*=all"] }, isNew: false));
 
         // A call that no legitimate client makes closes the connection without a reply.

@@ -97,6 +97,9 @@ internal sealed class GridProcesses : IAsyncDisposable
     /// <summary>The binary of silos that are started from now on.</summary>
     public required string Binary { get; set; }
 
+    /// <summary>Environment variables for commands that are started from now on.</summary>
+    public IReadOnlyDictionary<string, string>? Variables { get; set; }
+
     public ChildProcess Silo(int index) => _silos[index];
 
     /// <summary>Returns a silo's port for other silos.</summary>
@@ -143,7 +146,7 @@ internal sealed class GridProcesses : IAsyncDisposable
     /// <summary>Starts a command.</summary>
     public ChildProcess Start(params string[] arguments)
     {
-        ChildProcess command = ChildProcess.Start(GridBinary.Path, [.. arguments, "--gateway", $"127.0.0.1:{Gateway}", "--timeout", "60"], _directory);
+        ChildProcess command = ChildProcess.Start(GridBinary.Path, [.. arguments, "--gateway", $"127.0.0.1:{Gateway}", "--timeout", "60"], _directory, Variables);
         _commands.Add(command);
         return command;
     }

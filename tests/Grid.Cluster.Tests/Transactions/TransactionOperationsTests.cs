@@ -15,6 +15,7 @@ using Grid.Node.Primaries;
 using Grid.Replication.Transactions;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Backups;
+using Grid.Server.Commands.Backups.Stores;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 using Xunit;
@@ -130,7 +131,7 @@ public sealed class TransactionOperationsTests
         {
             Cut = new OperatorCutSource(OperatorOf(silo), status.FormatLevel),
         };
-        BackupDirectory directory = new(folder);
+        BackupDirectory directory = new(new FolderStore(folder));
         BackupRun run = new(directory, source, new BackupSettings { Cluster = "test", Attempts = 60 }, TimeProvider.System);
         Balances restored = new();
         foreach (ShardBackup shard in (await run.RunAsync(static _ => { }, Token)).Manifest.Shards)

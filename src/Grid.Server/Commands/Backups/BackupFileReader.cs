@@ -1,10 +1,10 @@
-using System.Buffers;
 using System.Security.Cryptography;
 using Grid.Client;
 using Grid.Formats;
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
 using Grid.Formats.Snapshots;
+using Grid.Server.Commands.Backups.Stores;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -45,23 +45,22 @@ internal sealed class BackupFileReader(BackupDirectory directory, Action<long> o
 
     private async Task ReadAsync(BackupFile file, Action<ReadOnlySpan<byte>> feed, Action complete, Func<ValueTask> between, CancellationToken cancellation)
     {
-        byte[] piece = ArrayPool<byte>.Shared.Rent(PieceBytes);
         using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         try
         {
-            await using Stream stream = directory.OpenRead(file.Name);
-            if (stream.Length != file.Bytes)
-                throw new BackupException($"{file.Name} is corrupt: it has {stream.Length} bytes instead of {file.Bytes}");
-            int read;
-            while ((read = BackupDirectory.Try(file.Name, () => stream.Read(piece))) > 0)
+            long length = 0;
+            int readBytes = directory.Store.IsLocal ? PieceBytes : IBackupStore.PartBytes;
+            await foreach (ArraySegment<byte> read in directory.ReadPiecesAsync(file.Name, readBytes, cancellation))
             {
-                cancellation.ThrowIfCancellationRequested();
-                hash.AppendData(piece, 0, read);
-                feed(piece.AsSpan(0, read));
+                length += read.Count;
+                hash.AppendData(read);
+                feed(read);
                 await between();
-                onBytes(read);
+                onBytes(read.Count);
             }
 
+            if (length != file.Bytes)
+                throw new BackupException($"{file.Name} is corrupt: it has {length} bytes instead of {file.Bytes}");
             if (Convert.ToHexStringLower(hash.GetHashAndReset()) != file.Sha256)
                 throw new BackupException($"{file.Name} is corrupt: checksum mismatch");
             complete();
@@ -69,10 +68,6 @@ internal sealed class BackupFileReader(BackupDirectory directory, Action<long> o
         catch (Exception corrupt) when (corrupt is PayloadException or MalformedException)
         {
             throw new BackupException($"{file.Name} is corrupt: {corrupt.Message.TrimEnd('.')}", corrupt);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(piece);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Grid.Client.Contracts.Operator;
 using Grid.Formats.Mutations;
 using Grid.Server.Commands.Transfer;
 
@@ -26,11 +27,25 @@ internal sealed record BackupManifest
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<KeyspaceDefinition>? Keyspaces { get; init; }
 
+    /// <summary>The users with their password hashes, or null if they were not included.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<UserRecord>? Users { get; init; }
+
+    /// <summary>Where the log of a continuous backup continues this one, or null if none does.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public LogAnchor? Log { get; init; }
+
     /// <summary>All shards, ordered by number.</summary>
     public required IReadOnlyList<ShardBackup> Shards { get; init; }
 
     /// <summary>Returns the total number of entries.</summary>
     public long Entries() => Shards.Sum(static shard => shard.Entries);
+
+    /// <summary>Returns the sum of the shards' <see cref="ShardBackup.LastingEntries"/>.</summary>
+    public Dictionary<string, long> LastingEntries() => Shards
+        .SelectMany(static shard => shard.LastingEntries ?? Enumerable.Empty<KeyValuePair<string, long>>())
+        .AggregateBy(static keyspace => keyspace.Key, 0L, static (sum, keyspace) => sum + keyspace.Value)
+        .ToDictionary();
 
     /// <summary>Returns the total size of the backup's files, including those shared with earlier backups.</summary>
     public long Bytes() => Files().Sum(static file => file.Bytes);
@@ -38,6 +53,13 @@ internal sealed record BackupManifest
     /// <summary>Returns all files that the backup needs.</summary>
     public IEnumerable<BackupFile> Files() => Shards.SelectMany(static shard => shard.Files);
 }
+
+/// <summary>Ties a backup to the log that continues it.</summary>
+/// <param name="Chain">The unbroken series of segments that has every mutation after the backup.</param>
+/// <param name="FirstSegment">The first segment that a restore needs.</param>
+/// <param name="ChainBytes">The size of the chain's mutations before that segment.</param>
+/// <param name="From">The first time that can be restored from this backup.</param>
+internal sealed record LogAnchor(Guid Chain, long FirstSegment, long ChainBytes, DateTimeOffset From);
 
 /// <summary>A point-in-time backup of one shard.</summary>
 internal sealed record ShardBackup
@@ -62,6 +84,12 @@ internal sealed record ShardBackup
     public required long Offset { get; init; }
 
     public required long Entries { get; init; }
+
+    /// <summary>
+    /// For each keyspace, the number of entries that do not expire within a day. Null if a release before 0.5.0 wrote the manifest.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyDictionary<string, long>? LastingEntries { get; init; }
 
     /// <summary>The number of milliseconds by which the wall clock was ahead of the expiry clock.</summary>
     public long WallAheadMs { get; init; }

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -10,6 +11,9 @@ internal static class BackupPlan
 
     /// <summary>The size below which mutations never trigger a new checkpoint.</summary>
     public const long MutationBytesMin = 1 << 20;
+
+    /// <summary>A keyspace that loses fewer entries than this, and not all of them, has not shrunk sharply.</summary>
+    private const int MinLostEntries = 10;
 
     /// <summary>
     /// Returns the position from which to back up a shard incrementally. Returns null if there is no previous backup, or if so many
@@ -39,6 +43,7 @@ internal static class BackupPlan
         Epoch = start.Point.Epoch,
         Offset = start.Point.Offset,
         Entries = start.Entries,
+        LastingEntries = start.Content == BackupContent.Unchanged ? last!.LastingEntries : null,
         WallAheadMs = start.WallAheadMs,
         Files = start.Content switch
         {
@@ -61,23 +66,64 @@ internal static class BackupPlan
         return kept.Length == keep ? numbers.Where(number => number < kept[^1]) : [];
     }
 
+    /// <summary>Returns the backups that the settings no longer retain. The newest readable one is always retained.</summary>
+    public static IEnumerable<int> Outdated(BackupList all, BackupSettings settings, DateTimeOffset now)
+    {
+        // Only the continuous backup deletes the backups that its log continues.
+        int[] foreign = [.. all.Readable.Where(one => one.Log is not null && !settings.IsContinuous).Select(static one => one.Number)];
+        BackupManifest[] own = [.. all.Readable.ExceptBy(foreign, static one => one.Number)];
+        IEnumerable<int> numbers = own.Select(static one => one.Number);
+        if (settings.Retain is not { } age)
+            return Outdated(all.Numbers.Except(foreign), numbers, settings.Keep);
+
+        // The oldest retained time is restored from the last backup before it.
+        int recent = Math.Max(1, Array.FindLastIndex(own, one => one.Ended >= now - age) + 1);
+        int? start = Array.Find(own, one => one.Log is not null && one.Ended < now - age)?.Number;
+        return Outdated(all.Numbers.Except(foreign), numbers, recent).Where(number => number != start);
+    }
+
     /// <summary>
     /// Returns the outdated backups that must be retained because the data shrank sharply after them, newest first. Each has more than
-    /// twice the entries of every newer backup that is retained, so their number is small.
+    /// twice the entries of every newer backup that is retained, in all or in one keyspace.
     /// </summary>
-    /// <param name="readable">The backups with a valid manifest.</param>
-    /// <param name="keep">The number of backups to retain in any case.</param>
-    public static IEnumerable<BackupManifest> Protected(IEnumerable<BackupManifest> readable, int keep)
+    /// <param name="retained">The backups that are retained in any case.</param>
+    /// <param name="outdated">The other backups with a valid manifest.</param>
+    public static IReadOnlyList<BackupManifest> Protected(IEnumerable<BackupManifest> retained, IEnumerable<BackupManifest> outdated)
     {
-        BackupManifest[] ordered = [.. readable.OrderByDescending(static one => one.Number)];
-        List<BackupManifest> kept = [.. ordered.Take(keep)];
-        foreach (BackupManifest older in ordered.Skip(keep))
+        List<(BackupManifest Backup, Dictionary<string, long> Counts)> kept = [.. retained.Select(static one => (one, one.LastingEntries()))];
+        List<BackupManifest> spared = [];
+        foreach (BackupManifest older in outdated.OrderByDescending(static one => one.Number))
         {
-            if (kept.All(newer => HasShrunk(older, newer)))
-                kept.Add(older);
+            Dictionary<string, long> counts = older.LastingEntries();
+            var newer = kept.FindAll(one => one.Backup.Number > older.Number);
+            bool hasLastCopy = counts.Any(keyspace => newer.All(one => HasShrunk(keyspace, one.Counts)));
+            if (hasLastCopy || newer.All(one => HasShrunk(older, one.Backup)))
+            {
+                kept.Add((older, counts));
+                spared.Add(older);
+            }
         }
 
-        return kept.Skip(keep);
+        return spared;
+    }
+
+    /// <summary>Returns the backups after which the data shrank sharply and has not grown back.</summary>
+    /// <param name="readable">The backups, newest first.</param>
+    public static IReadOnlyList<BackupManifest> LargerThanNewest(IReadOnlyList<BackupManifest> readable) =>
+        Protected(readable.Take(1), readable.Skip(1));
+
+    /// <summary>Describes what an older backup has and a newer one lacks, as a clause.</summary>
+    public static string DescribeLoss(BackupManifest older, BackupManifest newer)
+    {
+        Dictionary<string, long> now = newer.LastingEntries();
+        KeyValuePair<string, long>[] lost = [.. older.LastingEntries().Where(keyspace => HasShrunk(keyspace, now))];
+        if (lost.Length == 0 || HasShrunk(older, newer))
+            return Describe(older.Entries(), "", newer.Entries());
+        (string name, long entries) = lost.MaxBy(static keyspace => keyspace.Value);
+        return Describe(entries, $" in keyspace '{name}'", now.GetValueOrDefault(name));
+
+        string Describe(long before, string where, long after) =>
+            $"backup {older.Number} has {Amounts.Count(before)} entries{where} and backup {newer.Number} has {Amounts.Count(after)}";
     }
 
     /// <summary>
@@ -94,5 +140,11 @@ internal static class BackupPlan
     {
         HashSet<string> needed = [.. kept.SelectMany(static one => one.Files()).Select(static file => file.Name)];
         return names.Where(name => BackupNames.IsTemporary(name) || (BackupNames.IsData(name) && !needed.Contains(name)));
+    }
+
+    private static bool HasShrunk(KeyValuePair<string, long> keyspace, Dictionary<string, long> newer)
+    {
+        long left = newer.GetValueOrDefault(keyspace.Key);
+        return 2 * left < keyspace.Value && (left == 0 || keyspace.Value - left >= MinLostEntries);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class BackupRead(IBackupGrain grain, BackupRequest request, Time
     {
         try
         {
-            Start = await grain.BeginAsync(request with { MinOffset = minOffset });
+            Start = await grain.BeginAsync(request with { MinOffset = Math.Max(minOffset, request.MinOffset) });
             At = time.GetUtcNow();
         }
         catch (InvalidOperationException)

@@ -15,10 +15,22 @@ internal sealed record BackupSettings
     /// <summary>The definitions of the cluster's keyspaces, or null if they are unknown.</summary>
     public IReadOnlyList<KeyspaceDefinition>? Keyspaces { get; init; }
 
+    /// <summary>The users to include, or null.</summary>
+    public IReadOnlyList<UserRecord>? Users { get; init; }
+
+    /// <summary>The age up to which backups are retained. It replaces <see cref="Keep"/>.</summary>
+    public TimeSpan? Retain { get; init; }
+
+    /// <summary>Whether the backup is part of a continuous one.</summary>
+    public bool IsContinuous { get; init; }
+
+    /// <summary>For each shard, an offset that the backup must include. Empty if there are none.</summary>
+    public IReadOnlyList<long> MinOffsets { get; init; } = [];
+
     /// <summary>The number of backups to retain, including the new one.</summary>
     public int Keep { get; init; } = 3;
 
-    /// <summary>Whether <see cref="Keep"/> also applies to backups from before the data shrank sharply.</summary>
+    /// <summary>Whether the retention also applies to backups from before the data shrank sharply.</summary>
     public bool AcceptShrink { get; init; }
 
     /// <summary>The compression of new files.</summary>
@@ -37,6 +49,18 @@ internal sealed record BackupSettings
 
     /// <summary>Is called when all shards have been read. If it throws, the backup is discarded.</summary>
     public Func<Task> ConfirmAsync { get; init; } = static () => Task.CompletedTask;
+
+    /// <summary>Is called after <see cref="ConfirmAsync"/>, and returns where a log continues the backup.</summary>
+    public Func<Task<LogAnchor?>> AnchorAsync { get; init; } = static () => Task.FromResult<LogAnchor?>(null);
+
+    /// <summary>Checks the cluster ID that a store's files have, if there are any.</summary>
+    /// <exception cref="BackupException">It is that of another cluster.</exception>
+    public void DemandCluster(string? stored)
+    {
+        if (stored is not null && stored != Cluster)
+            throw new BackupException(
+                $"it contains backups of cluster '{stored}', but this is cluster '{Cluster}'. Use a separate location for each cluster");
+    }
 }
 
 /// <summary>The result of a backup.</summary>
@@ -49,6 +73,9 @@ internal sealed record BackupReport
 
     /// <summary>The response of each shard to the backup request.</summary>
     public required IReadOnlyList<BackupStart> Starts { get; init; }
+
+    /// <summary>The number of shards that were saved in full because their logs no longer reached the previous backup.</summary>
+    public required int BeyondBacklog { get; init; }
 
     /// <summary>The total size of the new files.</summary>
     public required long BytesWritten { get; init; }
@@ -66,6 +93,8 @@ internal sealed record BackupReport
 /// </summary>
 internal sealed class BackupRun(BackupDirectory directory, IBackupSource source, BackupSettings settings, TimeProvider time)
 {
+    private static readonly TimeSpan CleanUpTimeout = TimeSpan.FromSeconds(10);
+
     private readonly double[] _done = new double[source.Shards];
     private readonly ConcurrentQueue<string> _problems = new();
     private readonly BackupFileReader _files = new(directory, static _ => { });
@@ -84,13 +113,12 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
     public async Task<BackupReport> RunAsync(Action<double> progress, CancellationToken cancellation)
     {
         DateTimeOffset began = time.GetUtcNow();
-        BackupManifest? last = FindLast();
-        if (last is not null && last.Cluster != settings.Cluster)
-            throw new BackupException(
-                $"it contains backups of cluster '{last.Cluster}', but this is cluster '{settings.Cluster}'. Use a separate directory for " +
-                $"each cluster");
-        directory.Clean(int.MaxValue);
-        int number = directory.Numbers() is [int newest, ..] ? newest + 1 : 1;
+        settings.DemandCluster((await directory.ReadAllAsync(cancellation)).Newest?.Cluster);
+        int number = await directory.ClaimAsync(cancellation);
+        BackupList existing = await directory.DeleteAsync([], cancellation);
+        BackupManifest? last = existing.Newest;
+        foreach (int unreadable in existing.Numbers.TakeWhile(other => other != last?.Number))
+            _problems.Enqueue(existing.Problems[unreadable]);
 
         await Parallel.ForAsync(0, source.Shards, Concurrency(cancellation), async (shard, token) =>
         {
@@ -106,34 +134,28 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
             Number = number,
             Cluster = settings.Cluster,
             Began = began,
+            Log = await settings.AnchorAsync(),
             Ended = time.GetUtcNow(),
             Keyspaces = settings.Keyspaces,
+            Users = settings.Users,
             Shards = [.. shards.Select(static one => one.Shard)],
         };
-        directory.Save(manifest);
-        IReadOnlyList<BackupManifest> kept = directory.Clean(settings.Keep, settings.AcceptShrink);
+        await directory.SaveAsync(manifest, cancellation);
+        RetainedBackups kept = await new BackupRetention(directory, settings, time).ApplyAsync(cancellation);
         return new BackupReport
         {
             Manifest = manifest,
-            Protected = settings.AcceptShrink ? [] : [.. BackupPlan.Protected(kept, keep: 1).UnionBy(kept.Skip(settings.Keep), static one => one.Number)],
+            Protected = kept.Protected,
             Starts = [.. shards.Select(static one => one.Start)],
+            BeyondBacklog = shards.Count(one => IsBeyondBacklog(one.Start)),
             BytesWritten = _bytesWritten,
-            Kept = [.. kept.Select(static one => one.Number)],
+            Kept = [.. kept.Backups.Readable.Select(static one => one.Number)],
             Problems = [.. _problems],
         };
     }
 
-    private BackupManifest? FindLast()
-    {
-        foreach (int number in directory.Numbers())
-        {
-            if (directory.TryRead(number, out string? problem) is { } last)
-                return last;
-            _problems.Enqueue(problem!);
-        }
-
-        return null;
-    }
+    private bool IsBeyondBacklog(BackupStart start) =>
+        start.Content == BackupContent.Base && _plans[start.Shard].Since?.Lineage == start.Point.Lineage;
 
     private async Task<bool> AreIntactAsync(IEnumerable<BackupFile> files, CancellationToken cancellation)
     {
@@ -161,6 +183,7 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
         {
             Codec = (int)settings.Codec,
             Since = since,
+            MinOffset = settings.MinOffsets.ElementAtOrDefault(shard),
             SinceBranch = last?.Shards.ElementAtOrDefault(shard)?.Branch ?? 0,
             SupportedFormatLevel = Formats.Operations.FormatLevels.Supported,
         };
@@ -187,12 +210,26 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
             await settings.ConfirmAsync();
             return shards;
         }
-        catch
+        catch (Exception failure)
         {
-            // The files written so far belong to no backup and may have filled the disk.
-            directory.Clean(int.MaxValue);
+            await CleanUpAsync(mayBeFull: failure is IOException, cancellation);
             throw;
         }
+    }
+
+    /// <summary>
+    /// Deletes the files of a failed run. If the store may be full, it also applies the retention to the existing backups, because a lower
+    /// limit could otherwise never take effect.
+    /// </summary>
+    private async Task CleanUpAsync(bool mayBeFull, CancellationToken cancellation)
+    {
+        using CancellationTokenSource deadline = new(CleanUpTimeout, time);
+        Task cleaning = mayBeFull && _problems.IsEmpty
+            ? new BackupRetention(directory, settings, time).ApplyAsync(cancellation)
+            : directory.DeleteAsync([], deadline.Token);
+
+        // The run's own failure is the one to report, and the next run cleans up again.
+        await cleaning.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task<(ShardBackup, BackupStart)> ShardAsync(
@@ -208,8 +245,8 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
                 BackupStart start = read.Start;
                 BackupFile? file = start.Content == BackupContent.Unchanged ? null : await WriteAsync(read.Grain, start, number, progress, cancellation);
                 ShardBackup next = BackupPlan.Next(last, start, file, read.At);
-                if (file is not null)
-                    await new ShardBackupReader(_files).CheckNewestAsync(next, cancellation);
+                if (next.LastingEntries is null)
+                    next = await new ShardBackupReader(_files).CountAsync(next, cancellation);
                 Note(shard, 1, progress);
                 return (next, start);
             }
@@ -234,29 +271,12 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
     {
         BackupFileKind kind = start.Content == BackupContent.Mutations ? BackupFileKind.Mutations : BackupFileKind.Base;
         string name = BackupNames.Data(start.Shard, number, kind, settings.Codec);
-        using NewFile file = directory.Begin(name);
-        BackupPiece piece;
-        do
-        {
-            piece = await grain.NextAsync().AsTask().WaitAsync(cancellation);
-            if (piece.Bytes is { } bytes)
-            {
-                try
-                {
-                    file.Append(bytes.Span);
-                }
-                finally
-                {
-                    bytes.ReleaseReceived();
-                }
-            }
-
-            Note(start.Shard, kind == BackupFileKind.Base ? 0.95 * piece.Sent / Math.Max(start.Entries, 1) : 0, progress);
-        }
-        while (!piece.Done);
-        string sha256 = file.Finish();
+        double perEntry = kind == BackupFileKind.Base ? 0.95 / Math.Max(start.Entries, 1) : 0;
+        using ShardDownload file = new(grain, sent => Note(start.Shard, perEntry * sent, progress));
+        await directory.Store.WriteAsync(name, file.ReadPartsAsync(cancellation), cancellation);
         Interlocked.Add(ref _bytesWritten, file.Bytes);
-        return new BackupFile { Name = name, Kind = kind, Epoch = start.Point.Epoch, Offset = start.Point.Offset, Bytes = file.Bytes, Sha256 = sha256 };
+        (_, long epoch, long offset) = start.Point;
+        return new BackupFile { Name = name, Kind = kind, Epoch = epoch, Offset = offset, Bytes = file.Bytes, Sha256 = file.Sha256 };
     }
 
     private void Note(int shard, double done, Action<double> progress)

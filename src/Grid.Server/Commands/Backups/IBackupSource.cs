@@ -1,7 +1,9 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Cuts;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.Transfer;
 using Grid.Silo.Operators;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 
 namespace Grid.Server.Commands.Backups;
@@ -38,6 +40,18 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
 
     public ICutSource? Cut { get; init; }
 
+    /// <summary>Returns the source for one backup, and its <see cref="BackupSettings.ConfirmAsync"/>.</summary>
+    /// <exception cref="CommandException">A keyspace is being rewritten.</exception>
+    public static async Task<(IBackupSource Source, Func<Task> ConfirmAsync)> BeginAsync(
+        ClusterConnection cluster, ClusterStatus status, ICutSource? cut, bool allowsIncomplete, CancellationToken cancellation)
+    {
+        CaptureGuard guard = new(() => CaptureGuard.ReadStateAsync(cluster, cut is not null, cancellation), [], allowsIncomplete);
+        await guard.BeginAsync();
+        IGrainFactory factory = cluster.Services.GetRequiredService<IGrainFactory>();
+        IClusterManifestProvider provider = cluster.Services.GetRequiredService<IClusterManifestProvider>();
+        return (new ClusterSource(cluster.Operator, factory, provider, status) { Cut = cut }, guard.ConfirmAsync);
+    }
+
     public async Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation)
     {
         if (again)
@@ -61,5 +75,8 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
 
     private static bool HasUnreportedReplica(ShardStatus shard) => shard.InSync.Any(silo => shard.Copies.All(copy => copy.Silo != silo));
 
-    private bool CanBackUp(string silo) => manifests.Current.Silos.TryGetValue(SiloAddress.FromParsableString(silo), out GrainManifest? manifest) && manifest.Grains.ContainsKey(Type);
+    /// <summary>A client that has been running for long learns of a new silo's grains only up to a minute later.</summary>
+    private bool CanBackUp(string silo) =>
+        !manifests.Current.Silos.TryGetValue(SiloAddress.FromParsableString(silo), out GrainManifest? manifest)
+        || manifest.Grains.ContainsKey(Type);
 }

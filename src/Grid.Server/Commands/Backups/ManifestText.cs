@@ -12,7 +12,7 @@ internal static class ManifestText
 {
     private const string ChecksumField = ",\n  \"sha256\": \"";
 
-    private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
+    public static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
         WriteIndented = true,
         NewLine = "\n",

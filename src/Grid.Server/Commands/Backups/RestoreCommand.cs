@@ -2,8 +2,9 @@ using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Node.Disks;
 using Grid.Server.Clusters;
+using Grid.Server.Commands.Backups.Continuous;
+using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
 
@@ -14,88 +15,80 @@ internal static class RestoreCommand
 {
     public static Command Create()
     {
-        Argument<string> folder = new("DIRECTORY") { Description = "The directory written by 'grid backup'." };
-        Option<int?> number = new("--backup") { Description = "The backup to restore. Default: the newest.", HelpName = "NUMBER" };
-        Option<bool> check = new("--check")
-        {
-            Description = "Only verify the backup. Needs no cluster and writes nothing. Exits with code 4 if the backup cannot be restored.",
-        };
-        Option<string[]> keyspace = new("--keyspace", "-k")
-        {
-            Description = "Restore only this keyspace. Can be repeated. Default: all.",
-            HelpName = "NAME",
-        };
-        Option<string[]> map = new("--map", "-m")
-        {
-            Description = "Restore a keyspace under another name, for example --map users=users-yesterday.",
-            HelpName = "NAME=NAME",
-        };
-        Option<bool> overwrite = new("--overwrite")
-        {
-            Description = "Allow restoring into non-empty keyspaces. Keys in the backup are overwritten and other keys are kept. Required " +
-                "to resume an interrupted restore.",
-        };
-        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        WritingOptions writing = new();
-        ConnectOptions connect = new(timeoutSeconds: 20);
         Command restore = new("restore",
             "Restore a backup into a cluster with any number of shards and silos. Absolute expiry times are preserved and expired entries " +
-            "are skipped. To repeat an interrupted restore, add --overwrite.")
-        { folder, number, check, keyspace, map, overwrite, json };
-        writing.AddTo(restore);
-        connect.AddTo(restore);
-        map.Validators.Add(result =>
-        {
-            foreach (string wrong in result.Tokens.Select(token => token.Value).Where(static text => text.Split('=') is not [{ Length: > 0 }, { Length: > 0 }]))
-                result.AddError($"--map {wrong}: expected NAME=NAME, for example users=users-yesterday.");
-            foreach (IGrouping<string, string> twice in result.Tokens.Select(static token => token.Value.Split('=')[0]).GroupBy(static name => name, StringComparer.Ordinal).Where(static names => names.Count() > 1))
-                result.AddError($"--map names '{twice.Key}' more than once; a keyspace can have only one target.");
-        });
+            "are skipped. To repeat an interrupted restore, add --overwrite.");
+        RestoreOptions options = new();
+        options.AddTo(restore);
         restore.SetAction(async (parsed, cancellation) =>
         {
-            using FileFolder files = Open(parsed.GetValue(folder)!);
-            BackupDirectory directory = new(files);
-            RestoreReport report = new(files.Path, Find(directory, files.Path, parsed.GetValue(number)), parsed.GetValue(json));
-            if (parsed.GetValue(number) is null)
-                WarnIfShrunk(directory);
-            RestoreSettings settings = new()
+            BackupLocation location = BackupLocation.Parse(parsed.GetValue(options.Location)!);
+            try
             {
-                Keyspaces = (parsed.GetValue(keyspace) ?? []).ToHashSet(StringComparer.Ordinal),
-                Names = (parsed.GetValue(map) ?? []).Select(static text => text.Split('=')).ToDictionary(static pair => pair[0], static pair => pair[1], StringComparer.Ordinal),
-                Concurrency = writing.Concurrency(parsed),
-            };
-            RestoreRun run = new(directory, report.Backup, settings, TimeProvider.System);
-            if (parsed.GetValue(check))
-            {
-                IReadOnlyDictionary<string, long> found = await CheckAsync(run, report, ExitCode.No, cancellation);
-                ReportMissingKeyspaces(run, report, settings, parsed.GetValue(overwrite));
-                report.PrintChecked(found);
+                using IBackupStore store = location.OpenToRead();
+                await RunAsync(new BackupDirectory(store), location.ToString(), options, parsed, cancellation);
                 return ExitCode.Done;
             }
-
-            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
-            IReadOnlyDictionary<string, long> entries = await CheckAsync(run, report, ExitCode.Failed, cancellation);
-            ReportMissingKeyspaces(run, report, settings, parsed.GetValue(overwrite));
-            if (!parsed.GetValue(overwrite))
-                RefuseBackingStores(await cluster.Operator.AskStatusAsync(cancellation), entries.Keys);
-            await EnsureKeyspacesEmptyAsync(cluster.Grid, entries, parsed.GetValue(overwrite), cancellation);
-            DefinitionRestorer definitions = new(cluster.Grid);
-            foreach (KeyspaceDefinition definition in SelectDefinitions(report.Backup, settings, entries.Keys, writing.IsEntriesOnly(parsed)))
-                await definitions.PrepareAsync(definition, cancellation);
-            long began = Stopwatch.GetTimestamp();
-            Durability? durability = writing.Durability(parsed);
-            await WriteAsync(run, report, () => new GridTarget(cluster.Grid, durability, definitions), cancellation);
-            TimeSpan took = Stopwatch.GetElapsedTime(began);
-            await definitions.CompleteAsync(cancellation);
-            report.Announce(run.Report, definitions, took);
-            return ExitCode.Done;
+            catch (IOException failure)
+            {
+                throw new CommandException(ExitCode.Failed, $"{location} cannot be read: {failure.Message.TrimEnd('.')}.", failure);
+            }
         });
         return restore;
     }
 
+    private static async Task RunAsync(
+        BackupDirectory directory, string location, RestoreOptions options, ParseResult parsed, CancellationToken cancellation)
+    {
+        RestorePoints points = await RestorePoints.ReadAsync(directory, location, cancellation);
+        if (parsed.GetValue(options.List))
+        {
+            points.Print(parsed.GetValue(options.Json));
+            return;
+        }
+
+        (BackupManifest backup, DateTimeOffset? time) = points.Select(parsed.GetValue(options.Number), parsed.GetValue(options.At));
+        using RestoreData data = new(directory, backup);
+        RestoreReport report = new(location, data, parsed.GetValue(options.Json));
+        RestoreSettings settings = options.SettingsOf(parsed);
+        RestoreRun run = new(data, settings, TimeProvider.System);
+        bool isCheck = parsed.GetValue(options.Check);
+        bool overwrites = parsed.GetValue(options.Overwrite);
+        await using ClusterConnection? cluster = isCheck ? null : await options.Connect.OpenAsync(parsed, cancellation);
+        IReadOnlyDictionary<string, long> entries = await CheckAsync(run, report, time, isCheck ? ExitCode.No : ExitCode.Failed, cancellation);
+        ReportMissingKeyspaces(run, report, settings, overwrites);
+        IReadOnlyList<UserRecord>? users = parsed.GetValue(options.Users) ? UsersOf(data) : null;
+        if (cluster is null)
+        {
+            report.PrintChecked(entries, run.TotalEntries);
+            return;
+        }
+
+        if (entries.Count == 0 && users is null)
+            throw new CommandException(ExitCode.No, "the backup has no entries in the selected keyspaces; nothing was written.");
+        if (!overwrites)
+            RefuseBackingStores(await cluster.Operator.AskStatusAsync(cancellation), entries.Keys);
+        await EnsureKeyspacesEmptyAsync(cluster.Grid, entries, overwrites, cancellation);
+        UserRecord[]? added = users is null ? null : await BackupUsers.FindMissingAsync(cluster, users, cancellation);
+        DefinitionRestorer definitions = new(cluster.Grid);
+        foreach (KeyspaceDefinition one in SelectDefinitions(data.Metadata, settings, entries.Keys, options.Writing.IsEntriesOnly(parsed)))
+            await definitions.PrepareAsync(one, cancellation);
+        long began = Stopwatch.GetTimestamp();
+        Durability? durability = options.Writing.Durability(parsed);
+        await WriteAsync(run, report, () => new GridTarget(cluster.Grid, durability, definitions), cancellation);
+        TimeSpan took = Stopwatch.GetElapsedTime(began);
+        await definitions.CompleteAsync(cancellation);
+        if (added is { Length: > 0 })
+            await BackupUsers.AddAsync(cluster, added, cancellation);
+        report.Announce(run.Report, definitions, added?.Select(static user => user.Name).ToArray(), took);
+    }
+
+    private static IReadOnlyList<UserRecord> UsersOf(RestoreData data) => data.Metadata.Users
+        ?? throw new CommandException(ExitCode.No, "the backup was made without --users, so it has none; nothing was written.");
+
     /// <summary>Returns the definitions to apply under their target names, and an empty one for each other keyspace that is written.</summary>
     private static IEnumerable<KeyspaceDefinition> SelectDefinitions(
-        BackupManifest backup, RestoreSettings settings, IEnumerable<string> written, bool isEntriesOnly)
+        BackupMetadata backup, RestoreSettings settings, IEnumerable<string> written, bool isEntriesOnly)
     {
         KeyspaceDefinition[] selected =
         [
@@ -106,69 +99,36 @@ internal static class RestoreCommand
         return selected.Concat(written.Except(selected.Select(static one => one.Name)).Select(static name => new KeyspaceDefinition { Name = name }));
     }
 
-    private static FileFolder Open(string path)
-    {
-        string full = GivenPath.Full(path, "DIRECTORY");
-        if (File.Exists(full))
-            throw new CommandException(ExitCode.Usage,
-                $"{full} is a file; expected a directory written by 'grid backup'. To load an RDB file, use 'grid import'.");
-        if (!Directory.Exists(full))
-            throw new CommandException(ExitCode.Usage, $"the directory {full} does not exist. Specify a directory written by 'grid backup'.");
-        try
-        {
-            return FileFolder.OpenToRead(full);
-        }
-        catch (IOException failure)
-        {
-            throw new CommandException(ExitCode.Failed,
-                $"{full} cannot be read: {failure.Message} If 'grid backup' is writing to it, try again after it finishes.", failure);
-        }
-    }
-
-    private static BackupManifest Find(BackupDirectory directory, string folder, int? number)
-    {
-        IReadOnlyList<int> numbers = directory.Numbers();
-        if (numbers.Count == 0)
-            throw new CommandException(ExitCode.Usage, directory.HasData()
-                ? $"{folder} has no complete backup because the first backup was interrupted. Run 'grid backup' again."
-                : $"{folder} has no backup. Specify a directory written by 'grid backup'.");
-        if (number is { } wanted && !numbers.Contains(wanted))
-            throw new CommandException(ExitCode.Usage, $"{folder} has no backup {wanted}; available backups: {string.Join(", ", numbers)}.");
-        int chosen = number ?? numbers[0];
-        try
-        {
-            return directory.Read(chosen);
-        }
-        catch (BackupException unusable)
-        {
-            string others = string.Join(", ", numbers.Where(other => other != chosen));
-            throw new CommandException(ExitCode.No,
-                $"backup {chosen} in {folder} cannot be restored, and nothing was written: " +
-                $"{unusable.Message}.{(others.Length > 0 ? $" Other backups for --backup: {others}." : "")}", unusable);
-        }
-    }
-
-    /// <summary>Warns if the newest backup, which is restored by default, may have been taken after the cluster lost its data.</summary>
-    private static void WarnIfShrunk(BackupDirectory directory)
-    {
-        IEnumerable<BackupManifest> readable = directory.Numbers().Select(number => directory.TryRead(number, out _)).OfType<BackupManifest>();
-        foreach (BackupManifest larger in BackupPlan.Protected(readable, keep: 1))
-            Terminal.Note(
-                $"warning: backup {larger.Number} has {Amounts.Count(larger.Entries())} entries, many of which the newest backup lacks. If " +
-                $"the cluster lost data in between, use --backup {larger.Number}.");
-    }
-
-    private static async Task<IReadOnlyDictionary<string, long>> CheckAsync(RestoreRun run, RestoreReport report, int corruptExitCode, CancellationToken cancellation)
+    private static async Task<IReadOnlyDictionary<string, long>> CheckAsync(
+        RestoreRun run, RestoreReport report, DateTimeOffset? time, int corruptExitCode, CancellationToken cancellation)
     {
         try
         {
-            return await Terminal.ProgressAsync($"check {report.Folder}", run.TotalBytes, bytes: true, progress => run.CheckAsync(progress, cancellation));
+            if (time is not null || !report.Data.Directory.Store.IsLocal)
+                await Terminal.ProgressAsync($"read {report.Folder}", report.Backup.Shards.Count + 1, bytes: false, LoadAsync);
+            return await Terminal.ProgressAsync(
+                $"check {report.Folder}", run.TotalBytes, bytes: true, progress => run.CheckAsync(progress, cancellation));
         }
         catch (BackupException corrupt)
         {
+            string remedy = time is null
+                ? "The next 'grid backup' writes that shard in full. Use --backup to select an older backup."
+                : "Use --at to select another time, or add --backup to start from an older backup.";
             throw new CommandException(corruptExitCode,
-                $"backup {report.Backup.Number} in {report.Folder} cannot be restored, and nothing was written: {corrupt.Message}. The " +
-                $"next 'grid backup' writes that shard in full. Use --backup to select an older backup.", corrupt);
+                $"backup {report.Backup.Number} in {report.Folder} cannot be restored, and nothing was written: {corrupt.Message}. {remedy}",
+                corrupt);
+        }
+        catch (IOException failure) when (failure is not StoreRequestException)
+        {
+            throw new CommandException(ExitCode.Failed,
+                $"nothing was written, because a temporary file failed: {failure.Message.TrimEnd('.')}. Set TMPDIR to a directory with " +
+                "space for the backup and its log.", failure);
+        }
+
+        async Task<bool> LoadAsync(Action<double> progress)
+        {
+            await report.Data.LoadAsync(time, progress, cancellation);
+            return true;
         }
     }
 
@@ -178,10 +138,12 @@ internal static class RestoreCommand
     /// </summary>
     private static void ReportMissingKeyspaces(RestoreRun run, RestoreReport report, RestoreSettings settings, bool overwrites)
     {
+        foreach (string name in report.Data.Metadata.Incomplete.Where(name => settings.NameOf(name) is not null))
+            Terminal.Note($"warning: keyspace '{name}' may be incomplete, because a link was still copying it at that time.");
         foreach (string name in run.Missing)
         {
             string missing =
-                $"backup {report.Backup.Number} has no entries in keyspace '{name}'; its keyspaces are: " +
+                $"backup {report.Name} has no entries in keyspace '{name}'; its keyspaces are: " +
                 $"{(run.Keyspaces.Count == 0 ? "none" : string.Join(", ", run.Keyspaces))}.";
             if (overwrites && settings.Names.ContainsKey(name))
                 throw new CommandException(ExitCode.No,
@@ -202,8 +164,6 @@ internal static class RestoreCommand
     /// <summary>Guards against accidentally restoring into the wrong cluster or over newer data.</summary>
     private static async Task EnsureKeyspacesEmptyAsync(IGrid grid, IReadOnlyDictionary<string, long> entries, bool overwrite, CancellationToken cancellation)
     {
-        if (entries.Count == 0)
-            throw new CommandException(ExitCode.No, "the backup has no entries in the selected keyspaces; nothing was written.");
         List<string> taken = [];
         try
         {
@@ -232,7 +192,9 @@ internal static class RestoreCommand
 
     private static async Task WriteAsync(RestoreRun run, RestoreReport report, Func<IImportTarget> target, CancellationToken cancellation)
     {
-        const string Again = "To finish, run the same command with --overwrite; rewriting the restored entries is harmless.";
+        // The newest time and a relative one would select other data in the next run.
+        string sameTime = report.Data.Reached is { } reached ? $" and --at {MomentText.Of(reached)}" : "";
+        string again = $"To finish, run the same command with --overwrite{sameTime}; rewriting the restored entries is harmless.";
         string Stopped() => $"the restore of {report.Folder} stopped after writing {Amounts.Count(run.Report.Written)} entries";
         try
         {
@@ -248,15 +210,15 @@ internal static class RestoreCommand
         }
         catch (GridDuplicateException duplicate)
         {
-            throw new CommandException(ExitCode.Failed, $"{Stopped()}: {duplicate.Message} Drop the index first. {Again}", duplicate);
+            throw new CommandException(ExitCode.Failed, $"{Stopped()}: {duplicate.Message} Drop the index first. {again}", duplicate);
         }
         catch (GridException failure)
         {
-            throw new CommandException(ExitCode.Failed, $"{Stopped()}: a write failed: {failure.Message} Wait until 'grid status' shows the shards online. {Again}", failure);
+            throw new CommandException(ExitCode.Failed, $"{Stopped()}: a write failed: {failure.Message} Wait until 'grid status' shows the shards online. {again}", failure);
         }
         catch (OperationCanceledException)
         {
-            throw new CommandException(ExitCode.Interrupted, $"interrupted after writing {Amounts.Count(run.Report.Written)} entries. {Again}");
+            throw new CommandException(ExitCode.Interrupted, $"interrupted after writing {Amounts.Count(run.Report.Written)} entries. {again}");
         }
     }
 }

@@ -4,41 +4,78 @@ using Grid.Server.Terminals;
 namespace Grid.Server.Commands.Backups;
 
 /// <summary>Prints the result of checking or restoring a backup.</summary>
-internal sealed record RestoreReport(string Folder, BackupManifest Backup, bool Json)
+internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
 {
-    public void PrintChecked(IReadOnlyDictionary<string, long> keyspaces)
+    public BackupManifest Backup => Data.Backup;
+
+    /// <summary>The text that follows the word "backup" in messages.</summary>
+    public string Name => Data.Reached is null ? $"{Backup.Number}" : $"{Backup.Number} with its log";
+
+    public void PrintChecked(IReadOnlyDictionary<string, long> keyspaces, long entries)
     {
         WarnIfNoDefinitions();
         if (Json)
-            Terminal.WriteJson(new { Directory = Folder, Backup.Number, Backup.Cluster, Backup.Began, Backup.Ended, Entries = Backup.Entries(), Bytes = Backup.Bytes(), Shards = Backup.Shards.Count, Keyspaces = keyspaces, HasDefinitions });
+            Terminal.WriteJson(new
+            {
+                Directory = Folder,
+                Backup.Number,
+                Backup.Cluster,
+                Backup.Began,
+                Backup.Ended,
+                At = Data.Reached,
+                Entries = entries,
+                Bytes = Backup.Bytes(),
+                Shards = Backup.Shards.Count,
+                Keyspaces = keyspaces,
+                HasDefinitions,
+            });
         else
             Console.WriteLine(
-                $"Backup {Backup.Number} is intact: {Amounts.Count(Backup.Entries())} entries of cluster '{Backup.Cluster}' as of " +
+                $"Backup {Name} is intact: {Amounts.Count(entries)} entries of cluster '{Backup.Cluster}' as of " +
                 $"{Moment}{List(keyspaces)}, {Backup.Shards.Count} shards in {Amounts.Bytes(Backup.Bytes())}.");
     }
 
-    public void Announce(ImportReport report, DefinitionRestorer definitions, TimeSpan took)
+    public void Announce(ImportReport report, DefinitionRestorer definitions, string[]? addedUsers, TimeSpan took)
     {
         WarnIfNoDefinitions();
         if (Json)
         {
-            Terminal.WriteJson(new { Directory = Folder, Backup.Number, Backup.Cluster, Backup.Began, report.Written, report.Expired, report.Repeated, report.Bytes, Keyspaces = report.ByKeyspace, HasDefinitions, definitions.Restored, definitions.NotRestored, Seconds = Math.Round(took.TotalSeconds, 3) });
+            Terminal.WriteJson(new
+            {
+                Directory = Folder,
+                Backup.Number,
+                Backup.Cluster,
+                Backup.Began,
+                At = Data.Reached,
+                report.Written,
+                report.Expired,
+                report.Repeated,
+                report.Bytes,
+                Keyspaces = report.ByKeyspace,
+                HasDefinitions,
+                definitions.Restored,
+                definitions.NotRestored,
+                AddedUsers = addedUsers,
+                Seconds = Math.Round(took.TotalSeconds, 3),
+            });
             definitions.Print(output: null);
             return;
         }
 
-        Console.WriteLine($"{Amounts.Count(report.Written)} entries restored{List(report.ByKeyspace)} from backup {Backup.Number} of {Moment}, {Amounts.Bytes(report.Bytes)} in {Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, {Amounts.ByteRate(report.Bytes, took)}.");
+        Console.WriteLine($"{Amounts.Count(report.Written)} entries restored{List(report.ByKeyspace)} from backup {Name} of {Moment}, {Amounts.Bytes(report.Bytes)} in {Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, {Amounts.ByteRate(report.Bytes, took)}.");
         if (report.Expired > 0)
             Console.WriteLine($"{Amounts.Count(report.Expired)} entries had already expired and were skipped.");
         if (report.Repeated > 0)
             Terminal.Note($"{Amounts.Count(report.Repeated)} writes were retried because the cluster was changing.");
         definitions.Print(Console.Out);
-        Console.WriteLine("A backup does not contain users or the silos' configuration; those of this cluster are unchanged.");
+        Console.WriteLine(addedUsers is null
+            ? "The users and the silos' configuration of this cluster are unchanged."
+            : $"Added users: {string.Join(", ", addedUsers.DefaultIfEmpty("none"))}. Existing users are unchanged.");
     }
 
-    private bool HasDefinitions => Backup.Keyspaces is not null;
+    private bool HasDefinitions => Data.Metadata.Keyspaces is not null;
 
-    private string Moment => $"{Backup.Began:yyyy-MM-dd HH:mm:ss} UTC";
+    private string Moment => Data.Reached is { } reached ? MomentText.Of(reached) : $"{Backup.Began:yyyy-MM-dd HH:mm:ss} UTC";
 
     private void WarnIfNoDefinitions()
     {

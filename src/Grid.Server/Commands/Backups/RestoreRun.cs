@@ -33,20 +33,23 @@ internal sealed record RestoreSettings
 /// Restores a backup into a cluster with any shard count. Reads several of the backup's shards concurrently to spread writes across the
 /// cluster. Each key is written once, so a restore is safe to repeat.
 /// </summary>
-internal sealed class RestoreRun(BackupDirectory directory, BackupManifest backup, RestoreSettings settings, TimeProvider time)
+internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, TimeProvider time)
 {
     private const int ShardsAtATime = 8;
 
     private long _bytesRead;
 
     /// <summary>The bytes read per pass. Mutation files count twice because they are also scanned before the checkpoint.</summary>
-    public long TotalBytes { get; } = backup.Bytes() + backup.Files().Where(static file => file.Kind == BackupFileKind.Mutations).Sum(static file => file.Bytes);
+    public long TotalBytes { get; } = data.Backup.Files().Sum(static file => file.Bytes * (file.Kind == BackupFileKind.Base ? 1 : 2));
 
     /// <summary>The totals written so far.</summary>
     public ImportReport Report { get; } = new();
 
     /// <summary>All keyspaces with entries in the backup, selected or not. Available after the check.</summary>
     public IReadOnlyCollection<string> Keyspaces { get; private set; } = [];
+
+    /// <summary>The number of entries in those keyspaces. Available after the check.</summary>
+    public long TotalEntries { get; private set; }
 
     /// <summary>The keyspaces named in the settings that have no entries in the backup. Available after the check.</summary>
     public IEnumerable<string> Missing => settings.Keyspaces.Union(settings.Names.Keys).Except(Keyspaces);
@@ -57,14 +60,15 @@ internal sealed class RestoreRun(BackupDirectory directory, BackupManifest backu
     public async Task<IReadOnlyDictionary<string, long>> CheckAsync(Action<double> progress, CancellationToken cancellation)
     {
         ImportReport found = new();
-        await EachAsync(async (shard, files, token) =>
+        await EachAsync(async (shard, reader, token) =>
         {
             EntryCounter counter = new();
-            await new ShardBackupReader(files).ReadAsync(shard, counter, static () => default, token);
+            await reader.ReadAsync(shard, counter, static () => default, token);
             lock (found)
                 found.Add(counter.Report);
         }, progress, cancellation);
         Keyspaces = found.ByKeyspace.Keys;
+        TotalEntries = found.ByKeyspace.Values.Sum();
         SortedDictionary<string, long> wanted = new(StringComparer.Ordinal);
         foreach ((string keyspace, long entries) in found.ByKeyspace)
         {
@@ -78,7 +82,7 @@ internal sealed class RestoreRun(BackupDirectory directory, BackupManifest backu
     /// <summary>Writes the entries. The backup must have been checked first.</summary>
     /// <exception cref="BackupException">A file has changed since the check.</exception>
     /// <exception cref="Client.GridException">A write failed permanently. Other writes may have succeeded.</exception>
-    public Task WriteAsync(Func<IImportTarget> target, Action<double> progress, CancellationToken cancellation) => EachAsync(async (shard, files, token) =>
+    public Task WriteAsync(Func<IImportTarget> target, Action<double> progress, CancellationToken cancellation) => EachAsync(async (shard, reader, token) =>
     {
         ImportReport report = new();
         using EntryWriter writer = new(target(), settings.Split(ShardsAtATime), report);
@@ -86,7 +90,7 @@ internal sealed class RestoreRun(BackupDirectory directory, BackupManifest backu
         try
         {
             Restorer restorer = new(writer, report, settings, time);
-            await new ShardBackupReader(files).ReadAsync(shard, restorer, writer.DrainAsync, token);
+            await reader.ReadAsync(shard, restorer, writer.DrainAsync, token);
             await writer.FlushAsync();
         }
         catch
@@ -101,12 +105,13 @@ internal sealed class RestoreRun(BackupDirectory directory, BackupManifest backu
         }
     }, progress, cancellation);
 
-    private Task EachAsync(Func<ShardBackup, BackupFileReader, CancellationToken, Task> work, Action<double> progress, CancellationToken cancellation)
+    private Task EachAsync(Func<ShardBackup, ShardBackupReader, CancellationToken, Task> work, Action<double> progress, CancellationToken cancellation)
     {
         _bytesRead = 0;
-        BackupFileReader files = new(directory, bytes => progress(Interlocked.Add(ref _bytesRead, bytes)));
+        BackupFileReader files = new(data.Directory, bytes => progress(Interlocked.Add(ref _bytesRead, bytes)));
         ParallelOptions options = new() { MaxDegreeOfParallelism = ShardsAtATime, CancellationToken = cancellation };
-        return Parallel.ForEachAsync(backup.Shards, options, (shard, token) => new ValueTask(work(shard, files, token)));
+        return Parallel.ForEachAsync(data.Backup.Shards, options, (shard, token) =>
+            new ValueTask(work(shard, new ShardBackupReader(files, data.LogOf(shard.Shard)), token)));
     }
 
     /// <summary>Writes the selected entries that have not expired.</summary>

@@ -4,6 +4,8 @@ using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Formats.Queries;
 using Grid.Formats.Snapshots;
+using Grid.Formats.Transactions;
+using Grid.Server.Commands.Backups.Continuous;
 using Grid.Server.Commands.Transfer;
 
 namespace Grid.Server.Commands.Backups;
@@ -18,15 +20,23 @@ internal interface IBackupHandler
 }
 
 /// <summary>Counts the entries of a backup by keyspace.</summary>
-internal sealed class EntryCounter : IBackupHandler
+/// <param name="minExpiryUnixMs">Entries that expire before this time are not counted.</param>
+internal sealed class EntryCounter(long minExpiryUnixMs = 0) : IBackupHandler
 {
     public ImportReport Report { get; } = new();
 
-    public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) => Report.CountEntry(keyspace);
+    public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) =>
+        Count(keyspace, expiryUnixMs);
 
     public void OnPiece(string keyspace, in CollectionPiece piece)
     {
-        if (piece.IsLast)
+        if (piece.IsFirst)
+            Count(keyspace, piece.ExpiryUnixMs);
+    }
+
+    private void Count(string keyspace, long expiryUnixMs)
+    {
+        if (expiryUnixMs == 0 || expiryUnixMs >= minExpiryUnixMs)
             Report.CountEntry(keyspace);
     }
 }
@@ -35,19 +45,33 @@ internal sealed class EntryCounter : IBackupHandler
 /// Reads a shard's state from a backup: first the surviving checkpoint entries, then the values written by later mutations. Each key is
 /// returned once. Collections that were still being loaded are left out.
 /// </summary>
-internal sealed class ShardBackupReader(BackupFileReader files)
+/// <param name="files">Reads the backup's files.</param>
+/// <param name="log">The mutations to apply after those files, or null.</param>
+internal sealed class ShardBackupReader(BackupFileReader files, ShardLog? log = null)
 {
+    /// <summary>Entries that expire sooner, such as locks and cached values, come and go without any loss of data.</summary>
+    private static readonly TimeSpan LastingTime = TimeSpan.FromDays(1);
+
     /// <summary>Reads all entries of a shard.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="handler">Receives the entries.</param>
     /// <param name="between">Called periodically so that the caller can apply backpressure.</param>
     /// <param name="cancellation">Cancels the read.</param>
+    /// <returns>The state of transactions at the end of the files. It has no meaning if a log is applied.</returns>
     /// <exception cref="BackupException">A file is invalid. No error was detected in the entries already delivered.</exception>
-    public async Task ReadAsync(ShardBackup shard, IBackupHandler handler, Func<ValueTask> between, CancellationToken cancellation)
+    public async Task<StagingState> ReadAsync(
+        ShardBackup shard, IBackupHandler handler, Func<ValueTask> between, CancellationToken cancellation)
     {
         ShardChanges changes = new();
         for (int i = 1; i < shard.Files.Count; i++)
             await files.ReadMutationsAsync(shard, i, changes.Add, static () => default, cancellation);
+        if (log is not null)
+        {
+            shard = shard with { WallAheadMs = log.WallAheadMs };
+            changes.SkipTransactionRecords(log.Staging);
+            await log.ReadAsync(changes.Add, static () => default, cancellation);
+        }
+
         Entries entries = new(shard, changes, handler);
         await files.ReadBaseAsync(shard, entries, between, cancellation);
         foreach ((int id, string name) in changes.Named)
@@ -58,16 +82,24 @@ internal sealed class ShardBackupReader(BackupFileReader files)
             await files.ReadBaseAsync(shard, entries, between, cancellation);
         for (int i = 1; i < shard.Files.Count; i++)
             await files.ReadMutationsAsync(shard, i, entries.OnMutation, between, cancellation);
+        if (log is not null)
+            await log.ReadAsync(entries.OnMutation, between, cancellation);
         await entries.AddCreatedAsync(between);
-        if (entries.Count != shard.Entries)
+        if (log is null && entries.Count != shard.Entries)
             throw new BackupException($"shard {shard.Shard} has {entries.Count} entries in its files ({string.Join(", ", shard.Files.Select(static file => file.Name))}), not {shard.Entries}");
+        int? staging = changes.Named.Select(static one => one.Id).Concat(entries.Names.Keys)
+            .Where(id => entries.Names[id] == StagingKeyspace.Name).Cast<int?>().FirstOrDefault();
+        return new StagingState(staging, entries.Prepared);
     }
 
-    /// <summary>Verifies only the shard's newest file.</summary>
-    /// <inheritdoc cref="ReadAsync"/>
-    public Task CheckNewestAsync(ShardBackup shard, CancellationToken cancellation) => shard.Files.Count == 1
-        ? ReadAsync(shard, new EntryCounter(), static () => default, cancellation)
-        : files.ReadMutationsAsync(shard, shard.Files.Count - 1, new ShardChanges().Add, static () => default, cancellation);
+    /// <summary>Verifies all files of a shard, and returns it with its <see cref="ShardBackup.LastingEntries"/>.</summary>
+    /// <exception cref="BackupException">A file is invalid.</exception>
+    public async Task<ShardBackup> CountAsync(ShardBackup shard, CancellationToken cancellation)
+    {
+        EntryCounter counter = new((shard.At + LastingTime).ToUnixTimeMilliseconds());
+        await ReadAsync(shard, counter, static () => default, cancellation);
+        return shard with { LastingEntries = counter.Report.ByKeyspace };
+    }
 
     private sealed class Entries(ShardBackup shard, ShardChanges changes, IBackupHandler handler) : ISnapshotHandler
     {
@@ -82,6 +114,8 @@ internal sealed class ShardBackupReader(BackupFileReader files)
         private Dictionary<int, Dictionary<byte[], (int Keyspace, byte[] Key, EntryChanges Changes)>>? _moved;
 
         public Dictionary<int, string> Names { get; } = [];
+
+        public Dictionary<TransactionId, byte[]> Prepared { get; } = [];
 
         public long Count { get; private set; }
 
@@ -210,7 +244,13 @@ internal sealed class ShardBackupReader(BackupFileReader files)
         private void AddString(int keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in EntryChanges changed)
         {
             if (NameOf(keyspace) == StagingKeyspace.Name)
+            {
+                bool isRecord = TransactionId.TryReadKey(key, out TransactionRecordKind kind, out TransactionId id);
+                if (isRecord && kind == TransactionRecordKind.Prepare)
+                    Prepared[id] = PrepareRecord.Read(value).Changes.ToArray();
                 return;
+            }
+
             Count++;
             handler.OnString(NameOf(keyspace), key, changed.Patches is { } patches ? Patched(value, patches) : value, ToWall(changed.ExpiryUnixMs));
         }

@@ -3,6 +3,7 @@ using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
 using Grid.Formats.Queries;
+using Grid.Formats.Transactions;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -33,6 +34,7 @@ internal sealed class ShardChanges
 {
     private readonly Dictionary<int, Keyspace> _keyspaces = [];
     private EntryChanges? _moving;
+    private bool _skipsRecords;
 
     /// <summary>The keyspaces that the mutations created or recreated.</summary>
     public IEnumerable<(int Id, string Name)> Named => _keyspaces.Where(static pair => pair.Value.Name is not null).Select(static pair => (pair.Key, pair.Value.Name!));
@@ -42,6 +44,15 @@ internal sealed class ShardChanges
         from keyspace in _keyspaces
         from entry in keyspace.Value.Changes
         select (keyspace.Key, entry.Key, entry.Value);
+
+    /// <summary>Ignores the records of transactions from now on, each of which would otherwise leave a deleted key in memory.</summary>
+    /// <param name="staging">The current ID of the staging keyspace, or null if it does not exist.</param>
+    public void SkipTransactionRecords(int? staging)
+    {
+        _skipsRecords = true;
+        if (staging is { } id)
+            Find(id).Name = StagingKeyspace.Name;
+    }
 
     /// <summary>Records the next mutation.</summary>
     /// <exception cref="MalformedException">The mutation is invalid.</exception>
@@ -102,6 +113,8 @@ internal sealed class ShardChanges
     private void Add(in KeyChange change, long offset)
     {
         Keyspace keyspace = Find(change.Keyspace);
+        if (_skipsRecords && change.Key.Length == TransactionId.KeyLength && keyspace.Name == StagingKeyspace.Name)
+            return;
         switch (change.Kind)
         {
             case KeyChangeKind.Set:

@@ -46,21 +46,28 @@ internal sealed record KeyspaceDefinition
     {
         try
         {
-            KeyspacePage page = await cluster.GetKeyspacesAsync(null).WaitAsync(cancellation);
-
-            // Silos of version 0.2.0 do not list the defined keyspaces, so the indexes of a keyspace that they do not report are missed.
-            IEnumerable<string> names = page.Defined
-                ?? page.Keyspaces.Select(static one => one.Name).Union((status.Limited ?? []).Select(static one => one.Name));
-            List<KeyspaceDefinition> all = [];
-            foreach (string name in names.Order(StringComparer.Ordinal))
-                all.Add(await ReadAsync(grid, name, cancellation));
-            return [.. all.Where(static one => one is not { SingleShard: false, PrefixRules: null, Limits: null, Indexes.Count: 0 })];
+            return await ReadAllAsync(grid, cluster, status, cancellation);
         }
         catch (Exception failure) when (failure is GridException or OrleansException or TimeoutException)
         {
             Terminal.Note($"warning: only entries are written, without indexes, limits and routing: {failure.Message}");
             return null;
         }
+    }
+
+    /// <summary>Reads the definitions of all keyspaces that have one, in name order.</summary>
+    public static async Task<IReadOnlyList<KeyspaceDefinition>> ReadAllAsync(
+        IGrid grid, IGridOperatorGrain cluster, ClusterStatus status, CancellationToken cancellation)
+    {
+        KeyspacePage page = await cluster.GetKeyspacesAsync(null).WaitAsync(cancellation);
+
+        // Silos of version 0.2.0 do not list the defined keyspaces, so the indexes of a keyspace that they do not report are missed.
+        IEnumerable<string> names = page.Defined
+            ?? page.Keyspaces.Select(static one => one.Name).Union((status.Limited ?? []).Select(static one => one.Name));
+        List<KeyspaceDefinition> all = [];
+        foreach (string name in names.Order(StringComparer.Ordinal))
+            all.Add(await ReadAsync(grid, name, cancellation));
+        return [.. all.Where(static one => one is not { SingleShard: false, PrefixRules: null, Limits: null, Indexes.Count: 0 })];
     }
 
     /// <exception cref="GridException">The cluster did not respond, or the user may not view it.</exception>

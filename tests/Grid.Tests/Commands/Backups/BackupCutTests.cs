@@ -79,7 +79,7 @@ public sealed class BackupCutTests
 
         Assert.Contains("Shard 0 has no primary", (await Assert.ThrowsAsync<CutException>(() => cluster.BackUpAsync(folder))).Message);
         Assert.Equal(0, cluster.Pauses);
-        Assert.Empty(new BackupDirectory(folder).Numbers());
+        Assert.Empty(await BackupTesting.NumbersAsync(folder));
     }
 
     [Fact]

@@ -45,6 +45,30 @@ public sealed class BackupPlanTests
         Assert.Equal(["shard-0000-000003.mutations", "shard-0001-000001.vcs", "shard-0000-000009.vcs.tmp", "backup-000008.json.tmp"], BackupPlan.Unneeded(names, [kept]));
     }
 
+    [Theory]
+    [InlineData(true, 25, "3,1")]
+    [InlineData(true, 45, "")]
+    [InlineData(true, 5, "3,2,1")]
+    [InlineData(false, 5, "3")]
+    [InlineData(false, null, "3")]
+    public void The_retention_keeps_the_start_of_every_retained_time(bool isContinuous, int? days, string outdated)
+    {
+        // The backups are 50 to 10 days old, and the log continues 1, 2 and 4.
+        DateTimeOffset start = DateTimeOffset.UnixEpoch;
+        IEnumerable<BackupManifest> backups = Enumerable.Range(1, 5).Reverse().Select(number => new BackupManifest
+        {
+            Number = number,
+            Cluster = "c",
+            Began = start,
+            Ended = start.AddDays(10 * number),
+            Log = number is 3 or 5 ? null : new LogAnchor(Lineage, number, 0, start),
+            Shards = [],
+        });
+        BackupSettings settings = new() { Cluster = "c", IsContinuous = isContinuous, Keep = 1, Retain = days * TimeSpan.FromDays(1) };
+        BackupList all = new([.. backups], new Dictionary<int, string>());
+        Assert.Equal(outdated, string.Join(",", BackupPlan.Outdated(all, settings, start.AddDays(60))));
+    }
+
     private static ShardBackup Shard(long baseBytes, int files, long bytes) => new()
     {
         Shard = 0,

@@ -102,7 +102,7 @@ public sealed class BackupRunTests
             }
 
             folder = folder.Next(powerWasLost: true);
-            int newest = new BackupDirectory(folder).Numbers()[0];
+            int newest = (await BackupTesting.NumbersAsync(folder))[0];
             Assert.Equal(newest == 1 ? before : after, await BackupTesting.RestoreAsync(folder, newest));
             Assert.True(!ended || newest == 2);
             BackupReport next = await cluster.BackUpAsync(folder, keep: 1);
@@ -129,6 +129,43 @@ public sealed class BackupRunTests
         Assert.Contains("No space", full.Message);
         Assert.Equal(used, folder.Bytes);
         Assert.Equal(before, await BackupTesting.RestoreAsync(folder, 1));
+    }
+
+    [Fact]
+    public async Task A_lower_limit_frees_a_full_disk()
+    {
+        SimFolder folder = new(new SimRandom(1));
+        using MemoryCluster cluster = new(shards: 1);
+        for (int i = 0; i < 4; i++)
+            await cluster.BackUpAsync(folder);
+        cluster.Set(0, "a", "1");
+        folder.BytesMax = folder.Bytes;
+        await Assert.ThrowsAsync<IOException>(() => cluster.BackUpAsync(folder, keep: 2));
+        Assert.Equal([4, 3], await BackupTesting.NumbersAsync(folder));
+        Assert.Equal([5, 4], (await cluster.BackUpAsync(folder, keep: 2)).Kept);
+    }
+
+    [Fact]
+    public async Task In_object_storage_a_second_backup_at_any_point_of_the_first_leaves_only_intact_backups()
+    {
+        for (int call = 1; ; call++)
+        {
+            using MemoryStore store = new();
+            using MemoryCluster cluster = new(shards: 2);
+            await cluster.BackUpAsync(store);
+            cluster.Renew(0);
+            cluster.Set(1, "a", "1");
+            int left = call;
+            store.BeforeCall = () => Interlocked.Decrement(ref left) == 0 ? cluster.BackUpAsync(store, keep: 2) : Task.CompletedTask;
+            Assert.True(await Record.ExceptionAsync(() => cluster.BackUpAsync(store, keep: 1)) is null or BackupException);
+            if (left > 0)
+                break;
+
+            IReadOnlyList<int> numbers = await new BackupDirectory(store).NumbersAsync(TestContext.Current.CancellationToken);
+            Assert.True(numbers[0] > 1);
+            foreach (int number in numbers)
+                Assert.Equal(number == 1 ? [] : ["all/a=1"], await BackupTesting.RestoreAsync(store, number, time: null));
+        }
     }
 
     [Fact]
@@ -204,7 +241,7 @@ public sealed class BackupRunTests
         Assert.All((await cluster.BackUpAsync(folder)).Starts, static start => Assert.Equal(BackupContent.Unchanged, start.Content));
         failures = int.MaxValue;
         Assert.Equal("gone", (await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.BackUpAsync(folder))).Message);
-        Assert.Equal([2, 1], new BackupDirectory(folder).Numbers());
+        Assert.Equal([2, 1], await BackupTesting.NumbersAsync(folder));
     }
 
     [Fact]

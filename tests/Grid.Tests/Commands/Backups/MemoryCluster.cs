@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
@@ -7,6 +8,7 @@ using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Formats.Snapshots;
 using Grid.Node.Copies;
 using Grid.Node.FullSync;
 using Grid.Replication.Copies;
@@ -14,6 +16,7 @@ using Grid.Replication.Log;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Server.Commands.Backups;
+using Grid.Server.Commands.Backups.Continuous;
 using Grid.Silo;
 using Grid.Silo.Snapshots;
 using Grid.Storage;
@@ -28,7 +31,7 @@ namespace Grid.Tests.Commands.Backups;
 internal delegate int MutationMaker(Span<byte> log);
 
 /// <summary>A few in-memory copies that the silo's backup code reads without Orleans.</summary>
-internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
+internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, IDisposable
 {
     private const int MutationBytesMax = 100_000;
 
@@ -56,6 +59,8 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
     /// <summary>Whether the requests are those of version 0.2.0.</summary>
     public bool IsToolOld { get; set; }
 
+    public BackupMetadata Metadata { get; set; } = new([], null, []);
+
     /// <summary>Called when a shard is opened.</summary>
     public Action<int>? Opening { get; set; }
 
@@ -79,14 +84,15 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
         return contents.Lines;
     }
 
-    /// <summary>Writes and commits a mutation.</summary>
-    public void Write(int shard, MutationMaker make) => _host.Find(shard)!.Use(copy =>
+    /// <summary>Writes and commits a mutation, and returns its version.</summary>
+    public ulong Write(int shard, MutationMaker make) => _host.Find(shard)!.Use(copy =>
     {
-        byte[] log = new byte[MutationBytesMax];
+        byte[] log = ArrayPool<byte>.Shared.Rent(MutationBytesMax);
         int length = make(log);
         copy.Append(new LogSlice { Epoch = Epoch, FirstOffset = copy.Log.EndOffset + 1, Count = 1, Bytes = log.AsSpan(0, length) });
+        ArrayPool<byte>.Shared.Return(log);
         copy.ApplyUpTo(copy.Log.EndOffset);
-        return true;
+        return copy.Position.Version;
     });
 
     /// <summary>Runs a command in keyspace 'all', and commits its changes as a compound mutation.</summary>
@@ -146,6 +152,29 @@ internal sealed class MemoryCluster : IBackupSource, IShardRules, IDisposable
         Opening?.Invoke(shard);
         return Task.FromResult<IBackupGrain>(new Reading(new CopyBackup(_host, shard, static () => long.MaxValue, _threads, _rateLimiter, TimeProvider.System), Branches, IsToolOld));
     }
+
+    /// <summary>Reads one shard's log as its primary does for a continuous backup.</summary>
+    public BackupLogReply ReadLog(int shard, BackupCursor?[] cursors, int maxBytes = 1 << 20)
+    {
+        HostedCopy hosted = _host.Find(shard)!;
+        LogHead head = hosted.Use(copy =>
+        {
+            LogPosition at = copy.IssuePosition(copy.Applied);
+            return new LogHead(hosted, copy, new BackupCursor(copy.Lineage.GetHashCode(), at.Epoch, at.Offset));
+        });
+        using LogTail tail = new(SnapshotCodec.Lz4) { MaxBytes = maxBytes };
+        BackupLogReply reply = tail.Read([head], cursors);
+        reply.Files?.HandOver();
+        return reply;
+    }
+
+    public Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(BackupCursor?[] cursors, CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<BackupLogReply>>([.. Enumerable.Range(0, Shards).Select(shard => ReadLog(shard, cursors))]);
+
+    public Task<BackupMetadata> ReadMetadataAsync(CancellationToken cancellation) => Task.FromResult(Metadata);
+
+    public Task<(IBackupSource Source, Func<Task> ConfirmAsync)> BeginBackupAsync(CancellationToken cancellation) =>
+        Task.FromResult<(IBackupSource, Func<Task>)>((this, static () => Task.CompletedTask));
 
     public void Dispose()
     {

@@ -1,3 +1,5 @@
+using System.Text;
+using Grid.Formats.Mutations;
 using Grid.Server.Commands.Backups;
 using Grid.Tests.Simulation;
 using Xunit;
@@ -28,7 +30,7 @@ public sealed class ShrunkBackupTests : IDisposable
 
         for (int run = 0; run <= keep; run++)
             Assert.Equal(2, Assert.Single((await _cluster.BackUpAsync(_folder, keep)).Protected).Number);
-        Assert.Equal(keep + 1, new BackupDirectory(_folder).Numbers().Count);
+        Assert.Equal(keep + 1, (await BackupTesting.NumbersAsync(_folder)).Count);
         Assert.Equal(before, await BackupTesting.RestoreAsync(_folder, 2));
 
         BackupReport accepted = await _cluster.BackUpAsync(_folder, keep, new BackupSettings { Cluster = "test", AcceptShrink = true });
@@ -49,6 +51,46 @@ public sealed class ShrunkBackupTests : IDisposable
         Assert.Equal([4, 2, 1], (await _cluster.BackUpAsync(_folder, keep: 1)).Kept);
         Fill(entriesPerShard: 30);
         Assert.Equal([5], (await _cluster.BackUpAsync(_folder, keep: 1)).Kept);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_last_copy_of_a_small_keyspace_is_retained(bool isFromOlderRelease)
+    {
+        using MemoryStore store = new();
+        Fill(entriesPerShard: 20);
+        AddOrder(expiryUnixMs: 0);
+        BackupManifest first = (await _cluster.BackUpAsync(store)).Manifest;
+        if (isFromOlderRelease)
+        {
+            first = first with { Shards = [.. first.Shards.Select(static shard => shard with { LastingEntries = null })] };
+            store.Files[BackupNames.Manifest(1)] = Encoding.UTF8.GetBytes(ManifestText.Write(first));
+        }
+
+        _cluster.Write(0, static log => Mutation.WriteClear(log, 1));
+        await _cluster.BackUpAsync(store, keep: 1);
+        BackupReport report = await _cluster.BackUpAsync(store, keep: 1);
+
+        Assert.Equal([3, 1], report.Kept);
+        Assert.Contains("keyspace 'orders'", BackupPlan.DescribeLoss(Assert.Single(report.Protected), report.Manifest));
+        Assert.Contains("orders/o=1", await BackupTesting.RestoreAsync(store, 1, time: null));
+    }
+
+    [Fact]
+    public async Task Short_lived_entries_retain_no_backup()
+    {
+        Fill(entriesPerShard: 20);
+        AddOrder(DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeMilliseconds());
+        await _cluster.BackUpAsync(_folder);
+        _cluster.Write(0, static log => Mutation.WriteClear(log, 1));
+        Assert.Equal([2], (await _cluster.BackUpAsync(_folder, keep: 1)).Kept);
+    }
+
+    private void AddOrder(long expiryUnixMs)
+    {
+        _cluster.Write(0, static log => Mutation.WriteCreateKeyspace(log, 1, "orders"));
+        _cluster.Write(0, log => Mutation.WriteSet(log, 1, "o"u8, "1"u8, expiryUnixMs));
     }
 
     private void Fill(int entriesPerShard)

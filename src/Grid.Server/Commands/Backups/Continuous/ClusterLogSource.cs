@@ -1,0 +1,102 @@
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Cuts;
+using Grid.Formats;
+using Grid.Formats.Snapshots;
+using Grid.Server.Clusters;
+using Grid.Server.Commands.Following;
+using Grid.Server.Commands.Transfer;
+using Grid.Silo.Operators;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Grid.Server.Commands.Backups.Continuous;
+
+/// <summary>Reads a cluster's logs with one call to each silo, and follows its primaries as they move.</summary>
+internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, BackupMonitor monitor) : ILogSource
+{
+    /// <summary>A stalled silo must not delay the others for long, but a large reply on a slow network must eventually arrive.</summary>
+    private static readonly Backoff CallTimeout = new(TimeSpan.FromSeconds(4), TimeSpan.FromMinutes(1));
+
+    private readonly IGrainFactory _grains = cluster.Services.GetRequiredService<IGrainFactory>();
+    private Dictionary<string, SiloReader> _silos = [];
+    private bool _hasAllPrimaries;
+    private (long Version, UserRecord[] Records)? _users;
+
+    public int Shards { get; private set; } = shards;
+
+    public SnapshotCodec Codec { get; init; } = SnapshotCodec.Lz4;
+
+    public bool IncludesUsers { get; init; }
+
+    /// <summary>Whether a link's sync causes a warning instead of delaying a full backup.</summary>
+    public bool AllowsIncomplete { get; init; }
+
+    public async Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(BackupCursor?[] cursors, CancellationToken cancellation)
+    {
+        if (!_hasAllPrimaries)
+            await monitor.TryAsync("find the primaries", () => FindPrimariesAsync(cancellation), cancellation);
+        BackupLogReply?[] results = await Task.WhenAll(_silos.Select(silo => ReadAsync(silo.Key, silo.Value, cursors, cancellation)));
+        BackupLogReply[] replies = [.. results.OfType<BackupLogReply>()];
+        int answered = replies.SelectMany(static reply => reply.Runs).DistinctBy(static run => run.Shard).Count();
+        _hasAllPrimaries = replies.Length == results.Length && answered == Shards;
+        return replies;
+    }
+
+    public async Task<BackupMetadata> ReadMetadataAsync(CancellationToken cancellation)
+    {
+        ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
+        FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, status, cancellation);
+        if (IncludesUsers)
+        {
+            long version = await BackupUsers.ReadVersionAsync(cluster, cancellation);
+            if (version != _users?.Version)
+                _users = (version, await BackupUsers.ReadAsync(cluster, cancellation));
+        }
+
+        IEnumerable<FollowStatus> syncing = links.Where(static link => link is { IsReadable: false, State: not FollowState.Promoted });
+        return new BackupMetadata(
+            await KeyspaceDefinition.ReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation),
+            _users?.Records,
+            [.. syncing.SelectMany(static link => link.Keyspaces)]);
+    }
+
+    public async Task<(IBackupSource Source, Func<Task> ConfirmAsync)> BeginBackupAsync(CancellationToken cancellation)
+    {
+        ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
+        ICutSource cut = new OperatorCutSource(cluster.Operator, status.FormatLevel);
+        return await ClusterSource.BeginAsync(cluster, status, cut, AllowsIncomplete, cancellation);
+    }
+
+    private async Task FindPrimariesAsync(CancellationToken cancellation)
+    {
+        ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation).WaitAsync(cluster.Plan.Timeout, cancellation);
+        Shards = status.Shards.Count;
+        _silos = status.Shards.Select(static shard => shard.Primary).OfType<string>().Distinct()
+            .ToDictionary(static silo => silo, silo => _silos.GetValueOrDefault(silo) ?? new SiloReader(BackupLogGrain.NewKey(silo)));
+    }
+
+    private async Task<BackupLogReply?> ReadAsync(string silo, SiloReader reader, BackupCursor?[] cursors, CancellationToken cancellation)
+    {
+        BackupLogReply? reply = null;
+        reader.HasBegun = await monitor.TryAsync($"read the logs of silo {silo} (version 0.5.0 or later)", CallAsync, cancellation);
+        reader.Failures = reader.HasBegun ? 0 : reader.Failures + 1;
+        return reply;
+
+        async Task CallAsync()
+        {
+            TimeSpan timeout = CallTimeout.GetDelay(reader.Failures + 1);
+            IBackupLogGrain grain = _grains.GetGrain<IBackupLogGrain>(reader.Key);
+            if (!reader.HasBegun)
+                await grain.BeginAsync((int)Codec).WaitAsync(CallTimeout.GetDelay(1), cancellation);
+            reply = await grain.NextAsync(cursors).WaitAsync(timeout, cancellation);
+        }
+    }
+
+    private sealed class SiloReader(string key)
+    {
+        public string Key => key;
+
+        public bool HasBegun { get; set; }
+
+        public int Failures { get; set; }
+    }
+}

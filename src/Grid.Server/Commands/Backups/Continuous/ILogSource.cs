@@ -1,0 +1,18 @@
+using Grid.Client.Contracts.Operator;
+
+namespace Grid.Server.Commands.Backups.Continuous;
+
+/// <summary>The cluster, as a continuous backup sees it. Different methods can run concurrently.</summary>
+internal interface ILogSource
+{
+    /// <summary>The number of shards, as of the last read.</summary>
+    int Shards { get; }
+
+    /// <summary>Reads all silos that have primaries, and returns the replies that arrived. The caller releases their buffers.</summary>
+    Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(BackupCursor?[] cursors, CancellationToken cancellation);
+
+    Task<BackupMetadata> ReadMetadataAsync(CancellationToken cancellation);
+
+    /// <summary>Prepares a backup of all shards. Returns its source and its <see cref="BackupSettings.ConfirmAsync"/>.</summary>
+    Task<(IBackupSource Source, Func<Task> ConfirmAsync)> BeginBackupAsync(CancellationToken cancellation);
+}

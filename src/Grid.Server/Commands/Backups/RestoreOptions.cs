@@ -1,0 +1,103 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Grid.Server.Clusters;
+using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Commands.Transfer;
+
+namespace Grid.Server.Commands.Backups;
+
+/// <summary>The arguments of <c>grid restore</c>.</summary>
+internal sealed class RestoreOptions
+{
+    public Argument<string> Location { get; } = new("LOCATION")
+    {
+        Description = $"The location written by 'grid backup': {BackupLocation.Forms}.",
+    };
+
+    public Option<bool> List { get; } = new("--list")
+    {
+        Description = "Only list the backups, the restorable times and the cleared keyspaces. Needs no cluster.",
+    };
+
+    public Option<DateTimeOffset?> At { get; } = new("--at")
+    {
+        Description = "The time to restore from a continuous backup, for example 2027-03-01T14:30:00Z or \"10m ago\". Exits with code 4 " +
+            "if it is not restorable. Default: the newest data.",
+        HelpName = "TIME",
+        CustomParser = MomentText.Parse,
+    };
+
+    public Option<int?> Number { get; } = new("--backup")
+    {
+        Description = "The backup to restore or, with --at, to start from. Default: the newest.",
+        HelpName = "NUMBER",
+    };
+
+    public Option<bool> Users { get; } = new("--users")
+    {
+        Description = "Also add the backup's users that the cluster lacks. Existing users are not changed.",
+    };
+
+    public Option<bool> Check { get; } = new("--check")
+    {
+        Description = "Only verify the backup. Needs no cluster and writes nothing. Exits with code 4 if the backup cannot be restored.",
+    };
+
+    public Option<string[]> Keyspace { get; } = new("--keyspace", "-k")
+    {
+        Description = "Restore only this keyspace. Can be repeated. Default: all.",
+        HelpName = "NAME",
+    };
+
+    public Option<string[]> Map { get; } = new("--map", "-m")
+    {
+        Description = "Restore a keyspace under another name, for example --map users=users-yesterday.",
+        HelpName = "NAME=NAME",
+    };
+
+    public Option<bool> Overwrite { get; } = new("--overwrite")
+    {
+        Description = "Allow restoring into non-empty keyspaces. Keys in the backup are overwritten and other keys are kept. Required " +
+            "to resume an interrupted restore.",
+    };
+
+    public Option<bool> Json { get; } = new("--json") { Description = "Print the result as JSON." };
+
+    public WritingOptions Writing { get; } = new();
+
+    public ConnectOptions Connect { get; } = new(timeoutSeconds: 20);
+
+    public void AddTo(Command command)
+    {
+        command.Add(Location);
+        Option[] all = [List, At, Number, Check, Keyspace, Map, Overwrite, Users, Json];
+        Array.ForEach(all, command.Add);
+        Writing.AddTo(command);
+        Connect.AddTo(command);
+        Map.Validators.Add(ValidateMap);
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(List) is not { Implicit: false })
+                return;
+            foreach (Option other in all.Except([List, Json]).Where(option => result.GetResult(option) is { Implicit: false }))
+                result.AddError($"--list cannot be combined with {other.Name}.");
+        });
+    }
+
+    public RestoreSettings SettingsOf(ParseResult parsed) => new()
+    {
+        Keyspaces = (parsed.GetValue(Keyspace) ?? []).ToHashSet(StringComparer.Ordinal),
+        Names = (parsed.GetValue(Map) ?? []).Select(static text => text.Split('='))
+            .ToDictionary(static pair => pair[0], static pair => pair[1], StringComparer.Ordinal),
+        Concurrency = Writing.Concurrency(parsed),
+    };
+
+    private static void ValidateMap(OptionResult result)
+    {
+        string[] maps = [.. result.Tokens.Select(static token => token.Value)];
+        foreach (string wrong in maps.Where(static text => text.Split('=') is not [{ Length: > 0 }, { Length: > 0 }]))
+            result.AddError($"--map {wrong}: expected NAME=NAME, for example users=users-yesterday.");
+        foreach ((string name, _) in maps.CountBy(static text => text.Split('=')[0]).Where(static source => source.Value > 1))
+            result.AddError($"--map names '{name}' more than once; a keyspace can have only one target.");
+    }
+}

@@ -1,0 +1,120 @@
+using Grid.Server.Commands.Backups.Continuous;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Backups;
+
+/// <summary>Lists what a location can restore, and selects the backup and the time that the options ask for.</summary>
+internal sealed class RestorePoints(string location, BackupList backups, LogCatalog log)
+{
+    /// <exception cref="CommandException">The location has no backup.</exception>
+    public static async Task<RestorePoints> ReadAsync(BackupDirectory directory, string location, CancellationToken cancellation)
+    {
+        BackupList backups = await directory.ReadAllAsync(cancellation);
+        if (backups.Numbers.Count > 0)
+            return new RestorePoints(location, backups, await LogCatalog.ReadAsync(directory, backups, cancellation));
+        throw new CommandException(ExitCode.Usage, await directory.HasDataAsync(cancellation)
+            ? $"{location} has no complete backup because the first backup was interrupted or is still running. Run 'grid backup' again."
+            : $"{location} has no backup. Specify a location written by 'grid backup'.");
+    }
+
+    /// <summary>Returns the backup to start from, and the time up to which its log is applied, or null if it is not.</summary>
+    /// <param name="number">The requested backup, or null.</param>
+    /// <param name="time">The requested time, or null. Without both, the newest data is selected.</param>
+    /// <exception cref="CommandException">The request cannot be met.</exception>
+    public (BackupManifest Backup, DateTimeOffset? Time) Select(int? number, DateTimeOffset? time)
+    {
+        if (number is null && time is null)
+        {
+            WarnAboutNewest();
+            if (log.Newest >= (backups.Newest?.Log?.From ?? backups.Newest?.Ended))
+                time = log.Newest;
+        }
+
+        if (time is not { } at)
+            return (Find(number ?? backups.Numbers[0]), null);
+        BackupManifest[] starts = [.. log.StartsFor(at)];
+        if (Array.Find(starts, start => number is null || start.Number == number) is { } found)
+            return (found, at);
+        WarnAboutFiles();
+        string reason = starts.Length > 0 ? $"the log reaches it from backup {starts[0].Number}, but not from {number}" : Explain(at);
+        throw new CommandException(ExitCode.No,
+            $"{MomentText.Of(at)} cannot be restored from {location}, and nothing was written: {reason}. See 'grid restore --list'.");
+    }
+
+    public void Print(bool json)
+    {
+        WarnAboutFiles();
+        BackupManifest[] oldestFirst = [.. backups.Readable.Reverse()];
+        if (json)
+        {
+            Terminal.WriteJson(new
+            {
+                Directory = location,
+                Backups = oldestFirst.Select(static one => new { one.Number, one.Began, Entries = one.Entries(), Bytes = one.Bytes() }),
+                Restorable = log.Timeline.Ranges,
+                log.Timeline.Clears,
+                Problems = backups.Problems.Values.Concat(log.Problems),
+            });
+            return;
+        }
+
+        PrintSection("Backups, for --backup", oldestFirst.Select(static one =>
+            $"{one.Number}: {MomentText.Of(one.Began)}, {Amounts.Count(one.Entries())} entries in {Amounts.Bytes(one.Bytes())}"));
+        PrintSection("Restorable times, for --at", log.Timeline.Ranges.Select(static range =>
+            $"{MomentText.Of(range.From)} to {MomentText.Of(range.To)}"));
+        PrintSection("Cleared keyspaces", log.Timeline.Clears.Select(Describe));
+    }
+
+    private static void PrintSection(string title, IEnumerable<string> lines)
+    {
+        Console.WriteLine($"{title}:");
+        foreach (string line in lines.DefaultIfEmpty("none"))
+            Console.WriteLine($"  {line}");
+    }
+
+    private static string Describe(KeyspaceClear clear) =>
+        $"'{clear.Keyspace}' was cleared by {MomentText.Of(clear.Seen)}; for its entries, use --at {MomentText.Of(clear.Before)}";
+
+    private string Explain(DateTimeOffset time)
+    {
+        TimeRange? earlier = log.Timeline.Ranges.FindLast(range => range.To < time);
+        TimeRange? later = log.Timeline.Ranges.Find(range => range.From > time);
+        return (earlier, later) switch
+        {
+            (null, null) => "it has no log of a continuous backup, so use --backup",
+            (null, _) => $"the oldest restorable time is {MomentText.Of(later.From)}",
+            (_, null) => $"the newest restorable time is {MomentText.Of(earlier.To)}",
+            _ => $"the log has a gap, and the nearest restorable times are {MomentText.Of(earlier.To)} and {MomentText.Of(later.From)}",
+        };
+    }
+
+    private BackupManifest Find(int number)
+    {
+        if (backups.Readable.FirstOrDefault(backup => backup.Number == number) is { } found)
+            return found;
+        string others = string.Join(", ", backups.Numbers.Where(other => other != number));
+        if (!backups.Problems.TryGetValue(number, out string? problem))
+            throw new CommandException(ExitCode.Usage, $"{location} has no backup {number}; available backups: {others}.");
+        throw new CommandException(ExitCode.No,
+            $"backup {number} in {location} cannot be restored, and nothing was written: " +
+            $"{problem}.{(others.Length > 0 ? $" Other backups for --backup: {others}." : "")}");
+    }
+
+    private void WarnAboutFiles()
+    {
+        foreach (string problem in backups.Problems.Values.Concat(log.Problems))
+            Terminal.Note($"warning: {problem}.");
+    }
+
+    /// <summary>Warns if the newest data, which is restored by default, may be from after a loss.</summary>
+    private void WarnAboutNewest()
+    {
+        WarnAboutFiles();
+        foreach (BackupManifest larger in BackupPlan.LargerThanNewest(backups.Readable))
+            Terminal.Note(
+                $"warning: {BackupPlan.DescribeLoss(larger, backups.Newest!)}. If the cluster lost data in between, use --backup " +
+                $"{larger.Number}.");
+        if (log.Timeline.Clears is [.., var last])
+            Terminal.Note($"warning: keyspace {Describe(last)}. For all clears, see 'grid restore --list'.");
+    }
+}

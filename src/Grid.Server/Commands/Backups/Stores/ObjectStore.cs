@@ -1,0 +1,58 @@
+namespace Grid.Server.Commands.Backups.Stores;
+
+/// <summary>The timeouts and error handling that all kinds of object storage share. The vendors' SDKs retry each request.</summary>
+internal abstract class ObjectStore : IBackupStore
+{
+    protected const int MaxRetries = 3;
+
+    private const int DeletesAtATime = 8;
+
+    /// <summary>The limit on a request with its retries. A store that cannot transfer a part in this time counts as unavailable.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(2);
+
+    public bool IsLocal => false;
+
+    public abstract Task<IReadOnlyList<string>> ListAsync(string prefix, CancellationToken cancellation);
+
+    public abstract Task<int> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellation);
+
+    public abstract Task WriteAsync(string name, IAsyncEnumerable<ArraySegment<byte>> parts, CancellationToken cancellation);
+
+    public abstract Task<bool> TryCreateAsync(string name, byte[] content, CancellationToken cancellation);
+
+    public Task DeleteAsync(IReadOnlyCollection<string> names, CancellationToken cancellation)
+    {
+        ParallelOptions options = new() { MaxDegreeOfParallelism = DeletesAtATime, CancellationToken = cancellation };
+        return Parallel.ForEachAsync(names, options, (name, token) => new ValueTask(DeleteAsync(name, token)));
+    }
+
+    public virtual void Dispose()
+    {
+    }
+
+    protected static MemoryStream StreamOf(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+
+    /// <summary>Runs a request with a timeout. The SDKs report network and credential errors with many types of exceptions.</summary>
+    /// <exception cref="StoreRequestException">The request failed.</exception>
+    protected static async Task<T> SendAsync<T>(CancellationToken cancellation, Func<CancellationToken, Task<T>> request)
+    {
+        using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(RequestTimeout);
+        try
+        {
+            return await request(deadline.Token);
+        }
+        catch (Exception failure) when (failure is not (FileNotFoundException or OutOfMemoryException))
+        {
+            cancellation.ThrowIfCancellationRequested();
+
+            // Further lines of a message have the request's headers.
+            string reason = deadline.IsCancellationRequested
+                ? $"the store did not respond within {RequestTimeout.TotalSeconds} s"
+                : (failure is AggregateException { InnerException: { } first } ? first : failure).Message.Split('\n')[0].TrimEnd();
+            throw new StoreRequestException(reason, failure);
+        }
+    }
+
+    protected abstract Task DeleteAsync(string name, CancellationToken cancellation);
+}

@@ -1,0 +1,170 @@
+using System.Collections.Concurrent;
+using Grid.Server;
+using Grid.Server.Commands.Backups;
+using Grid.Server.Commands.Backups.Continuous;
+using Grid.Server.Commands.Backups.Stores;
+using Xunit;
+
+namespace Grid.Tests.Commands.Backups;
+
+/// <summary>Runs the loops of a continuous backup with short periods, against a cluster and a store in memory.</summary>
+public sealed class ContinuousBackupTests : IAsyncDisposable
+{
+    private readonly MemoryCluster _cluster = new(shards: 2);
+    private readonly MemoryStore _store = new();
+    private readonly ConcurrentQueue<string> _notes = new();
+    private readonly List<Writer> _writers = [];
+    private ContinuousSettings _settings = new(new BackupSettings { Cluster = "test", IsContinuous = true, Retain = TimeSpan.FromDays(1) })
+    {
+        ReadPeriod = TimeSpan.FromMilliseconds(8),
+        UploadPeriod = TimeSpan.FromMilliseconds(30),
+        CheckPeriod = TimeSpan.FromMilliseconds(50),
+    };
+
+    private int Backups => _store.Files.Keys.Count(static name => BackupNames.NumberOf(name) is not null);
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (Writer writer in _writers)
+        {
+            await writer.StopAsync();
+            writer.Stop.Dispose();
+            writer.Monitor.Dispose();
+        }
+
+        _cluster.Dispose();
+        _store.Dispose();
+    }
+
+    [Fact]
+    public async Task An_outage_fills_only_the_buffer_and_needs_no_new_backup()
+    {
+        _settings = _settings with { MaxBufferedBytes = 1 };
+        _store.LosesReplies = true;
+        Writer writer = Start();
+        await AssertCurrentAsync(writer);
+        int failures = 0;
+        _store.BeforeCall = () => throw new StoreRequestException($"outage {Interlocked.Increment(ref failures)}", new TimeoutException());
+        await UntilNotedAsync("failed to store the log: outage");
+        long buffered = writer.Monitor.BufferedBytes;
+        int later = failures + 6;
+        await UntilAsync(() => failures >= later);
+        Assert.Equal(buffered, writer.Monitor.BufferedBytes);
+
+        _store.BeforeCall = static () => Task.CompletedTask;
+        await AssertCurrentAsync(writer);
+        Assert.Equal(1, Backups);
+        Assert.DoesNotContain(_notes, static note => note.Contains("standing by"));
+    }
+
+    [Theory]
+    [InlineData("nothing", 1)]
+    [InlineData("backlog", 2)]
+    [InlineData("shard", 2)]
+    public async Task A_restart_takes_a_new_backup_only_after_a_loss(string lost, int backups)
+    {
+        Writer first = Start();
+        await AssertCurrentAsync(first);
+        await first.StopAsync();
+        string[] before = [.. _cluster.Lines()];
+        for (int i = 0; i < 20; i++)
+            _cluster.Set(1, $"{i}", new string('x', 50_000));
+        if (lost == "backlog")
+            _cluster.DropLog(1);
+        if (lost == "shard")
+            _cluster.Renew(1);
+
+        await AssertCurrentAsync(Start());
+        Assert.Equal(backups, Backups);
+        Assert.Equal(before, await BackupTesting.RestoreAsync(_store, number: null, first.Monitor.Restorable));
+    }
+
+    [Fact]
+    public async Task A_second_writer_stands_by_and_takes_over()
+    {
+        Writer first = Start();
+        await AssertCurrentAsync(first);
+        Writer second = Start();
+        await UntilNotedAsync("standing by");
+        await first.StopAsync();
+        await AssertCurrentAsync(second);
+    }
+
+    [Theory]
+    [InlineData(BackupNames.SegmentPrefix)]
+    [InlineData(BackupNames.DataPrefix)]
+    public async Task Deleted_files_cause_a_new_backup(string prefix)
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        Writer writer = Start();
+        await AssertCurrentAsync(writer);
+        await _store.DeleteAsync(await _store.ListAsync(prefix, token), token);
+        await UntilNotedAsync("backup 2 is complete");
+        await AssertCurrentAsync(writer);
+    }
+
+    [Fact]
+    public async Task Expired_backups_and_segments_are_deleted_and_the_rest_is_restorable()
+    {
+        _settings = _settings with { Backup = _settings.Backup with { Retain = TimeSpan.FromMilliseconds(100) }, MinLog = default };
+        _cluster.Set(0, "a", "1");
+        Writer writer = Start();
+        await UntilNotedAsync("backup 3 is complete");
+        await UntilAsync(() => !_store.Files.ContainsKey(BackupNames.Manifest(1)) && !_store.Files.ContainsKey(BackupNames.Segment(3)));
+        await writer.StopAsync();
+
+        DateTimeOffset oldest = (await BackupTesting.CatalogAsync(_store)).Timeline.Ranges[0].From;
+        Assert.True(oldest <= DateTimeOffset.UtcNow - _settings.Backup.Retain);
+        Assert.Equal(["all/a=1"], await BackupTesting.RestoreAsync(_store, number: null, oldest));
+    }
+
+    [Fact]
+    public async Task The_location_of_another_cluster_is_refused()
+    {
+        await _cluster.BackUpAsync(_store, settings: new BackupSettings { Cluster = "other" });
+        Assert.Contains("cluster 'other'", (await Assert.ThrowsAsync<CommandException>(() => Start().Running)).Message);
+    }
+
+    private Writer Start()
+    {
+        BackupMonitor monitor = new(_notes.Enqueue, TimeProvider.System);
+        CancellationTokenSource stop = new();
+        ContinuousBackup backup = new(new BackupDirectory(_store), _cluster, _settings, monitor, TimeProvider.System);
+        _writers.Add(new Writer(monitor, stop, Task.Run(() => backup.RunAsync(stop.Token))));
+        return _writers[^1];
+    }
+
+    /// <summary>Writes an entry, and checks a restore of a round that began after it.</summary>
+    private async Task AssertCurrentAsync(Writer writer)
+    {
+        _cluster.Set(0, $"{Guid.NewGuid()}", "1");
+        DateTimeOffset time = DateTimeOffset.UtcNow.AddMilliseconds(1);
+        for (int rounds = 0; rounds < 2; rounds++)
+        {
+            await UntilAsync(() => writer.Monitor.Restorable > time);
+            time = writer.Monitor.Restorable;
+        }
+
+        Assert.Equal(_cluster.Lines().ToArray(), await BackupTesting.RestoreAsync(_store, number: null, time));
+    }
+
+    private Task UntilNotedAsync(string text) => UntilAsync(() => _notes.Any(note => note.Contains(text)));
+
+    private async Task UntilAsync(Func<bool> condition)
+    {
+        for (int polls = 0; !condition(); polls++)
+        {
+            Assert.True(polls < 6000, string.Join('\n', _notes));
+            await Task.Delay(10, TestContext.Current.CancellationToken);
+        }
+    }
+
+    private sealed record Writer(BackupMonitor Monitor, CancellationTokenSource Stop, Task Running)
+    {
+        public async Task StopAsync()
+        {
+            await Stop.CancelAsync();
+            await Task.WhenAny(Running);
+        }
+    }
+}

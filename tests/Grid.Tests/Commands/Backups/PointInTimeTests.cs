@@ -1,0 +1,183 @@
+using System.Runtime.CompilerServices;
+using Grid.Formats.Mutations;
+using Grid.Node.Disks;
+using Grid.Server;
+using Grid.Server.Commands.Backups;
+using Grid.Server.Commands.Backups.Continuous;
+using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Commands.Transfer;
+using Xunit;
+
+namespace Grid.Tests.Commands.Backups;
+
+/// <summary>Tests which times a log restores, and what they contain.</summary>
+public sealed class PointInTimeTests : IDisposable
+{
+    private readonly LogRig _rig = new(shards: 2);
+
+    public void Dispose() => _rig.Dispose();
+
+    [Fact]
+    public async Task Every_restore_has_whole_transactions_all_earlier_ones_and_no_later_one()
+    {
+        int seeds = int.TryParse(Environment.GetEnvironmentVariable("GRID_SEEDS"), out int given) ? given : 10;
+        for (int seed = 1; seed <= seeds; seed++)
+        {
+            using LogSimulation simulation = new(seed);
+            await simulation.RunAsync(rounds: 40);
+            Assert.Equal((seed, null), (seed, await simulation.CheckAsync(restores: 15)));
+        }
+    }
+
+    [Fact]
+    public async Task The_simulation_detects_wrong_cuts()
+    {
+        using LogSimulation simulation = new(seed: 1);
+        await simulation.RunAsync(rounds: 40);
+        Assert.Contains("is torn", await simulation.CheckAsync(restores: 50, static log => log.Cut with { Decided = [] }));
+        Assert.Contains("is torn", await simulation.CheckAsync(restores: 50, static log => log.Cut with { Offset = log.End.Offset }));
+    }
+
+    [Fact]
+    public async Task Each_time_has_its_collections_and_definitions()
+    {
+        _rig.Cluster.Run(0, ["RPUSH", "list", "a", "b"]);
+        await _rig.BackUpAsync(() => _rig.Cluster.Run(0, ["RPUSH", "list", "only once"]));
+        List<(DateTimeOffset Time, string Command, string[] Lines)> expected = [];
+        foreach (string command in (string[])["LPOP list", "HSET hash f v", "RENAME list moved", "SET s 1", "APPEND s 2", "DEL hash"])
+        {
+            _rig.Cluster.Run(0, command.Split(' '));
+            _rig.Cluster.Metadata = new BackupMetadata([new KeyspaceDefinition { Name = command }], null, []);
+            expected.Add((_rig.Read(), command, [.. _rig.Cluster.Lines()]));
+        }
+
+        _rig.Upload();
+        foreach ((DateTimeOffset time, string command, string[] lines) in expected)
+        {
+            Assert.Equal(lines, await BackupTesting.RestoreAsync(_rig.Store, number: null, time, data =>
+                Assert.Equal(command, Assert.Single(data.Metadata.Keyspaces!).Name)));
+        }
+    }
+
+    [Fact]
+    public async Task Each_clear_is_listed_once_with_a_time_that_has_all_of_its_entries()
+    {
+        await _rig.BackUpAsync();
+        for (int i = 0; i < 70; i++)
+        {
+            _rig.Cluster.Set(0, "a", $"{i}");
+            _rig.Cluster.Set(1, "b", $"{i}");
+            _rig.Read();
+            for (int shard = 0; shard < 2; shard++)
+            {
+                _rig.Cluster.Write(shard, static log => Mutation.WriteClear(log, 0));
+                _rig.Read();
+                _rig.Upload();
+            }
+        }
+
+        int calls = 0;
+        _rig.Store.BeforeCall = () => Task.FromResult(calls++);
+        Timeline listed = (await BackupTesting.CatalogAsync(_rig.Store)).Timeline;
+        Assert.InRange(calls, 1, 10);
+        Assert.Single(listed.Ranges);
+        Assert.Equal(70, listed.Clears.Count);
+        Assert.Equal(["all/a=31", "all/b=31"], await _rig.RestoreAsync(listed.Clears[31].Before));
+        Assert.Empty(await _rig.RestoreAsync(listed.Clears[31].Seen));
+    }
+
+    [Fact]
+    public async Task Times_outside_the_log_are_refused_with_the_nearest_ones()
+    {
+        await _rig.BackUpAsync();
+        DateTimeOffset first = _rig.Now;
+        _rig.Now += SegmentBuilder.MaxLag;
+        DateTimeOffset last = _rig.Read();
+        _rig.Upload();
+
+        await AssertRefusedAsync(first.AddTicks(-1), $"oldest restorable time is {MomentText.Of(first)}");
+        await AssertRefusedAsync(first.AddSeconds(5), $"{MomentText.Of(first)} and {MomentText.Of(last)}");
+        await AssertRefusedAsync(last.AddTicks(1), $"newest restorable time is {MomentText.Of(last)}");
+    }
+
+    [Fact]
+    public async Task No_restore_ends_while_an_entry_moves_between_shards()
+    {
+        _rig.Cluster.Set(0, "a", "1");
+        await _rig.BackUpAsync();
+        DateTimeOffset during = _rig.Read(cursors =>
+        {
+            var target = _rig.Cluster.ReadLog(1, cursors);
+            _rig.Cluster.Set(1, "a", "1");
+            _rig.Cluster.Write(0, static log => Mutation.WriteDelete(log, 0, "a"u8));
+            return [target, _rig.Cluster.ReadLog(0, cursors) with { Conversions = 1 }];
+        });
+        DateTimeOffset after = _rig.Read(cursors => _rig.ReadAll(cursors).Select(static reply => reply with { Conversions = 1 }));
+        _rig.Upload();
+
+        Assert.Equal(["all/a=1"], await _rig.RestoreAsync(during));
+        Assert.Equal(["all/a=1"], await _rig.RestoreAsync(after));
+    }
+
+    [Fact]
+    public async Task A_clock_that_is_set_back_adds_nothing_to_earlier_times()
+    {
+        await _rig.BackUpAsync();
+        DateTimeOffset before = _rig.Read();
+        _rig.Now = before.AddSeconds(-2);
+        _rig.Cluster.Set(0, "later", "1");
+        for (int i = 0; i < 3; i++)
+            _rig.Read();
+        _rig.Upload();
+
+        Assert.Empty(await _rig.RestoreAsync(before.AddMilliseconds(1)));
+        Assert.Single(await _rig.RestoreAsync(_rig.Now));
+    }
+
+    [Fact]
+    public async Task A_corrupt_or_missing_segment_is_named_and_earlier_times_remain()
+    {
+        await _rig.BackUpAsync();
+        DateTimeOffset before = _rig.Now;
+        _rig.Cluster.Set(0, "a", "1");
+        _rig.Read();
+        string name = BackupNames.Segment(_rig.Upload().Number);
+        _rig.Read();
+        _rig.Upload();
+        byte[] intact = _rig.Store.Files[name];
+        for (int at = 0; at < intact.Length; at++)
+        {
+            foreach (byte[] corrupt in (byte[][])[intact[..at], [.. intact[..at], (byte)~intact[at], .. intact[(at + 1)..]]])
+            {
+                _rig.Store.Files[name] = corrupt;
+                Assert.Contains(name, (await Assert.ThrowsAsync<BackupException>(() => _rig.RestoreAsync(_rig.Now))).Message);
+            }
+        }
+
+        Assert.Empty(await _rig.RestoreAsync(before));
+        _rig.Store.Files.TryRemove(name, out _);
+        Assert.Equal([$"{name} is missing"], (await BackupTesting.CatalogAsync(_rig.Store)).Problems);
+        await AssertRefusedAsync(_rig.Now, $"newest restorable time is {MomentText.Of(before)}");
+    }
+
+    [Fact]
+    public async Task The_golden_log_of_format_1_is_restored()
+    {
+        using FolderStore store = new(FileFolder.OpenToRead(Golden()));
+        KeyspaceClear clear = Assert.Single((await BackupTesting.CatalogAsync(store)).Timeline.Clears);
+        Assert.Equal("2027-01-01T00:00:03.000Z", MomentText.Of(clear.Before));
+        Assert.Equal(["all/a=1"], await BackupTesting.RestoreAsync(store, number: 1, time: null));
+        Assert.Equal(["all/a=1", "all/b=2"], await BackupTesting.RestoreAsync(store, number: null, clear.Before));
+        Assert.Equal(["all/b=2"], await BackupTesting.RestoreAsync(store, number: null, time: null, static data =>
+            Assert.Equal(["*=all"], Assert.Single(data.Metadata.Users!).Grants)));
+    }
+
+    private static string Golden([CallerFilePath] string file = "") => Path.Combine(Path.GetDirectoryName(file)!, "Log1");
+
+    private async Task AssertRefusedAsync(DateTimeOffset time, string reason)
+    {
+        CommandException refused = await Assert.ThrowsAsync<CommandException>(() => _rig.RestoreAsync(time));
+        Assert.Equal(ExitCode.No, refused.ExitCode);
+        Assert.Contains(reason, refused.Message);
+    }
+}
