@@ -104,11 +104,25 @@ metadataStore:
     secretName: ""
 
 backup:
+  # Enables the continuous backup: s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX, or "volume" for the claim below.
+  location: ""
+  # How far back the continuous backup can restore, in hours or days.
+  retain: 7d
+  # A secret whose keys become the variables of the backup and restore pods, such as AWS_REGION or AZURE_STORAGE_CONNECTION_STRING.
+  credentialsSecret: ""
+  # An existing service account for those pods, with a workload identity that can access the location.
+  serviceAccount: ""
+  # Includes the users. The backup's own user then needs the administer permission.
+  users: false
+  # Lets old backups expire even if they have data that the cluster has lost since.
+  acceptShrink: false
+  # Enables scheduled backups to the claim, unless the location is "volume".
   enabled: false
   schedule: 20 2 * * *
-  # The number of backups to retain.
+  # The number of scheduled backups to retain.
   keep: 14
-  # The size of the claim NAME-backups, which 'helm uninstall' keeps. Allow for two full backups and the changes between them.
+  # The size of the claim NAME-backups, which 'helm uninstall' keeps. Scheduled backups of a busy cluster are full ones, so
+  # allow for keep + 1 times the data. A continuous backup needs three times the data and twice the retained writes.
   size: 100Gi
   storageClass: ""
   # A claim to use instead of NAME-backups.
@@ -121,6 +135,12 @@ restore:
   enabled: false
   # The claim that holds the backups.
   existingClaim: ""
+  # The URL of the backups, instead of a claim. It is accessed with backup.credentialsSecret and backup.serviceAccount.
+  location: ""
+  # The time to restore from a continuous backup, such as "2027-03-01T14:30:00Z". If empty, the newest.
+  at: ""
+  # Adds the backup's users.
+  users: false
   # The number of the backup, or 0 for the newest.
   backup: 0
   # Allows restoring into keyspaces that have entries.

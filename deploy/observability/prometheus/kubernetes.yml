@@ -16,8 +16,13 @@ scrape_configs:
         regex: grid
         action: keep
       - source_labels: [__meta_kubernetes_pod_container_port_name]
-        regex: http
+        regex: http|backup-metrics
         action: keep
+      # The continuous backup is not a silo.
+      - source_labels: [__meta_kubernetes_pod_container_port_name]
+        regex: backup-metrics
+        target_label: job
+        replacement: grid-backup
 
       # A recreated StatefulSet pod keeps its name but not its address.
       - source_labels: [__meta_kubernetes_pod_name]

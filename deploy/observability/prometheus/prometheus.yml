@@ -14,6 +14,11 @@ scrape_configs:
       - targets:
           - 127.0.0.1:8080
 
+  # 'grid backup --continuous --metrics 127.0.0.1:9464':
+  # - job_name: grid-backup
+  #   static_configs:
+  #     - targets: [127.0.0.1:9464]
+
   # Client applications that use AddGridInstrumentation() and their own Prometheus exporter:
   # - job_name: grid-clients
   #   static_configs:

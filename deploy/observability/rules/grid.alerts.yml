@@ -242,6 +242,55 @@ groups:
           description: "The link has been over 30 s behind for two minutes. A forced promotion would lose these changes. Run 'grid follow status'."
           runbook_url: deploy/README.md#gridfollowerlagging
 
+      - alert: GridBackupOld
+        # The last value outlives the process, so this also fires if the backup has stopped or its pod is gone.
+        expr: time() - max by (job, namespace) (last_over_time(grid_backup_restorable_timestamp_seconds[1d])) > 300
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The continuous backup is behind"
+          description: "The newest restorable time has been more than 5 minutes old for 10 minutes. Later writes have no backup."
+          runbook_url: deploy/README.md#gridbackupold
+
+      - alert: GridBackupStoreFailing
+        expr: |
+          sum by (job, namespace) (increase(grid_backup_failures_total{source="store"}[3m])) > 0
+            or max by (job, namespace) (grid_backup_buffered_bytes) > 128e6
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup store is failing or slow"
+          description: "For 5 minutes, the store has been full, unreachable or slower than the writes. The cluster is not affected, but the backup falls behind."
+          runbook_url: deploy/README.md#gridbackupstorefailing
+
+      - alert: GridBackupGap
+        # A process can count a gap before its first scrape, which increase() alone would miss.
+        expr: |
+          sum by (job, namespace) (
+            increase(grid_backup_gaps_total[1h]) > 0 or (grid_backup_gaps_total > 0 unless grid_backup_gaps_total offset 1h)
+          )
+        labels:
+          severity: warning
+        annotations:
+          summary: "The continuous backup has a gap"
+          description: "Within the last hour, the backup could not continue a shard's log and needed a full backup. Times in between cannot be restored."
+          runbook_url: deploy/README.md#gridbackupgap
+
+      - alert: GridScheduledBackupOld
+        # Requires kube-state-metrics. A job that has never succeeded counts from its creation.
+        expr: |
+          time() - max by (namespace, cronjob) (
+            kube_cronjob_status_last_successful_time{cronjob=~".*grid.*-backup"} or kube_cronjob_created{cronjob=~".*grid.*-backup"}
+          ) > 26 * 3600
+        labels:
+          severity: critical
+        annotations:
+          summary: "The nightly backup has not succeeded"
+          description: "The backup job has not succeeded for 26 hours."
+          runbook_url: deploy/README.md#gridscheduledbackupold
+
       - alert: GridQueueStalled
         expr: max by (job, grid_queue_kind, grid_queue) (grid_queue_oldest_age_seconds) > 600 and max by (job, grid_queue_kind, grid_queue) (grid_queue_lag) > 0
         for: 5m

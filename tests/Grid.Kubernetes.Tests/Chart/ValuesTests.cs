@@ -10,6 +10,7 @@ public sealed class ValuesTests
     /// <summary>Values that enable every template.</summary>
     private const string Everything =
         "tls.enabled=true,tls.issuerRef.name=ca,resp.enabled=true,backup.enabled=true,restore.enabled=true,restore.existingClaim=old," +
+        "backup.location=s3://backups/grid,backup.credentialsSecret=bucket,backup.serviceAccount=backup," +
         "autoscaling.enabled=true,monitoring.podMonitor.enabled=true,metadataStore.provider=Redis,metadataStore.secretName=store," +
         "users.administratorSecret=administrator,users.jobSecret=job,admin.tokenSecret=token,networkPolicy.follow.enabled=true";
 
@@ -25,6 +26,18 @@ public sealed class ValuesTests
         Assert.Equal((2, 1), ((int)chart.Settings["Grid"]!["Replicas"]!, (int)chart.Settings["Grid"]!["MinInSync"]!));
         Assert.Single(chart.OfKind("NetworkPolicy"));
         Assert.Equal("doctor", (string?)chart.Objects["Pod/grid-doctor"]["spec"]!["containers"]![0]!["args"]![0]);
+    }
+
+    [Theory]
+    [InlineData("backup.location=s3://backups/grid", "s3://backups/grid", 0)]
+    [InlineData("backup.location=volume,backup.enabled=true", "/var/backups/grid", 1)]
+    public async Task A_location_starts_the_continuous_backup(string values, string location, int claims)
+    {
+        Manifests chart = await Manifests.RenderAsync("--set", values);
+        JsonNode container = chart.Objects["Deployment/grid-backup"]["spec"]!["template"]!["spec"]!["containers"]![0]!;
+        Assert.Equal(["backup", location, "--continuous"], container["args"]!.AsArray().GetValues<string>().Take(3));
+        Assert.Equal(claims, chart.OfKind("PersistentVolumeClaim").Count());
+        Assert.Empty(chart.OfKind("CronJob"));
     }
 
     [Fact]

@@ -48,15 +48,15 @@
     {{- fail (printf "Users need TLS, because passwords would be sent unencrypted. %s" $fix) -}}
   {{- end -}}
 {{- end -}}
-{{- if and $v.users.administratorSecret (or $v.backup.enabled $v.restore.enabled) (not $v.users.jobSecret) -}}
+{{- if and $v.users.administratorSecret (or $v.backup.enabled $v.backup.location $v.restore.enabled) (not $v.users.jobSecret) -}}
   {{- if $v.restore.enabled -}}
     {{- fail "The administrator is the only user of a new cluster. To restore, set users.jobSecret to a secret with that name and password." -}}
   {{- else if not $v.tls.enabled -}}
     {{- fail "The backup cannot authenticate without TLS. Set users.jobSecret." -}}
   {{- end -}}
 {{- end -}}
-{{- if and $v.restore.enabled (not $v.restore.existingClaim) -}}
-  {{- fail "Set restore.existingClaim to the claim that holds the backups, such as grid-backups." -}}
+{{- if and $v.restore.enabled (eq (empty $v.restore.existingClaim) (empty $v.restore.location)) -}}
+  {{- fail "Set restore.existingClaim to the claim that holds the backups, such as grid-backups, or else restore.location." -}}
 {{- end -}}
 {{- range $label := list "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component" "topology.kubernetes.io/zone" -}}
   {{- if hasKey $v.podLabels $label -}}

@@ -60,6 +60,10 @@ labels:
   helm.sh/chart: {{ printf "%s-%s" $.Chart.Name $.Chart.Version | replace "+" "_" | quote }}
 {{- end -}}
 
+{{- define "grid.backupClaim" -}}
+{{- .Values.backup.existingClaim | default (printf "%s-backups" (include "grid.name" .)) -}}
+{{- end -}}
+
 {{- define "grid.image" -}}
 {{- with .Values.image -}}
 {{- .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end -}}

@@ -88,26 +88,55 @@ securityContext:
 {{- end }}
 {{- end -}}
 
-{{/* The template of a pod that runs one grid command against the cluster. Takes a dict with root, component, args and optionally claim. */}}
+{{/* The options that scheduled and continuous backups share, as a JSON array. */}}
+{{- define "grid.backupFlags" -}}
+{{- list (and .Values.backup.users "--users") (and .Values.backup.acceptShrink "--accept-shrink") | compact | toJson -}}
+{{- end -}}
+
+{{/*
+The template of a pod that runs one grid command against the cluster. Takes a dict with root, component and args, and optionally claim,
+usesStore (the credentials for object storage), isService (restarts and metrics) and needsScratch (unlimited temporary files).
+*/}}
 {{- define "grid.commandPod" -}}
 {{- $ := .root -}}
 metadata:
   labels:
     {{- include "grid.selector" (list $ .component) | nindent 4 }}
     grid.client: "true"
+    {{- if and .usesStore $.Values.backup.serviceAccount (contains "azure://" (join " " .args)) }}
+    azure.workload.identity/use: "true"
+    {{- end }}
+  {{- if .isService }}
+  annotations: {prometheus.io/scrape: "true", prometheus.io/port: "9464", prometheus.io/path: /metrics}
+  {{- end }}
 spec:
   {{- include "grid.commandPodSpec" . | nindent 2 }}
 {{- end -}}
 
 {{- define "grid.commandPodSpec" -}}
 {{- $ := .root -}}
-restartPolicy: Never
+restartPolicy: {{ if .isService }}Always{{ else }}Never{{ end }}
+{{- if and .usesStore $.Values.backup.serviceAccount }}
+serviceAccountName: {{ quote $.Values.backup.serviceAccount }}
+{{- end }}
 {{ include "grid.pod" $ }}
 containers:
   - name: {{ .component }}
     {{- include "grid.container" $ | nindent 4 }}
     args: {{ concat .args (list "--config" "/etc/grid/silo.json" "--gateway" (printf "%s:30000" (include "grid.name" $))) | toJson }}
+    {{- if .isService }}
+    ports: [{name: backup-metrics, containerPort: 9464}]
+    {{- end }}
+    {{- if and .usesStore $.Values.backup.credentialsSecret }}
+    envFrom:
+      - secretRef:
+          name: {{ quote $.Values.backup.credentialsSecret }}
+    {{- end }}
     env:
+      {{- if .needsScratch }}
+      - name: TMPDIR
+        value: /var/tmp
+      {{- end }}
       {{- include "grid.tlsVariables" $ | indent 6 }}
       {{- include "grid.storeVariables" $ | indent 6 }}
       {{- include "grid.secretVariable" (list "GRID__Security__User" $.Values.users.jobSecret "name") | indent 6 }}
@@ -120,12 +149,20 @@ containers:
         memory: {{ $.Values.backup.memory }}
     volumeMounts:
       {{- include "grid.volumeMounts" $ | nindent 6 }}
+      {{- if .needsScratch }}
+      - name: scratch
+        mountPath: /var/tmp
+      {{- end }}
       {{- if .claim }}
       - name: backups
         mountPath: /var/backups/grid
       {{- end }}
 volumes:
   {{- include "grid.volumes" $ | nindent 2 }}
+  {{- if .needsScratch }}
+  - name: scratch
+    emptyDir: {}
+  {{- end }}
   {{- with .claim }}
   - name: backups
     persistentVolumeClaim:

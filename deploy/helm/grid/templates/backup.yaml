@@ -1,7 +1,9 @@
 {{- with .Values.backup }}
-{{- if .enabled }}
-{{- $claim := .existingClaim | default (printf "%s-backups" (include "grid.name" $)) }}
-{{- $args := list "backup" "/var/backups/grid" "--keep" (int .keep | toString) }}
+{{- $isContinuous := eq (.location | default "") "volume" }}
+{{- if or .enabled $isContinuous }}
+{{- $claim := include "grid.backupClaim" $ }}
+{{- if not $isContinuous }}
+{{- $args := concat (list "backup" "/var/backups/grid" "--keep" (int .keep | toString)) (include "grid.backupFlags" $ | fromJsonArray) }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -17,6 +19,7 @@ spec:
       backoffLimit: 2
       template:
         {{- include "grid.commandPod" (dict "root" $ "component" "backup" "args" $args "claim" $claim) | nindent 8 }}
+{{- end }}
 {{- if not .existingClaim }}
 ---
 apiVersion: v1
@@ -33,7 +36,7 @@ spec:
   resources:
     requests:
       storage: {{ .size }}
-{{- if ne (dig "status" "phase" "" (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim)) "Bound" }}
+{{- if and (not $isContinuous) (ne (dig "status" "phase" "" (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim)) "Bound") }}
 {{- $pod := include "grid.commandPod" (dict "root" $ "component" "backup-volume" "args" (list "backup" "--help") "claim" $claim) }}
 ---
 # Most storage classes bind a claim only when a pod uses it. Without this job, 'helm install --wait' would wait for the first backup.

@@ -1,8 +1,14 @@
 {{- with .Values.restore }}
 {{- if .enabled }}
-{{- $args := list "restore" "/var/backups/grid" "--timeout" "120" }}
+{{- $args := list "restore" (.location | default "/var/backups/grid") "--timeout" "120" }}
 {{- if .backup }}
 {{- $args = concat $args (list "--backup" (int .backup | toString)) }}
+{{- end }}
+{{- with .at }}
+{{- $args = concat $args (list "--at" .) }}
+{{- end }}
+{{- if .users }}
+{{- $args = append $args "--users" }}
 {{- end }}
 {{- if .overwrite }}
 {{- $args = append $args "--overwrite" }}
@@ -18,10 +24,11 @@ spec:
   backoffLimit: 6
   podFailurePolicy:
     rules:
-      # The backup is corrupt, or the cluster already has entries.
+      # The backup is corrupt, the time is not restorable, or the cluster already has entries.
       - action: FailJob
         onExitCodes: {operator: In, values: [4]}
   template:
-    {{- include "grid.commandPod" (dict "root" $ "component" "restore" "args" $args "claim" .existingClaim) | nindent 4 }}
+    {{- $pod := dict "root" $ "component" "restore" "args" $args "claim" .existingClaim "usesStore" .location "needsScratch" true }}
+    {{- include "grid.commandPod" $pod | nindent 4 }}
 {{- end }}
 {{- end }}

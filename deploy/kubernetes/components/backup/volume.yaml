@@ -1,4 +1,5 @@
-# Size this for two full backups and the changes between them. It is separate from the silos' claims, so that backups outlive them.
+# Size this for 15 full backups: the 14 that the job keeps, and the next one.
+# It is separate from the silos' claims, so that backups outlive them.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

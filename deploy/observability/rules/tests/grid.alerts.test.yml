@@ -1286,6 +1286,115 @@ tests:
         alertname: GridStoreEntriesSetAside
         exp_alerts: []
 
+  - name: GridBackupOld fires
+    interval: 1m
+    input_series:
+      - series: 'grid_backup_restorable_timestamp_seconds{job="grid-backup", instance="a:9464"}'
+        values: '0 60 120 stale'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridBackupOld
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: "grid-backup"
+            exp_annotations:
+              summary: "The continuous backup is behind"
+              description: "The newest restorable time has been more than 5 minutes old for 10 minutes. Later writes have no backup."
+              runbook_url: "deploy/README.md#gridbackupold"
+
+  - name: GridBackupOld is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_backup_restorable_timestamp_seconds{job="grid-backup", instance="a:9464"}'
+        values: '0+60x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridBackupOld
+        exp_alerts: []
+
+  - name: GridBackupStoreFailing fires
+    interval: 1m
+    input_series:
+      - series: 'grid_backup_failures_total{job="grid-backup", instance="a:9464", source="store"}'
+        values: '0+5x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridBackupStoreFailing
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid-backup"
+            exp_annotations:
+              summary: "The backup store is failing or slow"
+              description: "For 5 minutes, the store has been full, unreachable or slower than the writes. The cluster is not affected, but the backup falls behind."
+              runbook_url: "deploy/README.md#gridbackupstorefailing"
+
+  - name: GridBackupStoreFailing is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_backup_failures_total{job="grid-backup", instance="a:9464", source="store"}'
+        values: '0 5x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridBackupStoreFailing
+        exp_alerts: []
+
+  - name: GridBackupGap fires
+    interval: 1m
+    input_series:
+      - series: 'grid_backup_gaps_total{job="grid-backup", instance="a:9464"}'
+        values: '1x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridBackupGap
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid-backup"
+            exp_annotations:
+              summary: "The continuous backup has a gap"
+              description: "Within the last hour, the backup could not continue a shard's log and needed a full backup. Times in between cannot be restored."
+              runbook_url: "deploy/README.md#gridbackupgap"
+
+  - name: GridBackupGap is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_backup_gaps_total{job="grid-backup", instance="a:9464"}'
+        values: '0x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridBackupGap
+        exp_alerts: []
+
+  - name: GridScheduledBackupOld fires
+    interval: 1m
+    input_series:
+      - series: 'kube_cronjob_status_last_successful_time{namespace="grid", cronjob="grid-backup"}'
+        values: '-100000x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridScheduledBackupOld
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              namespace: "grid"
+              cronjob: "grid-backup"
+            exp_annotations:
+              summary: "The nightly backup has not succeeded"
+              description: "The backup job has not succeeded for 26 hours."
+              runbook_url: "deploy/README.md#gridscheduledbackupold"
+
+  - name: GridScheduledBackupOld is silent
+    interval: 1m
+    input_series:
+      - series: 'kube_cronjob_status_last_successful_time{namespace="grid", cronjob="grid-backup"}'
+        values: '0x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridScheduledBackupOld
+        exp_alerts: []
+
   - name: GridStoreMisconfigured fires
     interval: 1m
     input_series:
