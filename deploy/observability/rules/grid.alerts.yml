@@ -243,8 +243,10 @@ groups:
           runbook_url: deploy/README.md#gridfollowerlagging
 
       - alert: GridBackupOld
-        # The last value outlives the process, so this also fires if the backup has stopped or its pod is gone.
-        expr: time() - max by (job, namespace) (last_over_time(grid_backup_restorable_timestamp_seconds[1d])) > 300
+        # The last value outlives the process, so this also fires for a day after the backup's pod is gone.
+        expr: |
+          time() - max by (job, namespace) (last_over_time(grid_backup_restorable_timestamp_seconds[1d])) > 300
+            or max by (job, namespace) (up{job=~".*grid.*-backup"}) == 0
         for: 10m
         labels:
           severity: critical

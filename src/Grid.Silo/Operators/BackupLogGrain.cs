@@ -13,10 +13,13 @@ using Orleans.Placement;
 namespace Grid.Silo.Operators;
 
 /// <summary>Serves the logs of its silo's primaries to one continuous backup.</summary>
-[SiloBoundPlacement, Immovable, GrainType("grid-backup-log")]
+[SiloBoundPlacement, Immovable, GrainType(Type)]
 internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallGate gate, TimeProvider time)
     : Grain, IBackupLogGrain, IIncomingGrainCallFilter
 {
+    /// <summary>The grain type in the silo manifest. Releases before 0.5.0 do not have it.</summary>
+    public const string Type = "grid-backup-log";
+
     private SnapshotCodec? _codec;
 
     /// <summary>Returns a unique key for a reader on <paramref name="silo"/>.</summary>

@@ -32,7 +32,6 @@ internal interface IBackupSource
 internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grains, IClusterManifestProvider manifests, ClusterStatus known) : IBackupSource
 {
     private const int MaxStatusAttempts = 5;
-    private static readonly GrainType Type = GrainType.Create(BackupGrain.Type);
 
     private ClusterStatus _status = known;
 
@@ -51,6 +50,11 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
         IClusterManifestProvider provider = cluster.Services.GetRequiredService<IClusterManifestProvider>();
         return (new ClusterSource(cluster.Operator, factory, provider, status) { Cut = cut }, guard.ConfirmAsync);
     }
+
+    /// <summary>Returns whether a silo is known to lack a grain type. A client learns of a new silo up to a minute late.</summary>
+    public static bool Lacks(IClusterManifestProvider manifests, string silo, string grainType) =>
+        manifests.Current.Silos.TryGetValue(SiloAddress.FromParsableString(silo), out GrainManifest? manifest)
+        && !manifest.Grains.ContainsKey(GrainType.Create(grainType));
 
     public async Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation)
     {
@@ -75,8 +79,5 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
 
     private static bool HasUnreportedReplica(ShardStatus shard) => shard.InSync.Any(silo => shard.Copies.All(copy => copy.Silo != silo));
 
-    /// <summary>A client that has been running for long learns of a new silo's grains only up to a minute later.</summary>
-    private bool CanBackUp(string silo) =>
-        !manifests.Current.Silos.TryGetValue(SiloAddress.FromParsableString(silo), out GrainManifest? manifest)
-        || manifest.Grains.ContainsKey(Type);
+    private bool CanBackUp(string silo) => !Lacks(manifests, silo, BackupGrain.Type);
 }

@@ -83,13 +83,21 @@ internal sealed class BackupMonitor : IDisposable
         }
     }
 
+    /// <summary>Repeats <see cref="TryAsync"/> with backoff until it succeeds.</summary>
+    public async Task RetryAsync(string action, Func<Task> run, CancellationToken cancellation)
+    {
+        for (int failures = 1; !await TryAsync(action, run, cancellation); failures++)
+            await Task.Delay(RetryDelay.GetDelay(failures), _time, cancellation);
+    }
+
     /// <summary>Repeats <see cref="TryAsync"/> with backoff until it succeeds, and returns the result.</summary>
     public async Task<T> RetryAsync<T>(string action, Func<Task<T>> run, CancellationToken cancellation)
     {
         T result = default!;
-        for (int failures = 1; !await TryAsync(action, async () => result = await run(), cancellation); failures++)
-            await Task.Delay(RetryDelay.GetDelay(failures), _time, cancellation);
+        await RetryAsync(action, RunAsync, cancellation);
         return result;
+
+        async Task RunAsync() => result = await run();
     }
 
     public void Dispose() => _meter.Dispose();

@@ -5,7 +5,12 @@ namespace Grid.Server.Commands.Backups.Continuous;
 
 /// <summary>Takes the full backups from which a recorder's log is restored, and deletes what has expired.</summary>
 internal sealed class BackupSchedule(
-    BackupDirectory directory, ILogSource source, LogRecorder recorder, ContinuousSettings settings, BackupMonitor monitor, TimeProvider time)
+    BackupDirectory directory,
+    ILogSource source,
+    LogRecorder recorder,
+    ContinuousSettings settings,
+    BackupMonitor monitor,
+    TimeProvider time)
 {
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromMinutes(2);
 
@@ -54,20 +59,24 @@ internal sealed class BackupSchedule(
     }
 
     /// <summary>Finds the start in the store, so that files that another program has deleted cause a new backup.</summary>
-    private async Task<BackupManifest?> FindStartAsync(CancellationToken cancellation)
+    private async Task FindStartAsync(CancellationToken cancellation)
+    {
+        BackupManifest? found = await ReadStartAsync(cancellation);
+        if (found is null && _start is { } lost)
+            monitor.NoteGap($"files of backup {lost.Number} or of its log were deleted");
+        _start = found;
+    }
+
+    private async Task<BackupManifest?> ReadStartAsync(CancellationToken cancellation)
     {
         long written = recorder.Stored?.Number ?? 0;
         BackupList backups = await directory.ReadAllAsync(cancellation);
         if (backups.Readable.FirstOrDefault(static backup => backup.Log is not null) is not { Log.FirstSegment: var first } start)
-            return _start = null;
+            return null;
         HashSet<string> files = [.. await directory.Store.ListAsync(BackupNames.DataPrefix, cancellation)];
         long[] segments = [.. (await LogSegment.ListAsync(directory, cancellation)).Where(number => number >= first)];
         bool hasLog = segments is [.., long last] && last >= written && last - first + 1 == segments.Length;
-        if (hasLog && start.Files().All(file => files.Contains(file.Name)))
-            return _start = start;
-        if (_start is not null)
-            monitor.NoteGap($"files of backup {start.Number} or of its log were deleted");
-        return _start = null;
+        return hasLog && start.Files().All(file => files.Contains(file.Name)) ? start : null;
     }
 
     private async Task DeleteExpiredAsync(CancellationToken cancellation)
@@ -77,12 +86,12 @@ internal sealed class BackupSchedule(
             monitor.Note(BackupOutput.ShrinkWarning(larger, left.Newest!));
         foreach (string problem in left.Problems.Values)
             monitor.Note($"warning: {problem}. No data is deleted until that file expires or is removed.");
+        if (left.Problems.Count > 0)
+            return;
 
         // A backup that is retained only because the data shrank does not retain the log after it.
         IEnumerable<int> outdated = BackupPlan.Outdated(left, settings.Backup, time.GetUtcNow());
         long? needed = left.Readable.ExceptBy(outdated, static backup => backup.Number).Min(static backup => backup.Log?.FirstSegment);
-        if (left.Problems.Count > 0)
-            return;
         IEnumerable<long> expired = (await LogSegment.ListAsync(directory, cancellation)).Where(number => number < needed);
         await directory.Store.DeleteAsync([.. expired.Select(BackupNames.Segment)], cancellation);
     }

@@ -77,12 +77,14 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
     private async Task<BackupLogReply?> ReadAsync(string silo, SiloReader reader, BackupCursor?[] cursors, CancellationToken cancellation)
     {
         BackupLogReply? reply = null;
-        reader.HasBegun = await monitor.TryAsync($"read the logs of silo {silo} (version 0.5.0 or later)", CallAsync, cancellation);
+        reader.HasBegun = await monitor.TryAsync($"read the logs of silo {silo}", CallAsync, cancellation);
         reader.Failures = reader.HasBegun ? 0 : reader.Failures + 1;
         return reply;
 
         async Task CallAsync()
         {
+            if (ClusterSource.Lacks(cluster.Services.GetRequiredService<IClusterManifestProvider>(), silo, BackupLogGrain.Type))
+                throw new NotSupportedException("a continuous backup needs version 0.5.0 on all silos");
             TimeSpan timeout = CallTimeout.GetDelay(reader.Failures + 1);
             IBackupLogGrain grain = _grains.GetGrain<IBackupLogGrain>(reader.Key);
             if (!reader.HasBegun)

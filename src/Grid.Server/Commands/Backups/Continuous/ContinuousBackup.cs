@@ -1,6 +1,7 @@
 namespace Grid.Server.Commands.Backups.Continuous;
 
-/// <summary>Runs a continuous backup. Its only state is in the store, so it can be killed at any point. See src/docs/internals/backup.md.</summary>
+/// <summary>Runs a continuous backup. Its only state is in the store, so it can be killed at any point.</summary>
+/// <remarks>See src/docs/internals/backup.md.</remarks>
 internal sealed class ContinuousBackup(
     BackupDirectory directory, ILogSource source, ContinuousSettings settings, BackupMonitor monitor, TimeProvider time)
 {
@@ -17,7 +18,7 @@ internal sealed class ContinuousBackup(
             await RecordAsync(await monitor.RetryAsync("read the log", () => ResumeAsync(stop), stop), stop);
             stop.ThrowIfCancellationRequested();
             monitor.Note("another process is writing this log; standing by until it stops.");
-            await monitor.TryAsync("watch the log", () => StandByAsync(stop), stop);
+            await monitor.RetryAsync("watch the log", () => StandByAsync(stop), stop);
         }
     }
 
