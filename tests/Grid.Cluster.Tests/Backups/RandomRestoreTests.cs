@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
 using Grid.Server.Commands.Backups;
@@ -136,7 +137,7 @@ public sealed class RandomRestoreTests(ITestOutputHelper output)
     /// <returns>The last time that was restored.</returns>
     private async Task<DateTimeOffset> RestoreRandomTimesAsync(GridProcesses cluster, BackupDirectory directory, TransferLedger ledger)
     {
-        IReadOnlyList<TimeRange> ranges = (await CatalogAsync(directory)).Timeline.Ranges;
+        ImmutableList<TimeRange> ranges = (await CatalogAsync(directory)).Timeline.Ranges;
         RestorePoints points = await RestorePoints.ReadAsync(directory, "store", Token);
         List<TimeSpan> lags = [];
         DateTimeOffset time = default;

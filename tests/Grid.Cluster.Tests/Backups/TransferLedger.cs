@@ -42,7 +42,7 @@ internal sealed class TransferLedger(IGrid grid)
         }
     }
 
-    /// <summary>Checks the keyspaces with a suffix, and returns how long before the time the first missing transfer was acknowledged.</summary>
+    /// <summary>Checks the keyspaces with a suffix, and returns the age at that time of the oldest missing transfer.</summary>
     public async Task<TimeSpan> CheckAsync(string suffix, DateTimeOffset time)
     {
         Dictionary<string, long> balances = await ReadAsync($"balances{suffix}");

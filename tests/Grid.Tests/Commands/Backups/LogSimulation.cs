@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
@@ -52,7 +53,7 @@ internal sealed class LogSimulation(int seed) : IDisposable
     /// <param name="mutate">Replaces the cut of a shard's log, to show that the checks can fail.</param>
     public async Task<string?> CheckAsync(int restores, Func<ShardLog, ShardCut>? mutate = null)
     {
-        IReadOnlyList<TimeRange> ranges = (await BackupTesting.CatalogAsync(Rig.Store)).Timeline.Ranges;
+        ImmutableList<TimeRange> ranges = (await BackupTesting.CatalogAsync(Rig.Store)).Timeline.Ranges;
         for (int i = 0; i < restores; i++)
         {
             TimeRange range = ranges[_random.Next(ranges.Count)];

@@ -4,7 +4,7 @@ using Grid.Formats.Binary;
 
 namespace Grid.Server.Commands.Backups.Continuous;
 
-/// <summary>Reads the segments after a backup once, fills each shard's log, and cuts the logs at the last complete round up to a time.</summary>
+/// <summary>Reads the segments after a backup into the shards' logs, and cuts them at the last complete round up to a time.</summary>
 /// <param name="directory">Has the segments.</param>
 /// <param name="backup">A backup that a log continues.</param>
 /// <param name="logs">The empty log of each shard.</param>

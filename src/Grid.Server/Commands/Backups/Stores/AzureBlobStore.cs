@@ -40,17 +40,19 @@ internal sealed class AzureBlobStore(BlobContainerClient client, string root) : 
         string? next = null;
         do
         {
-            Page<BlobItem> page = await SendAsync(cancellation, token =>
-                client.GetBlobsAsync(BlobTraits.None, BlobStates.None, root + prefix, token).AsPages(next).FirstAsync(token).AsTask());
+            Page<BlobItem> page = await SendAsync(ReadPageAsync, cancellation);
             names.AddRange(page.Values.Select(blob => blob.Name[root.Length..]).Where(static name => !name.Contains('/')));
             next = page.ContinuationToken;
         }
         while (!string.IsNullOrEmpty(next));
         return names;
+
+        async Task<Page<BlobItem>> ReadPageAsync(CancellationToken token) =>
+            await client.GetBlobsAsync(BlobTraits.None, BlobStates.None, root + prefix, token).AsPages(next).FirstAsync(token);
     }
 
     public override Task<int> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellation) =>
-        SendAsync(cancellation, async token =>
+        SendAsync(async token =>
         {
             try
             {
@@ -66,7 +68,7 @@ internal sealed class AzureBlobStore(BlobContainerClient client, string root) : 
             {
                 throw new FileNotFoundException($"{name} does not exist.", failure);
             }
-        });
+        }, cancellation);
 
     public override async Task WriteAsync(string name, IAsyncEnumerable<ArraySegment<byte>> parts, CancellationToken cancellation)
     {
@@ -75,14 +77,14 @@ internal sealed class AzureBlobStore(BlobContainerClient client, string root) : 
         await foreach (ArraySegment<byte> part in parts.WithCancellation(cancellation))
         {
             blocks.Add(Convert.ToBase64String(Guid.NewGuid().ToByteArray()));
-            await SendAsync(cancellation, token => blob.StageBlockAsync(blocks[^1], StreamOf(part), cancellationToken: token));
+            await SendAsync(token => blob.StageBlockAsync(blocks[^1], StreamOf(part), cancellationToken: token), cancellation);
         }
 
-        await SendAsync(cancellation, token => blob.CommitBlockListAsync(blocks, new CommitBlockListOptions(), token));
+        await SendAsync(token => blob.CommitBlockListAsync(blocks, new CommitBlockListOptions(), token), cancellation);
     }
 
     public override Task<bool> TryCreateAsync(string name, byte[] content, CancellationToken cancellation) =>
-        SendAsync(cancellation, async token =>
+        SendAsync(async token =>
         {
             try
             {
@@ -95,10 +97,10 @@ internal sealed class AzureBlobStore(BlobContainerClient client, string root) : 
             {
                 return false;
             }
-        });
+        }, cancellation);
 
     protected override Task DeleteAsync(string name, CancellationToken cancellation) =>
-        SendAsync(cancellation, token => BlobOf(name).DeleteIfExistsAsync(cancellationToken: token));
+        SendAsync(token => BlobOf(name).DeleteIfExistsAsync(cancellationToken: token), cancellation);
 
     private BlockBlobClient BlobOf(string name) => client.GetBlockBlobClient(root + name);
 }

@@ -34,7 +34,7 @@ internal abstract class ObjectStore : IBackupStore
 
     /// <summary>Runs a request with a timeout. The SDKs report network and credential errors with many types of exceptions.</summary>
     /// <exception cref="StoreRequestException">The request failed.</exception>
-    protected static async Task<T> SendAsync<T>(CancellationToken cancellation, Func<CancellationToken, Task<T>> request)
+    protected static async Task<T> SendAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
     {
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(RequestTimeout);

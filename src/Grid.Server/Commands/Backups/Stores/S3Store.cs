@@ -32,7 +32,7 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
         ListObjectsV2Request request = new() { BucketName = bucket, Prefix = root + prefix, Delimiter = "/" };
         while (true)
         {
-            ListObjectsV2Response page = await SendAsync(cancellation, token => client.ListObjectsV2Async(request, token));
+            ListObjectsV2Response page = await SendAsync(token => client.ListObjectsV2Async(request, token), cancellation);
             names.AddRange((page.S3Objects ?? []).Select(file => file.Key[root.Length..]));
             if (page.IsTruncated is not true)
                 return names;
@@ -41,7 +41,7 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
     }
 
     public override Task<int> ReadAsync(string name, long offset, Memory<byte> buffer, CancellationToken cancellation) =>
-        SendAsync(cancellation, async token =>
+        SendAsync(async token =>
         {
             GetObjectRequest request = new() { BucketName = bucket, Key = root + name, ByteRange = new(offset, offset + buffer.Length - 1) };
             try
@@ -57,7 +57,7 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
             {
                 throw new FileNotFoundException($"{name} does not exist.", failure);
             }
-        });
+        }, cancellation);
 
     public override async Task WriteAsync(string name, IAsyncEnumerable<ArraySegment<byte>> parts, CancellationToken cancellation)
     {
@@ -65,12 +65,12 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
         await part.MoveNextAsync();
         if (part.Current.Count < IBackupStore.PartBytes)
         {
-            await SendAsync(cancellation, token => client.PutObjectAsync(PutRequest(name, part.Current), token));
+            await SendAsync(token => client.PutObjectAsync(PutRequest(name, part.Current), token), cancellation);
             return;
         }
 
         string key = root + name;
-        string upload = (await SendAsync(cancellation, token => client.InitiateMultipartUploadAsync(bucket, key, token))).UploadId;
+        string upload = (await SendAsync(token => client.InitiateMultipartUploadAsync(bucket, key, token), cancellation)).UploadId;
         try
         {
             await UploadPartsAsync(key, upload, part, cancellation);
@@ -86,7 +86,7 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
     }
 
     public override Task<bool> TryCreateAsync(string name, byte[] content, CancellationToken cancellation) =>
-        SendAsync(cancellation, async token =>
+        SendAsync(async token =>
         {
             PutObjectRequest request = PutRequest(name, content);
             request.IfNoneMatch = "*";
@@ -99,7 +99,7 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
             {
                 return false;
             }
-        });
+        }, cancellation);
 
     public override void Dispose()
     {
@@ -108,7 +108,7 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
     }
 
     protected override Task DeleteAsync(string name, CancellationToken cancellation) =>
-        SendAsync(cancellation, token => client.DeleteObjectAsync(bucket, root + name, token));
+        SendAsync(token => client.DeleteObjectAsync(bucket, root + name, token), cancellation);
 
     private static AmazonS3Config Configure(Func<string, string?> variable)
     {
@@ -145,11 +145,11 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
                 InputStream = StreamOf(part.Current),
                 UseChunkEncoding = false,
             };
-            UploadPartResponse response = await SendAsync(cancellation, token => client.UploadPartAsync(request, token));
+            UploadPartResponse response = await SendAsync(token => client.UploadPartAsync(request, token), cancellation);
             tags.Add(new PartETag(tags.Count + 1, response.ETag));
         }
         while (await part.MoveNextAsync());
         CompleteMultipartUploadRequest completion = new() { BucketName = bucket, Key = key, UploadId = upload, PartETags = tags };
-        await SendAsync(cancellation, token => client.CompleteMultipartUploadAsync(completion, token));
+        await SendAsync(token => client.CompleteMultipartUploadAsync(completion, token), cancellation);
     }
 }
