@@ -62,5 +62,7 @@ internal static class SettingRules
         return $"{value}; it must be {range}{hint}.";
     }
 
-    private static long Number(object settings, string property) => Convert.ToInt64(settings.GetType().GetProperty(property)!.GetValue(settings), CultureInfo.InvariantCulture);
+    /// <summary>A lookup by name would move the property ahead of the profile in the order in which the binder sets them.</summary>
+    private static long Number(object settings, string name) => Convert.ToInt64(
+        settings.GetType().GetProperties().Single(property => property.Name == name).GetValue(settings), CultureInfo.InvariantCulture);
 }
