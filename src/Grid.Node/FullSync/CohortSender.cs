@@ -1,6 +1,7 @@
 using System.Globalization;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
+using Grid.Replication.Time;
 
 namespace Grid.Node.FullSync;
 
@@ -28,7 +29,7 @@ internal sealed class CohortSender(
     private const long SmallBytes = 4 << 10;
 
     private readonly List<SyncMember> _members = [.. members];
-    private readonly TimeSpan _signPeriod = stallTime / 4;
+    private readonly TimeSpan _heartbeatPeriod = TimeSpan.FromMilliseconds(Math.Min(stallTime.TotalMilliseconds / 4, Ticks.MaxSilenceMs));
     private readonly long _began = time.GetTimestamp();
 
     /// <summary>The number of remaining members.</summary>
@@ -49,7 +50,7 @@ internal sealed class CohortSender(
     {
         try
         {
-            await limiter.WaitAsync((long)chunk.Length * Count, _signPeriod, SendHeartbeat, cancellation);
+            await limiter.WaitAsync((long)chunk.Length * Count, _heartbeatPeriod, SendHeartbeat, cancellation);
             int payload = chunk.Length - LinkItem.HeadLength;
             for (int sent = 0; sent < payload && Count > 0; cancellation.ThrowIfCancellationRequested())
             {
@@ -93,7 +94,7 @@ internal sealed class CohortSender(
         if (making.IsCompletedSuccessfully)
             return making.Result;
         Task<T> made = making.AsTask();
-        while (!await EndsWithinAsync(made, _signPeriod, CancellationToken.None))
+        while (!await EndsWithinAsync(made, _heartbeatPeriod, CancellationToken.None))
             SendHeartbeat();
         return await made;
     }
@@ -130,7 +131,7 @@ internal sealed class CohortSender(
         while (late.Count > 0)
         {
             IEnumerable<Task> news = late.Select(static one => one.Room);
-            if (!await EndsWithinAsync(Task.WhenAny(othersWaitSince is null ? news.Concat(idle) : news), _signPeriod, cancellation))
+            if (!await EndsWithinAsync(Task.WhenAny(othersWaitSince is null ? news.Concat(idle) : news), _heartbeatPeriod, cancellation))
                 SendHeartbeat();
             long now = time.GetTimestamp();
             if (othersWaitSince is null && idle.Exists(static task => task.IsCompleted))

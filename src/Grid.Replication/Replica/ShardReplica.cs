@@ -208,7 +208,7 @@ public sealed partial class ShardReplica : IDisposable
             RunFollowerMaintenance(now);
 
         // Heartbeats may be queued behind snapshot pieces, so acknowledge progress without waiting for one.
-        bool isReportDue = now.MonotonicMs - _reportedAtMs >= _options.ReplicaTimeoutMs / 4;
+        bool isReportDue = now.MonotonicMs - _reportedAtMs >= Math.Min(_options.ReplicaTimeoutMs / 4, Ticks.MaxSilenceMs);
         if (Phase == ReplicaPhase.Loading && _pieceAtMs > _reportedAtMs && isReportDue)
             Acknowledge(-1, now);
         if (now.MonotonicMs - _receivedAtMs >= _options.ReplicaTimeoutMs)

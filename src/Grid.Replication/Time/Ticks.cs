@@ -12,6 +12,9 @@ internal static class Ticks
     /// </summary>
     public const int RestMs = 250;
 
+    /// <summary>The longest time without progress reports during a sync, because the other silo may have a shorter timeout.</summary>
+    public const int MaxSilenceMs = 3 * RestMs;
+
     /// <summary>The growth of a log after which it is trimmed and checked against the journal without waiting for an idle tick.</summary>
     public const int MaxRestingBytes = 256 << 10;
 
