@@ -37,6 +37,7 @@ internal sealed partial class CopyClock : IDisposable
     private readonly Lock _lock = new();
     private readonly ILogger<CopyClock> _logger;
     private readonly TimeProvider _time;
+    private readonly TimeProvider _preciseTime;
     private readonly ITimer _timer;
     private CopyWaker[] _wakers = [];
     private int _awake;
@@ -45,7 +46,9 @@ internal sealed partial class CopyClock : IDisposable
 
     public CopyClock(TimeProvider time, ILogger<CopyClock> logger)
     {
-        (_time, _logger) = (AlignedTime.Of(time), logger);
+        _time = AlignedTime.Of(time);
+        _preciseTime = time;
+        _logger = logger;
         _last = BeatNow;
 
         // Do not flow the first caller's trace context into every tick.
@@ -141,11 +144,11 @@ internal sealed partial class CopyClock : IDisposable
         using FlushScope scope = FlushScope.Begin();
         if (NextFor(rests: true, part: 0, from) <= to)
             RaiseRestPeriodElapsed();
-        long began = _time.GetTimestamp();
+        long began = _preciseTime.GetTimestamp();
         for (int i = 0; i < wakers.Length; i++)
         {
             if (NextFor(wakers[i].Rests, PartOf(i, wakers.Length), from) <= to)
-                wakers[i].Wake(mayRunInline: _time.GetElapsedTime(began) <= MaxInline);
+                wakers[i].Wake(mayRunInline: _preciseTime.GetElapsedTime(began) <= MaxInline);
         }
     }
 

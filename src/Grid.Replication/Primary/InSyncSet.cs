@@ -92,10 +92,11 @@ internal sealed partial class InSyncSet
     /// </summary>
     public bool IsSurplus(CopyName copy)
     {
-        if (_targets.IsNamed(copy.Silo))
+        if (IsRequired(copy) || _targets.IsNamed(copy.Silo))
             return false;
-        int lost = Record.Members.Count(member => member.Silo == copy.Silo && member != copy);
-        return MembersSure() - lost >= Options.Replicas && !IsKnown(copy);
+        return MembersSure() - CountLost(copy) >= Options.Replicas && !IsKnown(copy);
+
+        int CountLost(CopyName present) => Record.Members.Count(member => member.Silo == present.Silo && member != present);
     }
 
     /// <summary>Returns whether enough members are healthy to accept a replicated write.</summary>
@@ -135,11 +136,9 @@ internal sealed partial class InSyncSet
     /// <returns>The record to write, or null if no change is needed or one is already in flight.</returns>
     public ShardRecord? Propose(long mustHave, bool hasWrites, IEntropy entropy, Instant now)
     {
-        if (Proposed is not null)
+        if (Proposed is not null || IsSettled(now))
             return null;
         Guid nonce = entropy.NextGuid();
-        if (IsSettled(now))
-            return null;
         List<CopyName> desired = [_own, .. MembersToKeep(mustHave, now)];
         foreach (PrimaryLink link in _links)
         {

@@ -15,6 +15,9 @@ internal sealed class LinkTable : IEnumerable<PrimaryLink>
 
     public List<PrimaryLink>.Enumerator GetEnumerator() => _links.GetEnumerator();
 
+    /// <summary>Returns a copy of the links, for a loop that may end some.</summary>
+    public PrimaryLink[] ToArray() => [.. _links];
+
     public bool TryFind(string silo, [NotNullWhen(true)] out PrimaryLink? link)
     {
         int place = PlaceOf(silo);

@@ -8,7 +8,7 @@ using Orleans.Concurrency;
 namespace Grid.Silo.Conversion;
 
 /// <inheritdoc cref="IKeyspaceRouteGrain"/>
-[StatelessWorker, Reentrant, GrainType("grid-keyspace-route")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-keyspace-route")]
 internal sealed class KeyspaceRouteGrain(ClusterKeyspaces keyspaces, ConversionRequests requests, SiloMembership membership, CallGate gate)
     : Grain, IKeyspaceRouteGrain, IIncomingGrainCallFilter
 {

@@ -12,7 +12,7 @@ using FollowLink = Grid.Following.Links.FollowLink;
 namespace Grid.Silo.Following;
 
 /// <summary>Authorizes an operator's requests, and forwards those for a link to the silo that runs it.</summary>
-[StatelessWorker, Reentrant, GrainType("grid-follow")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-follow")]
 internal sealed class FollowGrain(IServiceProvider silo, ClusterKeyspaces keyspaces, CallGate gate, TimeProvider time)
     : Grain, IFollowGrain, IIncomingGrainCallFilter
 {

@@ -13,7 +13,7 @@ using Orleans.Serialization.Invocation;
 namespace Grid.Silo.Operators;
 
 /// <summary>Reads and changes index definitions.</summary>
-[StatelessWorker, Reentrant, GrainType("grid-indexes")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-indexes")]
 internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate, ClusterFormat format, IRoutingParticipants cluster)
     : Grain, IIndexGrain, IIncomingGrainCallFilter
 {

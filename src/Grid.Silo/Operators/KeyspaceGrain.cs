@@ -7,7 +7,7 @@ using Orleans.Concurrency;
 namespace Grid.Silo.Grains;
 
 /// <summary>Exposes a keyspace through plain grain calls, as a thin wrapper over the silo's own <see cref="IGrid"/>.</summary>
-[GrainType("grid-keyspace"), StatelessWorker]
+[GrainType("grid-keyspace"), StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false)]
 [Reentrant]
 internal sealed class KeyspaceGrain(IGrid grid, CallGate gate) : Grain, IKeyspaceGrain, IIncomingGrainCallFilter
 {

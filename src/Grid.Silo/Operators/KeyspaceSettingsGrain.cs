@@ -8,7 +8,7 @@ using Orleans.Concurrency;
 namespace Grid.Silo.Operators;
 
 /// <summary>Reads and changes keyspace settings.</summary>
-[StatelessWorker, Reentrant, GrainType("grid-keyspace-settings")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-keyspace-settings")]
 internal sealed class KeyspaceSettingsGrain(ClusterKeyspaces keyspaces, RoutingChanges routing, CallGate gate)
     : Grain, IKeyspaceSettingsGrain, IIncomingGrainCallFilter
 {

@@ -11,7 +11,7 @@ using Orleans.Concurrency;
 namespace Grid.Silo.Grains;
 
 /// <summary>Returns the cluster information that clients need, from the silo that they are connected to.</summary>
-[StatelessWorker, Reentrant, GrainType("grid-management")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-management")]
 internal sealed class ManagementGrain(GridSettings settings, CallGate gate, ClusterFormat format)
     : Grain, IGridManagementGrain, IFormatLevelGrain, IBulkWriteGrain, IIncomingGrainCallFilter
 {

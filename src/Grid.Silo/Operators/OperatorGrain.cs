@@ -20,7 +20,7 @@ namespace Grid.Silo.Grains;
 /// <summary>
 /// Serves operators' queries and commands by calling every silo and merging the responses. It is stateless, so any activation will do.
 /// </summary>
-[StatelessWorker, Reentrant, GrainType("grid-operator")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-operator")]
 internal sealed partial class OperatorGrain(
     IGridSiloServiceClient silos,
     SiloMembership membership,

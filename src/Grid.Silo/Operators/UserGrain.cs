@@ -6,7 +6,7 @@ using Orleans.Concurrency;
 namespace Grid.Silo.Operators;
 
 /// <summary>Lists and changes the cluster's users.</summary>
-[StatelessWorker, Reentrant, GrainType("grid-user")]
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-user")]
 internal sealed class UserGrain(ClusterUsers users, CallGate gate) : Grain, IUserGrain, IIncomingGrainCallFilter
 {
     public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IUserGrain));

@@ -6,7 +6,8 @@ using Orleans.Concurrency;
 namespace Grid.Silo.Fronts;
 
 /// <summary>The entry point for clients' bundles. Every call is handled by the silo that receives it.</summary>
-[StatelessWorker, Reentrant, GrainType("grid-front")]
+/// <remarks>Like the other stateless workers, it leaves idle activations to the collector. Removing them takes a timer for each key.</remarks>
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-front")]
 internal sealed class FrontGrain(SiloFront front, SiloTransport transport, ClientRoutes routes, CallGate gate) : Grain, IFrontGrain, IIncomingGrainCallFilter
 {
     public Task Invoke(IIncomingGrainCallContext context) => gate.FrontAsync(context);

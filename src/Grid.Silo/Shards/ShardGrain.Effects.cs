@@ -35,8 +35,8 @@ internal sealed partial class ShardGrain : IShardOwner
 
     void IPrimaryOutput.AskGrants(LeaseRequest request, IReadOnlyList<CopyName> copies)
     {
-        foreach (CopyName copy in copies)
-            leases.Ask(request, copy, _onGranted ??= _host!.Grant);
+        for (int i = 0; i < copies.Count; i++)
+            leases.Ask(request, copies[i], _onGranted ??= _host!.Grant);
     }
 
     void IPrimaryOutput.AbandonLink(string silo)

@@ -11,6 +11,9 @@ namespace Grid.Silo.Metadata.Consensus;
 /// <summary>Reports the metadata voters and their health to operators. Polls them periodically and on request.</summary>
 internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<VoterStatus> logger) : SiloLoop
 {
+    /// <summary>Voters that were healthy and are still connected are polled once in this many periods.</summary>
+    private const int TicksPerRoutinePoll = 6;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StartPeriod = TimeSpan.FromSeconds(1);
 
@@ -77,13 +80,22 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
     {
         _began = time.GetTimestamp();
         using PeriodicTimer timer = new(StartPeriod, AlignedTime.Of(time));
+        int ticks = 0;
         do
         {
-            await AskAsync(stopping);
+            if (ticks++ % TicksPerRoutinePoll == 0 || !IsKnownHealthy())
+                await AskAsync(stopping);
             timer.Period = _wasHealthy || time.GetElapsedTime(_began) > StartTime ? Period : StartPeriod;
         }
         while (await timer.WaitForNextTickAsync(stopping));
     }
+
+    private bool IsKnownHealthy() =>
+        node is { Set: { } set, Voter.Trouble: null }
+        && set.Number == Volatile.Read(ref _lastSet)
+        && _last is { } last
+        && VoterStates.CountVoting(last) == last.Keepers.Count
+        && set.Voters.All(voter => voter.Id == node.Voter.Id || (node.Peers.AddressOf(voter) is { } at && node.Peers.IsOpen(at)));
 
     private async Task<RecordKeeper> AskAsync(VoterSet set, Voter voter, CancellationToken cancellation)
     {
