@@ -136,9 +136,11 @@ internal sealed partial class InSyncSet
     /// <returns>The record to write, or null if no change is needed or one is already in flight.</returns>
     public ShardRecord? Propose(long mustHave, bool hasWrites, IEntropy entropy, Instant now)
     {
-        if (Proposed is not null || IsSettled(now))
+        if (Proposed is not null)
             return null;
         Guid nonce = entropy.NextGuid();
+        if (IsSettled(now))
+            return null;
         List<CopyName> desired = [_own, .. MembersToKeep(mustHave, now)];
         foreach (PrimaryLink link in _links)
         {
