@@ -28,6 +28,8 @@ public sealed class RoutineTaskTests : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    private string BackupArguments => $"$HOSTS/backups --backup-port {_ports[4]}";
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
@@ -40,7 +42,7 @@ public sealed class RoutineTaskTests : IAsyncDisposable
     [Fact]
     public async Task Services_are_reconfigured_upgraded_renewed_added_and_removed_without_a_failed_call()
     {
-        await StartAsync($"--systemd --zones a,b,c --resp-port {_ports[2]}");
+        await StartAsync($"--systemd --zones a,b,c --resp-port {_ports[2]} --backup {BackupArguments}");
         await RunEveryTaskAsync("--zone a");
 
         Assert.All(await SilosAsync(), silo => Assert.True(File.Exists($"{_machine.Hosts}/{silo.Name}/opt/grid/new-build")));
@@ -48,16 +50,19 @@ public sealed class RoutineTaskTests : IAsyncDisposable
         Assert.Empty(Directory.GetFiles($"{_machine.Hosts}/127.0.0.1/etc", "*", SearchOption.AllDirectories));
         using TcpClient redis = new();
         await redis.ConnectAsync("127.0.0.4", _ports[2], Token);
-        await ExpectPrometheusTargetsAsync(3);
+        await ExpectPrometheusTargetsAsync(4);
         await FinishLoadAsync();
+        await ExpectBackupAsync();
     }
 
     [Fact]
     public async Task Local_processes_pass_the_same_tasks_and_move_to_another_shard_count()
     {
         await StartAsync("");
+        await RunAsync($"grid cluster backup {BackupArguments}");
         await RunEveryTaskAsync("");
         long[] counts = await FinishLoadAsync();
+        await ExpectBackupAsync();
 
         Assert.Contains("new cluster", await RunAsync("grid cluster apply --set Grid:ShardCount=12", ExitCode.Usage));
         foreach (string command in ReadRecipe())
@@ -66,6 +71,9 @@ public sealed class RoutineTaskTests : IAsyncDisposable
         await using ClusterConnection next = await _machine.ConnectAsync("grid-cluster-2");
         Assert.Equal(128, (await next.Operator.AskStatusAsync(Token)).Shards.Count);
         await ExpectCountsAsync(next, counts);
+        Assert.Contains("backup", await RunAsync("grid user list --config grid-cluster-2/admin/silo.json"));
+        await RunAsync("grid-cluster/stop");
+        Assert.Equal(3, _machine.Kill());
     }
 
     [Fact]
@@ -146,10 +154,23 @@ public sealed class RoutineTaskTests : IAsyncDisposable
     private async Task ExpectSettingAsync(string name, string value) =>
         Assert.All(await OperatorCalls.ReadAsync(_cluster!.Operator.ExamineAsync, Token), silo => Assert.Equal(value, silo.Settings[name]));
 
+    /// <summary>Checks that the backup service has survived all changes.</summary>
+    private async Task ExpectBackupAsync()
+    {
+        const string Restore = "grid restore $HOSTS/backups -k marks --map marks=restored --overwrite --config grid-cluster/admin/silo.json";
+        await _cluster!.Grid.GetKeyspace<string, string>("marks").SetAsync("last", "write", cancellationToken: Token);
+        await Until.AnswersAsync("the backup has the last write", async () =>
+        {
+            await _machine.RunAsync($"sleep 5; {Restore}");
+            return (await _cluster.Grid.GetKeyspace<string, string>("restored").GetAsync("last", cancellationToken: Token)).TryGet(out _);
+        });
+    }
+
     private async Task ExpectPrometheusTargetsAsync(int count)
     {
         string[] arguments = ["--config.file=grid-cluster/prometheus/prometheus.yml", $"--web.listen-address=127.0.0.1:{_ports[3]}"];
-        await using ChildProcess prometheus = ChildProcess.Start(Tool.Need("prometheus"), [.. arguments, "--storage.tsdb.path=tsdb"], _machine.Folder);
+        await using ChildProcess prometheus =
+            ChildProcess.Start(Tool.Need("prometheus"), [.. arguments, "--storage.tsdb.path=tsdb"], _machine.Folder);
         await Until.TrueAsync(() => prometheus.Errors.Contains("Server is ready"), () => prometheus.Errors);
         using HttpClient http = new() { BaseAddress = new Uri($"http://127.0.0.1:{_ports[3]}/api/v1/") };
         Assert.Contains("GridSiloDown", await http.GetStringAsync("rules", Token));

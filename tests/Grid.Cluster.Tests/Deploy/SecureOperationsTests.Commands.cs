@@ -13,7 +13,7 @@ namespace Grid.Cluster.Tests.Deploy;
 /// <content>Runs every <c>grid</c> command. Add a new command to <see cref="Scripts"/>.</content>
 public sealed partial class SecureOperationsTests
 {
-    /// <summary>These run in the fixture, in other tests of this class, <see cref="SecureStoreTests"/> or <see cref="RoutineTaskTests"/>.</summary>
+    /// <summary>These run in the fixture, this class, <see cref="SecureStoreTests"/> or <see cref="RoutineTaskTests"/>.</summary>
     private static readonly string[] CoveredElsewhere =
     [
         "init", "serve", "watch", "doctor", "user password",

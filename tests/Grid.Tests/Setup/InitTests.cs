@@ -64,6 +64,20 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    public void The_manifest_of_version_0_5_stays_readable()
+    {
+        File.WriteAllText(Path.Combine(_home.FullName, "cluster.json"), """
+            {
+              "Runner": "Systemd", "Program": "/opt/tool", "FirstHttpPort": 8080,
+              "Backup": { "Location": "/backups", "MetricsPort": 9464, "Host": "host1", "Retain": "30d" }
+            }
+            """);
+
+        BackupSettings backup = new("/backups", 9464) { Host = "host1", Retain = "30d" };
+        Assert.Equal(new ClusterManifest(SiloRunner.Systemd, "/opt/tool", 8080) { Backup = backup }, ClusterManifest.Read(_home.FullName, []));
+    }
+
+    [Fact]
     public void Hosts_are_accepted_as_people_type_them()
     {
         ClusterPlan plan = Plan("DB1.example., db2,[FD00:0::3]\r\n");

@@ -26,7 +26,8 @@ public sealed class SnapshotDirectoryTests : IDisposable
 
         CommandException refused = await Assert.ThrowsAsync<CommandException>(() => ConfigCommand.Create()
             .Parse(["check", "--config", file, "--set", $"Grid:SnapshotDirectory={file}/snapshots"])
-            .InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, TestContext.Current.CancellationToken));
+            .InvokeAsync(
+                new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, TestContext.Current.CancellationToken));
 
         Assert.Contains($"{file} is not a directory", refused.Message);
     }

@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client.Hosting;
+using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Configuration;
 using Grid.Server.Terminals;
@@ -29,7 +30,6 @@ internal static class BackupService
     public const string StartScript = $"{Name}/start";
     public const string EnvironmentFile = "environment";
     public const int DefaultMetricsPort = 9464;
-    public const string Locations = "a directory, s3://BUCKET/PREFIX or azure://CONTAINER/PREFIX";
 
     private const string ContainerPath = "/backups";
 
@@ -49,12 +49,11 @@ internal static class BackupService
         BackupSettings backup = new(location, metricsPort);
         if (runner == SiloRunner.Application)
             throw Invalid("does not apply to --embedded. Deploy 'grid backup --continuous' with your application");
-        if (!backup.IsDirectory && location.Split("://") is not ["s3" or "azure", [not '/', ..]])
-            throw Invalid($"must be {Locations}");
-        if (backup.IsDirectory && runner == SiloRunner.Systemd && !location.StartsWith('/'))
+        BackupLocation parsed = BackupLocation.Parse(location);
+        if (parsed.IsDirectory && runner == SiloRunner.Systemd && !location.StartsWith('/'))
             throw Invalid("is a directory on one of the hosts, so its path must be absolute");
-        if (backup.IsDirectory && runner != SiloRunner.Systemd)
-            backup = backup with { Location = GivenPath.Full(location, "the backup's location") };
+        if (parsed.IsDirectory && runner != SiloRunner.Systemd)
+            backup = backup with { Location = parsed.ToString() };
         if ((runner != SiloRunner.Script || !backup.IsDirectory) && ToolName.Quote(backup.Location) != backup.Location)
             throw Invalid("may contain only ASCII letters, digits and - _ . / : @ + , =");
         return metricsPort is >= 1 and <= IPEndPoint.MaxPort

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Grid.Client.Hosting;
+using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Configuration;
 using Grid.Server.Terminals;
 
@@ -35,7 +36,7 @@ internal static class InitCommand
             HelpName = "NUMBER",
         };
         Option<string?> zones = new("--zones") { Description = "The zone of each host, in their order, such as a,b,c.", HelpName = "LIST" };
-        Option<string?> backup = new("--backup") { Description = $"Back up continuously to {BackupService.Locations}.", HelpName = "URL" };
+        Option<string?> backup = new("--backup") { Description = $"Back up continuously to {BackupLocation.Forms}.", HelpName = "URL" };
         Option<int> backupPort = Port("--backup-port", "The port for the backup's metrics.", BackupService.DefaultMetricsPort);
         Command init = new("init", "Create the settings, certificates, administrator and start script of a production cluster.")
         {

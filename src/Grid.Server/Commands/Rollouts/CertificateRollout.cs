@@ -60,7 +60,7 @@ internal sealed class CertificateRollout(Rollout rollout)
         using X509Certificate2? installed =
             await rollout.HostOf(silo).ReadAsync(SiloFile) is { } pem ? X509Certificate2.CreateFromPem(pem) : null;
         if (installed is null || installed.Issuer != issued.Issuer || installed.GetPublicKeyString() != issued.GetPublicKeyString())
-            throw new CommandException(ExitCode.Usage, $"{silo.Host} does not use the certificate in {_authority.Location}. Nothing was renewed.");
+            throw new CommandException(ExitCode.Usage, $"{silo.Host} does not use the certificate in {_authority.Location}.");
         return installed.NotAfter;
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using Grid.Client.Hosting;
 using Grid.Node.Files;
+using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Commands.Init;
 using Grid.Server.Configuration;
@@ -101,7 +102,7 @@ internal static class ClusterCommand
 
     private static Command CreateBackup()
     {
-        Argument<string> url = new("URL") { Description = $"The location: {BackupService.Locations}." };
+        Argument<string> url = new("URL") { Description = $"The location: {BackupLocation.Forms}." };
         Option<int?> port = new("--backup-port") { Description = "The port for its metrics. Default: unchanged, or 9464.", HelpName = "PORT" };
         Command backup = new("backup", "Run the continuous backup as a service, or change its location.") { url, port };
         return Define(backup, (parsed, rollout, shell) =>

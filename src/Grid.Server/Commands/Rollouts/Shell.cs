@@ -25,7 +25,8 @@ internal sealed class Shell(string directory, CancellationToken cancellation)
         Task<string> errors = shell.StandardError.ReadToEndAsync(cancellation);
         try
         {
-            await Task.WhenAll(FeedAsync(shell, input), output, errors, shell.WaitForExitAsync(cancellation)).WaitAsync(MaxDuration, cancellation);
+            await Task.WhenAll(FeedAsync(shell, input), output, errors, shell.WaitForExitAsync(cancellation))
+                .WaitAsync(MaxDuration, cancellation);
         }
         catch (TimeoutException)
         {

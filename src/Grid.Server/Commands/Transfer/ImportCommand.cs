@@ -51,8 +51,8 @@ internal static class ImportCommand
         ConnectOptions connect = new(timeoutSeconds: 20);
         Command import = new("import",
             "Import the strings, hashes, lists, sets, sorted sets and streams of an RDB file or append-only log. Absolute expiry times " +
-            "are preserved. Expired entries, other types and the expiry of set members are skipped and counted. Or import the rows of a CSV or " +
-            "JSON Lines file as JSON values, after validating all of them. Safe to repeat.")
+            "are preserved. Expired entries, other types and the expiry of set members are skipped and counted. Or import the " +
+            "rows of a CSV or JSON Lines file as JSON values, after validating all of them. Safe to repeat.")
         { file, formats, map, baseOnly, dryRun, listSkipped, json };
         Array.ForEach(rows.All, import.Add);
         writing.AddTo(import);

@@ -12,8 +12,8 @@ namespace Grid.Tests.Commands.Transfer;
 public sealed class RowExportTests
 {
     private static readonly Gen<string> Texts = Gen.OneOf(
-            "a", "A", "0", "1", "00123", ".", ",", ";", "\"", "'", "=", "-", " ", "\t", "\r", "\n", "true", "[", "]", "{", "é", "🙂", "1/2/2024",
-            "E", "_key", "_value", "\u00A0", "|")
+            "a", "A", "0", "1", "00123", ".", ",", ";", "\"", "'", "=", "-", " ", "\t", "\r", "\n", "true", "[", "]", "{",
+            "é", "🙂", "1/2/2024", "E", "_key", "_value", "\u00A0", "|")
         .Array[0, 3].Select(static parts => string.Concat(parts));
 
     private static readonly Gen<string> Members = Gen.OneOf(
@@ -21,8 +21,8 @@ public sealed class RowExportTests
         Gen.OneOf("0", "-1.50", "1E5", "123456789012345678901234", "true", "[]", """{"a":[null,"\n"]}"""));
 
     private static readonly Gen<string> Objects = Gen.Select(Texts, Members).Array[0, 4].Select(static members =>
-        new JsonObject(members.DistinctBy(static one => one.Item1).Select(static one => KeyValuePair.Create(one.Item1, JsonNode.Parse(one.Item2))))
-            .ToJsonString());
+        new JsonObject(members.DistinctBy(static one => one.Item1)
+            .Select(static one => KeyValuePair.Create(one.Item1, JsonNode.Parse(one.Item2)))).ToJsonString());
 
     [Theory]
     [InlineData("csv")]

@@ -62,7 +62,9 @@ internal sealed class ColumnProfile(string name, DecimalMark? mark, bool isComma
         2 * kinds.Sum(kind => _kinds.GetValueOrDefault(kind)?.Count ?? 0) >= _kinds.Values.Sum(static sample => sample.Count);
 
     private ColumnType Expect(CellKind kind, ColumnType type, string problem) =>
-        _kinds.Values.Where(sample => sample.Kind != kind).MinBy(static sample => sample.Line) is { } other ? throw Refuse(other, problem) : type;
+        _kinds.Values.Where(sample => sample.Kind != kind).MinBy(static sample => sample.Line) is { } other
+            ? throw Refuse(other, problem)
+            : type;
 
     private RowException Refuse(Sample sample, string problem) => Ambiguous(sample.Line, name, sample.Start, sample.Kind, problem);
 

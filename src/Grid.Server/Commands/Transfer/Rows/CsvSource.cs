@@ -93,7 +93,8 @@ internal sealed class CsvSource : IRowSource
 
         if (problems.Count > 0)
             throw new RowException(string.Join($"{Environment.NewLine}  ", problems));
-        _notes.Add($"Columns: {string.Join(", ", _members.Select(static column => $"{RowException.Show(column.Member)} {column.Type!.Name}"))}.");
+        IEnumerable<string> types = _members.Select(static column => $"{RowException.Show(column.Member)} {column.Type!.Name}");
+        _notes.Add($"Columns: {string.Join(", ", types)}.");
     }
 
     private Row ToRow(long line, string[] cells)
@@ -107,9 +108,10 @@ internal sealed class CsvSource : IRowSource
             writer.WriteEndObject();
         }
 
+        ReadOnlyMemory<byte> json = _value.WrittenMemory;
         return _settings.IsExport
-            ? ExportColumns.ToRow(line, TextOf(_key.Name) ?? "", _value.WrittenMemory, TextOf(ExportColumns.Value), TextOf(ExportColumns.Expires))
-            : new Row(line, cells[_key.Index], _value.WrittenMemory);
+            ? ExportColumns.ToRow(line, TextOf(_key.Name) ?? "", json, TextOf(ExportColumns.Value), TextOf(ExportColumns.Expires))
+            : new Row(line, cells[_key.Index], json);
 
         string? TextOf(string name) =>
             Array.IndexOf(_table.Header, name) is >= 0 and int index && cells[index].Length > 0 ? CellText.Unprotect(cells[index]) : null;

@@ -46,7 +46,8 @@ internal sealed class RowImport(Stream file, FileFormat format, RowSettings sett
         if (_repeated.First is not (long line, long earlier))
             return;
         string key = Track(_source.Read(), progress, cancellation).FirstOrDefault(row => row.Line == earlier).Key ?? "";
-        string problem = $"the key {RowException.Show(key)} is also in line {earlier}. Rows that repeat a key: {Amounts.Count(Report.Duplicates)}.";
+        string problem = $"the key {RowException.Show(key)} is also in line {earlier}. " +
+            $"Rows that repeat a key: {Amounts.Count(Report.Duplicates)}.";
         if (settings.Duplicates == DuplicatePolicy.Fail)
             throw new RowException(line, $"{problem} Choose another --key, or add --duplicates first or --duplicates last.");
         Notes.Add($"Line {line}: {problem} The {(settings.Duplicates == DuplicatePolicy.First ? "first" : "last")} row of each key is used.");
