@@ -50,7 +50,7 @@ internal sealed class Rollout(
 
     public string[] NamesExcept(PlannedSilo silo) => [.. Cluster.Silos.Select(static other => other.Name).Where(name => name != silo.Name)];
 
-    /// <summary>Applies the changes. Silos that are down or have an unconfirmed change come first, since the change may repair them.</summary>
+    /// <summary>Applies the changes. Silos that are down, demoted or unconfirmed come first, since the change may repair them.</summary>
     public async Task RunAsync(IReadOnlyList<SiloChange> changes)
     {
         ClusterStatus status = await control.GetStatusAsync();
@@ -58,8 +58,9 @@ internal sealed class Rollout(
         List<(SiloChange Change, int Rank)> ranked = [];
         foreach (SiloChange change in changes)
         {
-            bool isPending = await HostOf(change.Silo).ReadAsync(HostFiles.Pending) is not null;
-            ranked.Add((change, down.Contains(change.Silo.Name) ? 0 : isPending ? 1 : 2));
+            bool isSuspect = RolloutHealth.Find(status, change.Silo.Name)?.DemotionReason is not null
+                || await HostOf(change.Silo).ReadAsync(HostFiles.Pending) is not null;
+            ranked.Add((change, down.Contains(change.Silo.Name) ? 0 : isSuspect ? 1 : 2));
         }
 
         foreach ((SiloChange change, _) in ranked.OrderBy(static one => one.Rank))

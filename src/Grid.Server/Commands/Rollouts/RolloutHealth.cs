@@ -11,11 +11,20 @@ internal static class RolloutHealth
         status.Silos.Where(silo => silo.Name == name && silo.State == "Active").MaxBy(static silo => silo.Weight);
 
     /// <summary>Checks that the named silos serve, that every shard has all the copies it can have, and that nothing is moving.</summary>
-    public static string? CheckSettled(ClusterStatus status, IReadOnlyCollection<string> names) =>
-        CheckSilos(status, names)
-        ?? CheckCopies(status, Math.Min(status.Replicas + 1, names.Count), ignored: null)
-        ?? CheckVoters(status, names.Count)
-        ?? (status.Rebalance is { State: "Settled" or "Paused", Moving: 0 } ? null : "the shards are being rebalanced");
+    /// <remarks>A demoted silo is out of sync and suspends rebalancing indefinitely, which must not prevent adding its replacement.</remarks>
+    public static string? CheckSettled(ClusterStatus status, IReadOnlyCollection<string> names)
+    {
+        bool hasDemoted = names.Any(name => Find(status, name)?.DemotionReason is not null);
+        return CheckSilos(status, names)
+            ?? CheckCopies(status, Math.Min(status.Replicas + 1, names.Count) - (hasDemoted ? 1 : 0), ignored: null)
+            ?? CheckVoters(status, names.Count)
+            ?? status.Rebalance?.State switch
+            {
+                "Settled" or "Paused" => null,
+                "Waiting" => hasDemoted ? null : "rebalancing is delayed by Grid:RebalanceDelayMs or Grid:NodeLeftDelayMs",
+                _ => "the shards are being rebalanced",
+            };
+    }
 
     /// <summary>Checks that the other silos can serve every shard without one silo, whose own health does not matter.</summary>
     /// <param name="status">The status.</param>

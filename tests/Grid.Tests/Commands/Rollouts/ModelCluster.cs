@@ -63,7 +63,11 @@ internal sealed class ModelCluster : IClusterControl
             Shards = [new ShardStatus { Shard = 0, Primary = inSync.FirstOrDefault(), InSync = inSync }],
             Replicas = 2,
             Warnings = [],
-            Rebalance = new RebalanceStatus { Leader = "", State = "Settled" },
+            Rebalance = new RebalanceStatus
+            {
+                Leader = "",
+                State = Hosts.Values.Any(static host => host.IsSlow && host.IsMember) ? "Waiting" : "Settled",
+            },
         });
     }
 
@@ -99,9 +103,11 @@ internal sealed class ModelCluster : IClusterControl
 
         public bool IsDraining { get; set; }
 
+        public bool IsSlow { get; set; }
+
         public bool IsMember => Running is not null && cluster.Time.GetUtcNow() > _started.AddSeconds(4) && Expiry > cluster.Time.GetUtcNow();
 
-        public bool IsInSync => IsMember && cluster.Time.GetUtcNow() > _started.AddSeconds(15);
+        public bool IsInSync => IsMember && !IsSlow && cluster.Time.GetUtcNow() > _started.AddSeconds(15);
 
         public DateTimeOffset Expiry { get; private set; }
 
@@ -112,6 +118,7 @@ internal sealed class ModelCluster : IClusterControl
             State = "Active",
             Weight = 100,
             Draining = IsDraining,
+            DemotionReason = IsSlow ? "it is slow" : null,
             CertificateExpiresAt = Expiry,
         };
 

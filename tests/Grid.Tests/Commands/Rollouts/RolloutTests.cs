@@ -78,6 +78,20 @@ public sealed class RolloutTests
     }
 
     [Fact]
+    public async Task A_demoted_silo_blocks_the_restart_of_others_but_can_be_replaced()
+    {
+        await using ModelCluster cluster = new();
+        cluster.Hosts["host3"].IsSlow = true;
+
+        await ExpectRefusalAsync("fewer than 2 in-sync copies", ApplyAsync(cluster, Zone, "a"));
+        Assert.Equal([0, 0, 1], cluster.Restarts);
+
+        await new HostAddition(cluster.NewRollout(), ModelCluster.Resolve).RunAsync("host4", null);
+        await new HostRemoval(cluster.NewRollout()).RunAsync("host3", isLost: false);
+        Assert.Null(cluster.Hosts["host3"].Running);
+    }
+
+    [Fact]
     public async Task Changes_that_would_lose_something_are_refused()
     {
         await using ModelCluster cluster = new();
