@@ -84,9 +84,6 @@ internal sealed class KeyspaceRouting
     /// <summary>The keyspaces with backing stores, or null if there are none. Each silo has its own view of them.</summary>
     public FrozenDictionary<string, BackedKeyspace>? Backed { get; init; }
 
-    /// <summary>Whether no keyspace is frozen, followed or backed, or has a unique index.</summary>
-    public bool HasOnlyPlainKeyspaces => Frozen.Count == 0 && Followed is null && Unique is null && Backed is null;
-
     /// <summary>The keyspaces that are kept in one shard.</summary>
     public IEnumerable<string> SingleShardKeyspaces =>
         _routes.Where(static route => route.Value.Shard != KeyspaceRoute.ByKey).Select(static route => route.Key);

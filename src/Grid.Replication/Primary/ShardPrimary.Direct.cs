@@ -56,26 +56,6 @@ public sealed partial class ShardPrimary
         return run.Writes ? DirectOutcome.Unconfirmed : DirectOutcome.Declined;
     }
 
-    /// <summary>Executes and commits a set without options, if <see cref="PlainSetWriter"/> takes it.</summary>
-    /// <param name="routing">The routing that has selected this shard. It must have only plain keyspaces.</param>
-    /// <param name="keyspace">The keyspace.</param>
-    /// <param name="key">The key, which must not be empty.</param>
-    /// <param name="hash">Its hash.</param>
-    /// <param name="value">The value.</param>
-    /// <param name="now">The time of the step.</param>
-    /// <returns>False if the set had no effect, and is left to <see cref="ExecuteDirectly"/>.</returns>
-    internal bool TrySetDirectly(
-        KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, Instant now)
-    {
-        bool isSet = _term.Routing() == routing
-            && _executor.Keyspaces.Find(keyspace) is { } found
-            && CanCommitAlone(now)
-            && _executor.PlainSets.TryExecute(found, key, hash, value);
-        if (isSet)
-            AdvanceCommitted(now);
-        return isSet;
-    }
-
     /// <summary>The checks for admission can start a change of the in-sync set, so the set is checked again after them.</summary>
     private bool CanCommitAlone(Instant now) =>
         CommitsAlone && EnoughToWrite(now) && HasCapacity(now) && CommitsAlone && !Record.Unwritten && !_down;

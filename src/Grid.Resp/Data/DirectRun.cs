@@ -28,9 +28,6 @@ internal sealed class DirectRun
     private readonly ReusableBuffer _result = new();
     private DirectWindow _window = null!;
     private BackedKeyspace? _backed;
-
-    /// <summary>The routing, or null if it has keyspaces that aren't plain.</summary>
-    private KeyspaceRouting? _plainRouting;
     private RespWriter _replies;
 
     /// <summary>The number of commands that have a reply or were skipped.</summary>
@@ -52,7 +49,6 @@ internal sealed class DirectRun
         LocalShards shards, HasCallsFor hasCalls, KeyspaceRouting routing, DirectWindow window, RespWriter replies, Instant now)
     {
         _backed = routing.FindBacked(window.Keyspace);
-        _plainRouting = routing.HasOnlyPlainKeyspaces ? routing : null;
         _window = window;
         _replies = replies;
         Locate(shards, now);
@@ -204,7 +200,7 @@ internal sealed class DirectRun
         ShardHost host = _targets[_answered].Host!;
         for (int singleUntil = 0; IsNextFor(host);)
         {
-            if (!TrySet(primary, now) && !TryCommand(primary, now, ref singleUntil))
+            if (!TryCommand(primary, now, ref singleUntil))
                 break;
         }
 
@@ -213,8 +209,6 @@ internal sealed class DirectRun
     }
 
     /// <summary>Executes the next command or sequence. The commands before <paramref name="singleUntil"/> form no sequence.</summary>
-    /// <remarks>Inlined, this would enlarge the stack frame that each set has to clear.</remarks>
-    [MethodImpl(MethodImplOptions.NoInlining)]
     private bool TryCommand(ShardPrimary primary, Instant now, ref int singleUntil)
     {
         int count = _answered < singleUntil ? 1 : SequenceLength();
@@ -239,20 +233,6 @@ internal sealed class DirectRun
             Reply(operation.Kind, answer, count);
         _unconfirmed = 0;
         return true;
-    }
-
-    private bool TrySet(ShardPrimary primary, Instant now)
-    {
-        ref readonly DirectCommand command = ref _window.Commands[_answered];
-        if (command.Kind != OperationKind.Set || _plainRouting is null)
-            return false;
-        _unconfirmed = 1;
-        ReadOnlySpan<byte> key = _window.KeyOf(command);
-        bool isSet = primary.TrySetDirectly(_plainRouting, _window.Keyspace, key, command.Hash, _window.ValueOf(command), now);
-        if (isSet)
-            Reply(OperationKind.Set, default, count: 1);
-        _unconfirmed = 0;
-        return isSet;
     }
 
     private int SequenceLength()

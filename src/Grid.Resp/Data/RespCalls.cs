@@ -17,12 +17,11 @@ namespace Grid.Resp.Data;
 /// <summary>Sends the RESP port's calls through a client's pipelines, whose numbers and retries make each take effect exactly once.</summary>
 /// <remarks>Thread-safe. It uses no Orleans types, and runs on the clock and the work queue of its dispatcher.</remarks>
 /// <param name="dispatcher">The port's own dispatcher, with the options of <see cref="OptionsOf"/>.</param>
-/// <param name="rounds">The dispatcher's work queue.</param>
 /// <param name="routing">Returns the silo's routing of keyspaces.</param>
 /// <param name="maxScriptMs">Returns the time limit of a script.</param>
 /// <param name="serializer">The serializer of the keyspaces.</param>
 internal sealed class RespCalls(
-    OperationDispatcher dispatcher, WriteRounds rounds, Func<KeyspaceRouting> routing, Func<int> maxScriptMs, IGridSerializer serializer)
+    OperationDispatcher dispatcher, Func<KeyspaceRouting> routing, Func<int> maxScriptMs, IGridSerializer serializer)
 {
     /// <summary>Each connection has a limit of its own. This one lets a thousand of them reach it.</summary>
     private const int MaxOperations = 1 << 20;
@@ -73,10 +72,7 @@ internal sealed class RespCalls(
     /// <inheritdoc cref="IRespData.Send"/>
     public void Send(ShardCall call, in Operation operation)
     {
-        // A script, a transaction or a database can take long, so no round waits for one.
-        WriteRounds? awaiting = call.IsWrite && !call.IsWide && routing().FindBacked(call.Keyspace) is null ? rounds : null;
-        awaiting?.BeginWrite(call.Shard);
-        RespOperation pending = new(call, awaiting);
+        RespOperation pending = new(call);
 
         // A script must have time to finish, or to report that it could not.
         int timeoutMs = call.IsBarrier ? (int)Math.Min((long)_call.TimeoutMs + maxScriptMs(), int.MaxValue) : _call.TimeoutMs;
@@ -113,11 +109,7 @@ internal sealed class RespCalls(
         KeyWaiter.WaitAsync(GetKeyspace(keyspace).Calls, wait, attempt, cancellation);
 
     /// <summary>Ends the watches. Call this after disposing of the dispatcher.</summary>
-    public void Close()
-    {
-        _feeds.Close();
-        rounds.Dispose();
-    }
+    public void Close() => _feeds.Close();
 
     private Keyspace CreateKeyspace(string name) => new(new KeyspaceCalls(dispatcher, _feeds, name, null), serializer);
 }

@@ -8,9 +8,7 @@ using Grid.Resp.Sessions;
 namespace Grid.Resp.Data;
 
 /// <summary>A <see cref="ShardCall"/> in the client's pipeline. It converts the result to RESP and completes the call without a task.</summary>
-/// <param name="call">The call.</param>
-/// <param name="rounds">The rounds that may wait for the call, or null.</param>
-internal sealed class RespOperation(ShardCall call, WriteRounds? rounds) : PendingOperation
+internal sealed class RespOperation(ShardCall call) : PendingOperation
 {
     /// <summary>A value is encoded in a buffer of up to twice its size, and then copied to the connection's output.</summary>
     private const int GetCopies = 3;
@@ -32,7 +30,6 @@ internal sealed class RespOperation(ShardCall call, WriteRounds? rounds) : Pendi
     {
         if (!TryClaim())
             return false;
-        rounds?.EndWrite(call.Shard);
         GridException? error = ResultErrors.Of(this, shard, result);
         ReportOver(error);
         if (error is null && (Kind == OperationKind.Set || result.HasWritten))
@@ -61,7 +58,6 @@ internal sealed class RespOperation(ShardCall call, WriteRounds? rounds) : Pendi
 
     public override void Signal()
     {
-        rounds?.EndWrite(call.Shard);
         ReportOver(_error);
         CompleteWithError(RespErrors.Describe(_error!) ?? $"ERR {_error!.Message}");
     }

@@ -47,14 +47,13 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         _configured = silo.RoutingApplied;
         IsPersisted = host.Settings.RespPersistedWrites || application.Durability == Durability.Persisted;
         GridClientOptions options = RespCalls.OptionsOf(application.Timeout, IsPersisted ? Durability.Persisted : Durability.Replicated);
-        WriteRounds rounds = new(Work, time);
-        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo.ClusterInfo, time, rounds, new Random())
+        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo.ClusterInfo, time, Work, new Random())
         {
             OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
         };
         INodeSettings node = silo.Node;
         _calls = new RespCalls(
-            _dispatcher, rounds, () => node.Current.Routing, () => host.Settings.MaxScriptMs, new OrleansGridSerializer(() => serializer));
+            _dispatcher, () => node.Current.Routing, () => host.Settings.MaxScriptMs, new OrleansGridSerializer(() => serializer));
     }
 
     public ReaderWorkQueue Work { get; } = new();

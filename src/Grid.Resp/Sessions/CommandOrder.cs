@@ -20,9 +20,6 @@ internal enum CallStart
 /// <param name="unordered">Counts the connection while its writes can overtake each other.</param>
 internal sealed class CommandOrder(UnorderedWriters unordered)
 {
-    /// <summary>The number of commands from which a connection is limited by throughput rather than by the latency of each.</summary>
-    public const int MinDeepPipeline = 8;
-
     private readonly List<ShardCall> _calls = [];
     private int _wide;
     private int _writes;
@@ -37,9 +34,6 @@ internal sealed class CommandOrder(UnorderedWriters unordered)
 
     /// <summary>Whether a call in flight touches keys other than its routing key.</summary>
     public bool HasWide => _wide > 0;
-
-    /// <summary>Whether many calls are in flight, and all are reads of one key. Others take several round trips.</summary>
-    public bool HasManyReads => _calls.Count >= MinDeepPipeline && !HasWide && !HasWrites;
 
     /// <summary>The total size of the requests.</summary>
     public long Bytes { get; private set; }

@@ -22,16 +22,6 @@ internal sealed class ReplyQueue(Action onOutput, RespBuffers.Account account)
     /// <summary>The number of replies that are incomplete or wait for an earlier one. Adjacent complete replies count once.</summary>
     public int Count => _pending.Count;
 
-    /// <summary>The first reply that is incomplete, or null.</summary>
-    public PendingReply? First
-    {
-        get
-        {
-            lock (_lock)
-                return _pending.TryPeek(out PendingReply? first) ? first : null;
-        }
-    }
-
     /// <summary>The size of all complete replies that have not been written.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 

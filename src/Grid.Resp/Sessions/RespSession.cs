@@ -28,9 +28,6 @@ internal sealed class RespSession : IDisposable
     /// <summary>How long commands wait for their client to read. A client that never reads must learn that they do not run.</summary>
     public static readonly TimeSpan ReadAheadTimeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>The longest <see cref="PipelineDelay"/> of commands that are answered at once. Their client may have been idle.</summary>
-    public static readonly TimeSpan MaxInputGap = TimeSpan.FromMicroseconds(600);
-
     private readonly Lock _lock = new();
     private readonly RequestParser _parser = new();
     private readonly CommandOrder _order;
@@ -79,12 +76,6 @@ internal sealed class RespSession : IDisposable
 
     public bool HasWideCalls => _order.HasWide;
 
-    /// <summary>
-    /// The delay of a deep pipeline as of the last input, or zero if there was none: the age of its oldest read in flight or, if all its
-    /// commands were answered at once, the time since the previous input.
-    /// </summary>
-    public TimeSpan PipelineDelay { get; private set; }
-
     private bool IsOutputFull => Replies.Bytes >= Server.Buffers.PauseOutputBytes;
 
     private bool AcceptsInput => _backlog.Bytes < MaxBacklogBytes
@@ -95,16 +86,9 @@ internal sealed class RespSession : IDisposable
     {
         lock (_lock)
         {
-            long previousAt = State.ActiveAt;
-            long previousCommands = State.Commands;
             State.ActiveAt = Server.Time.GetTimestamp();
-            PipelineDelay = _order.HasManyReads && Replies.First is ShardCall oldest
-                ? Server.Time.GetElapsedTime(oldest.StartedAt, State.ActiveAt)
-                : TimeSpan.Zero;
             if (_backlog.Bytes == 0)
                 Run(ref input);
-            if (!HasCalls && State.Commands - previousCommands >= CommandOrder.MinDeepPipeline)
-                PipelineDelay = Server.Time.GetElapsedTime(previousAt, State.ActiveAt) is var gap && gap < MaxInputGap ? gap : MaxInputGap;
             if (!input.IsEmpty && !_isEnding)
                 _backlog.Write(input);
             Advance();

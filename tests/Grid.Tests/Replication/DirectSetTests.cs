@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
@@ -56,10 +57,17 @@ public sealed class DirectSetTests
 
     private static void Set(PrimaryRig rig, string key, string value)
     {
-        byte[] bytes = Encoding.UTF8.GetBytes(key);
-        string keyspace = rig.Copy.Store.Keyspaces.Single().Name;
+        Operation set = new()
+        {
+            Kind = OperationKind.Set,
+            Keyspace = Encoding.UTF8.GetBytes(rig.Copy.Store.Keyspaces.Single().Name),
+            Key = Encoding.UTF8.GetBytes(key),
+            Value = Encoding.UTF8.GetBytes(value),
+        };
+        PooledBuffer result = PooledBuffer.Rent(OperationResult.OverheadMax);
         Assert.True(rig.Core.AcceptsDirectOperations(rig.Now));
-        Assert.True(
-            rig.Core.TrySetDirectly(KeyspaceRouting.Initial, keyspace, bytes, KeyHash.Compute(bytes), Encoding.UTF8.GetBytes(value), rig.Now));
+        DirectOutcome outcome = rig.Core.ExecuteDirectly(set, KeyspaceRouting.InitialVersion, isSequence: false, result, rig.Now);
+        result.Release();
+        Assert.Equal(DirectOutcome.Answered, outcome);
     }
 }

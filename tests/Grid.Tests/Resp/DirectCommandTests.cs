@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Grid.Commands;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Replication.Primary;
@@ -287,8 +288,14 @@ public sealed class DirectCommandTests : IDisposable
                 _hosts[1].Host.RunDirectly(Set, values[i % values.Length], _hosts[1].Now);
         }
 
-        static bool Set(ShardPrimary primary, byte[] value, Instant now) =>
-            primary.TrySetDirectly(KeyspaceRouting.Initial, "default", "a"u8, KeyHash.Compute("a"u8), value, now);
+        static bool Set(ShardPrimary primary, byte[] value, Instant now)
+        {
+            Operation set = new() { Kind = OperationKind.Set, Keyspace = "default"u8, Key = "a"u8, Value = value };
+            PooledBuffer result = PooledBuffer.Rent(OperationResult.OverheadMax);
+            primary.ExecuteDirectly(set, KeyspaceRouting.InitialVersion, isSequence: false, result, now);
+            result.Release();
+            return true;
+        }
     }
 
     [Fact]

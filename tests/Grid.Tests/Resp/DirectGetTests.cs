@@ -37,31 +37,6 @@ public sealed class DirectGetTests : IDisposable
         Assert.Equal(["GET a"], _rig.InFlight);
     }
 
-    [Theory]
-    [InlineData(CommandOrder.MinDeepPipeline, "PING", 5)]
-    [InlineData(CommandOrder.MinDeepPipeline - 1, "PING", 0)]
-    [InlineData(CommandOrder.MinDeepPipeline, "SET d 5", 0)]
-    public void Only_many_reads_in_flight_let_the_port_read_less_often(int gets, string other, int expectedMs)
-    {
-        _client.Send([.. Enumerable.Repeat("GET d", gets), other]);
-        _rig.Time.AdvanceTo(_rig.Time.NowMs + 5);
-        _client.Send("GET d");
-        Assert.Equal(TimeSpan.FromMilliseconds(expectedMs), _client.Session.PipelineDelay);
-    }
-
-    [Theory]
-    [InlineData(CommandOrder.MinDeepPipeline, "GET a", 5, true)]
-    [InlineData(CommandOrder.MinDeepPipeline, "GET a", 0, false)]
-    [InlineData(CommandOrder.MinDeepPipeline - 1, "GET a", 5, false)]
-    [InlineData(CommandOrder.MinDeepPipeline, "SET d 5", 5, false)]
-    public void Many_commands_that_are_answered_at_once_have_a_short_delay(int commands, string last, int gapMs, bool isDelayed)
-    {
-        _client.Send([.. Enumerable.Repeat("GET a", commands)]);
-        _rig.Time.AdvanceTo(_rig.Time.NowMs + gapMs);
-        _client.Send([.. Enumerable.Repeat("GET a", commands - 1), last]);
-        Assert.Equal(isDelayed ? RespSession.MaxInputGap : TimeSpan.Zero, _client.Session.PipelineDelay);
-    }
-
     [Fact]
     public void A_user_without_all_permissions_is_checked_by_the_shard()
     {

@@ -10,25 +10,21 @@ using Xunit;
 namespace Grid.Tests.Resp;
 
 /// <summary>Tests which shards the port's client reports as having calls that a direct command could overtake.</summary>
-public sealed class RespCallsTests : IDisposable
+public sealed class RespCallsTests
 {
     private const int Shards = 3;
 
     private readonly SimulatedCluster _cluster = new(seed: 1, Shards);
-    private readonly WriteRounds _rounds;
     private readonly RespCalls _calls;
     private KeyspaceRouting _routing = KeyspaceRouting.Initial;
 
     public RespCallsTests()
     {
-        _rounds = new WriteRounds(_cluster, _cluster.Time);
-        _calls = new RespCalls(_cluster.Dispatcher, _rounds, () => _routing, static () => 1000, new SimClient.NoSerializer());
+        _calls = new RespCalls(_cluster.Dispatcher, () => _routing, static () => 1000, new SimClient.NoSerializer());
         _cluster.Get(Keyspace.GetAsync("key"u8.ToArray()));
     }
 
     private IKeyspace Keyspace => _cluster.Grid.GetKeyspace("ks");
-
-    public void Dispose() => _rounds.Dispose();
 
     [Fact]
     public void Only_the_shard_of_a_call_has_one_until_its_reply()

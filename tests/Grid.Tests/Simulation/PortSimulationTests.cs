@@ -20,7 +20,7 @@ public sealed class PortSimulationTests(ITestOutputHelper output)
         SeedRun.Pass(output, RandomSeeds, Plan).Expect(timesPerSeed: 0.5, Events);
     }
 
-    /// <summary>Tables and bit masks of shards change their behavior beyond 64, and a round of writes tolerates stragglers from 16.</summary>
+    /// <summary>Tables and bit masks of shards change their behavior beyond 64.</summary>
     [Fact]
     public void The_same_holds_with_more_shards_than_a_default_cluster_has() =>
         SeedRun.Pass(output, seeds: 1, static plan => Plan(plan) with { Shards = 70, Clients = 2, ThinkMs = 10, ChaosMs = 1500 })

@@ -54,8 +54,7 @@ public sealed class CallSpanTests
     {
         using RespRig port = new();
         port.Connect().Send("set a 1");
-        using WriteRounds rounds = new(_cluster, _cluster.Time);
-        RespCalls calls = new(_cluster.Dispatcher, rounds, static () => KeyspaceRouting.Initial, static () => 1, new SimClient.NoSerializer());
+        RespCalls calls = new(_cluster.Dispatcher, static () => KeyspaceRouting.Initial, static () => 1, new SimClient.NoSerializer());
         using RecordedTrace trace = new();
         calls.Send(port.Calls.Single(), new Operation { Kind = OperationKind.Set, Key = "a"u8, Value = "1"u8 });
         _cluster.Run(1000);

@@ -50,7 +50,7 @@ internal sealed partial class BatchExecutor
         Limits = new MemoryLimits(term, links, Keyspaces, new Evictor(term, Keyspaces, Entries, admission));
         _logStall = new LogStall(term);
         Waiting = new WaitingWrites(term, duplicate => Transactions!.Calls.TryHold(duplicate));
-        PlainSets = new PlainSetWriter(term, Entries, Limits, Retained, admission);
+        PlainSets = new PlainSetWriter(term, Limits, Retained, admission);
         SilentShards = new SilentShards(term.Locks);
         _gate = new LockGate(term.Locks, SilentShards);
         Stores = new ShardStores(term, this, replies, admission);

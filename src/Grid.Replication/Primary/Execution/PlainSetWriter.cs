@@ -12,8 +12,7 @@ namespace Grid.Replication.Primary.Execution;
 /// It never rejects a set. It stops at the first set that is near a limit or needs any other decision, and leaves that to
 /// <see cref="BatchExecutor"/>. The log, data, sessions and reply must be those that the executor would have produced.
 /// </remarks>
-internal sealed class PlainSetWriter(
-    PrimaryTerm term, EntryWriter entries, MemoryLimits limits, RetainedResults retained, IWriteAdmission admission)
+internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, RetainedResults retained, IWriteAdmission admission)
 {
     /// <summary>The maximum number of sets in one call.</summary>
     private const int MaxSets = 32;
@@ -58,16 +57,6 @@ internal sealed class PlainSetWriter(
 
         reader.Skip(stored.Count, stored.RequestBytes);
         return stored.Count;
-    }
-
-    /// <summary>Executes a set without a session or an expiry. The routing must have only plain keyspaces.</summary>
-    /// <returns>False if the set had no effect.</returns>
-    public bool TryExecute(PrimaryKeyspace keyspace, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value)
-    {
-        bool isValid = key.Length <= term.Options.KeyBytesMax
-            && value.Length <= Math.Min(term.Options.ValueBytesMax, MemoryLimits.LargeValueBytes);
-        return isValid && keyspace.Backing is null && HasNoLimitOrLock(keyspace)
-            && entries.AppendSet(keyspace, key, hash, value, expiryUnixMs: 0, origin: default) != PrimaryTerm.NoMemory;
     }
 
     /// <summary>Decodes a plain set that is valid.</summary>

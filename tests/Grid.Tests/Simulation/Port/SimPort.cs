@@ -39,11 +39,7 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
         GridClientOptions options = RespCalls.OptionsOf(timeout, Durability.Replicated);
         options.BatchOperationsMin = 1;
         options.BatchOperationsMax = SimClient.MaxBatchOperations;
-
-        // Most plans have too few shards for the default.
-        int minShards = _world.Plan.Shards > 2 * WriteRounds.DefaultMinShards ? WriteRounds.DefaultMinShards : 2;
-        WriteRounds rounds = new(scheduler, scheduler) { MinShards = minShards };
-        _dispatcher = new OperationDispatcher(options, routes.Router, this, scheduler, rounds, _random)
+        _dispatcher = new OperationDispatcher(options, routes.Router, this, scheduler, scheduler, _random)
         {
             OnElementsLost = (_, _) => HasReportedLoss = true,
         };
@@ -52,7 +48,7 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
         SimPortSettings settings = new() { RespOrderedWrites = random.Chance(0.2), ClientRequestsMax = random.Chance(0.2) ? 3 : 0 };
         SimPortHost host = new(silo, settings);
         _calls = new RespCalls(
-            _dispatcher, rounds, static () => KeyspaceRouting.Initial, () => settings.MaxScriptMs, new SimClient.NoSerializer());
+            _dispatcher, static () => KeyspaceRouting.Initial, () => settings.MaxScriptMs, new SimClient.NoSerializer());
         PortPrimaries local = new(
             silo.Front.Shards,
             () => (_world.Plan.Shards, KeyspaceRouting.Initial),
