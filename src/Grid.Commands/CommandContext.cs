@@ -154,6 +154,17 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
         }
     }
 
+    /// <summary>Like <see cref="TryCall"/>, for a command that must not use the reserved memory of the call's other commands.</summary>
+    /// <remarks>The call keeps the lowest <see cref="Exemption"/> of those that have written.</remarks>
+    public void CallUnrelated(string keyspace, ReadOnlySpan<byte> command, RespWriter reply)
+    {
+        LimitExemption? others = _exemption;
+        long written = transaction.WrittenBytes;
+        _exemption = null;
+        TryCall(keyspace, command, reply);
+        _exemption = transaction.WrittenBytes == written || others < Exemption ? others : Exemption;
+    }
+
     /// <summary>Ends the call if it has kept a shared thread for too long. A handler that computes for long calls this regularly.</summary>
     /// <exception cref="CommandException">The call must run again.</exception>
     public void YieldIfNeeded()

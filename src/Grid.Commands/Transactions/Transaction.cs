@@ -76,6 +76,9 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>The recorder of the running call, if it needs one.</summary>
     public EventRecorder? Events { get; set; }
 
+    /// <summary>Whether the call has recorded events for a key without a net change. Those are not logged.</summary>
+    public bool WouldDropEvents => Events is not null && AllEntries.Any(static entry => entry.IsWritten && !entry.IsChanged);
+
     public Scratch Scratch { get; } = new();
 
     /// <summary>The positions of unfinished scans. They outlive the call.</summary>

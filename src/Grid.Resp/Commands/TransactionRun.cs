@@ -135,7 +135,19 @@ internal sealed class TransactionRun
             IsBarrier = true,
             FormatLevel = level,
         };
+        PrepareForGroup(call);
         return ShardCommands.CallAsync(_session, call, key, request);
+    }
+
+    /// <summary>A watched key's version doesn't show the earlier writes of a group, so a transaction with one runs alone.</summary>
+    private void PrepareForGroup(ShardCall call)
+    {
+        call.IsGroupable = _watched is null;
+        foreach (Step step in _steps.Where(step => step.IsAtShard && call.IsGroupable))
+        {
+            foreach (int index in ShardCommands.FindKeys(step.Command.Spec!, step.Request.Arguments))
+                call.AddKey(step.Keyspace, step.Request.Arguments[index]);
+        }
     }
 
     private async Task RunAtPortAsync(Step step, RespWriter reply)

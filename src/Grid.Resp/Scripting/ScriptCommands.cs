@@ -18,12 +18,16 @@ internal sealed class ScriptCommands
     private const int FirstKey = 3;
 
     private readonly Lazy<ScriptEngine> _engine;
+    private readonly CommandSpec _group;
 
     /// <param name="logger">Receives the messages of scripts.</param>
     /// <param name="time">The clock for the time limit.</param>
     /// <param name="options">Returns the current settings.</param>
-    public ScriptCommands(ILogger logger, TimeProvider time, Func<IRespSettings> options) =>
+    public ScriptCommands(ILogger logger, TimeProvider time, Func<IRespSettings> options)
+    {
         _engine = new(() => new ScriptEngine(logger, time, options, Topics, Port));
+        _group = GroupCommand.Define(time);
+    }
 
     /// <summary>The topics that scripts publish to, or null if they cannot publish.</summary>
     public ScriptTopics? Topics { get; init; }
@@ -42,6 +46,7 @@ internal sealed class ScriptCommands
         new("GRID.LIBRARY", 2, KeyAccess.None, (context, arguments) => _engine.Value.Describe(context, arguments[1])) { Keys = (0, 0, 1) },
         SharedScripts.Command,
         ScriptReads.Command,
+        _group,
     ];
 
     /// <summary>Compiles a script without running it.</summary>

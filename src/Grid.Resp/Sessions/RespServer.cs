@@ -69,6 +69,8 @@ internal sealed partial class RespServer(
 
     public UnorderedWriters UnorderedWriters { get; } = new();
 
+    public KeysInFlight KeysInFlight { get; } = new();
+
     public RespBuffers Buffers { get; init; } = new(RespBuffers.DefaultMaxBytes);
 
     public LoadedScripts Scripts { get; } = new();

@@ -72,9 +72,10 @@ internal sealed class RespSession : IDisposable
     /// <summary>Canceled when the client has stopped sending.</summary>
     public CancellationToken Disconnected { get; }
 
-    public bool HasCalls => !_order.IsEmpty;
+    public bool HasCalls => !_order.IsEmpty || _starts.HasCalls;
 
-    public bool HasWideCalls => _order.HasWide;
+    /// <summary>Whether a get may have to follow a call that isn't in the pipeline of its shard.</summary>
+    public bool HasWideCalls => _order.HasWide || _starts.HasCalls;
 
     private bool IsOutputFull => Replies.Bytes >= Server.Buffers.PauseOutputBytes;
 
@@ -207,7 +208,12 @@ internal sealed class RespSession : IDisposable
     {
         call.Result = new TaskCompletionSource<byte[]>();
         lock (_lock)
+        {
             _starts.Send(call, operation);
+            if (_starts.HasCalls)
+                Advance();
+        }
+
         return call.Result.Task;
     }
 
@@ -217,9 +223,12 @@ internal sealed class RespSession : IDisposable
         PendingReply slot = new() { IsBlocking = scheduling == Scheduling.Blocking, IsMuted = State.IsMuted };
         bool isExclusive = _isExclusive = scheduling is Scheduling.Exclusive or Scheduling.Blocking;
         Replies.Reserve(slot);
-        _starts.Hold(
-            () => isExclusive ? _order.IsEmpty : scheduling == Scheduling.Concurrent || !_order.HasWrites,
-            () => _ = RunAsync(command, request, handler, slot, isExclusive));
+        if (scheduling == Scheduling.Concurrent)
+            Start();
+        else
+            _starts.Hold(() => isExclusive ? _order.IsEmpty : !_order.HasWrites, Start);
+
+        void Start() => _ = RunAsync(command, request, handler, slot, isExclusive);
     }
 
     /// <summary>Handles the reply to a call.</summary>
@@ -236,7 +245,7 @@ internal sealed class RespSession : IDisposable
 
         lock (_lock)
         {
-            _order.Remove(call);
+            _starts.OnCompleted(call, reply);
             Direct.HasUnknownWrite |= RespErrors.IsIndeterminate(reply);
             Presence.OnProgress();
             if (call.Result is null)
@@ -368,6 +377,6 @@ internal sealed class RespSession : IDisposable
     private bool HasCapacity()
     {
         (int maxCommands, long maxBytes) = Server.PipelineLimits();
-        return !_isEnding && !_isExclusive && !IsOutputFull && Replies.Count < maxCommands && _order.Bytes < maxBytes;
+        return !_isEnding && !_isExclusive && !IsOutputFull && Replies.Count < maxCommands && _order.Bytes + _starts.Bytes < maxBytes;
     }
 }

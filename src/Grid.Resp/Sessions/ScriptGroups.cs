@@ -23,15 +23,12 @@ internal sealed record ScriptLine(string Keyspace, UInt128 Hash, ulong Principal
     {
         RespServer server = call.Session.Server;
         bool isScript = arguments.Is(0, "EVAL"u8) || Ascii.Equals(arguments[0], ScriptCommands.ByHash);
-        if (!call.IsBarrier || call.HasTrackedScript || !isScript || server.FormatLevel < FormatLevels.Extended)
+        if (!call.SpansShards || call.HasTrackedScript || !isScript || server.FormatLevel < FormatLevels.Extended)
             return null;
-        bool spansShards = false;
-        for (int i = 1; i < keys.Length && !spansShards; i++)
-            spansShards = server.Data.ShardOf(call.Keyspace, arguments[keys[i]]) != call.Shard;
         long bytes = 0;
-        for (int i = 0; i < arguments.Count && spansShards; i++)
+        for (int i = 0; i < arguments.Count; i++)
             bytes += 1 + arguments[i].Length;
-        if (!spansShards || bytes > MaxCallBytes)
+        if (bytes > MaxCallBytes)
             return null;
         UInt128 hash = XxHash128.HashToUInt128(arguments[1], (long)XxHash3.HashToUInt64(arguments[keys[0]]));
         return new ScriptLine(call.Keyspace, hash, server.Users.PrincipalOf(call.Session.State.User), call.IsResp3);

@@ -36,6 +36,18 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// </summary>
     public bool IsInsertion { get; init; }
 
+    /// <summary>Whether it is a client's own command, names few keys and has no condition on their versions; see <see cref="CallGroup"/>.</summary>
+    public bool IsGroupable { get; set; }
+
+    /// <summary>Whether it is a script or a transaction that names keys of several shards.</summary>
+    public bool SpansShards { get; private set; }
+
+    /// <summary>
+    /// Whether it writes a key that a group in flight may read without it. The connection's later calls then follow it, so that the group
+    /// can't see those either.
+    /// </summary>
+    public bool MayBeOvertaken { get; set; }
+
     /// <summary>Its cost in the <see cref="BulkAdmission"/>, or 0 if it needs no turn.</summary>
     public int BulkCost { get; set; }
 
@@ -57,8 +69,8 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>The line in <see cref="ScriptGroups"/> of a script that declares keys of several shards, and otherwise null.</summary>
     public ScriptLine? Line { get; private set; }
 
-    /// <summary>Whether it touches keys other than its routing key.</summary>
-    public bool IsWide => IsBarrier || _otherKeys is not null;
+    /// <summary>Whether it is ordered with keys other than its routing key.</summary>
+    public bool IsWide => IsBarrier || MayBeOvertaken || _otherKeys is not null;
 
     /// <summary>Receives the reply. If it is null, the reply goes to the client.</summary>
     public TaskCompletionSource<byte[]>? Result { get; set; }
@@ -83,17 +95,24 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     public bool IsTake =>
         isWrite && (PutBackCommand.IsPop(Command) || Command is "LMOVE" or "RPOPLPUSH" or "XREADGROUP" or "XAUTOCLAIM" or "XCLAIM");
 
-    private ulong KeyHash { get; } = XxHash3.HashToUInt64(key);
+    /// <summary>The hash of the routing key.</summary>
+    public ulong KeyHash { get; } = XxHash3.HashToUInt64(key);
 
     /// <summary>Records the keys of a command with several.</summary>
     public void AddKeys(CommandArguments arguments, ReadOnlySpan<int> indexes)
     {
-        Line = ScriptLine.Of(this, arguments, indexes);
         foreach (int index in indexes)
-        {
-            if (XxHash3.HashToUInt64(arguments[index]) is var hash && hash != KeyHash)
-                (_otherKeys ??= []).Add(hash);
-        }
+            AddKey(keyspace, arguments[index]);
+        Line = ScriptLine.Of(this, arguments, indexes);
+    }
+
+    /// <summary>Records a key that the call names.</summary>
+    public void AddKey(string keyspaceOfKey, ReadOnlySpan<byte> named)
+    {
+        if (XxHash3.HashToUInt64(named) is var hash && hash != KeyHash)
+            (_otherKeys ??= []).Add(hash);
+        IsGroupable &= (_otherKeys?.Count ?? 0) < CallGroup.MaxKeysPerCall && keyspaceOfKey == keyspace;
+        SpansShards = SpansShards || (IsBarrier && session.Server.Data.ShardOf(keyspaceOfKey, named) != shard);
     }
 
     /// <summary>Returns whether two calls take effect in the order in which they are sent.</summary>
@@ -105,7 +124,7 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
 
     /// <summary>Returns whether two calls with different routes may touch the same key.</summary>
     public bool Overlaps(ShardCall other) =>
-        IsBarrier || other.IsBarrier || _otherKeys?.Contains(other.KeyHash) == true
+        IsBarrier || other.IsBarrier || other.MayBeOvertaken || _otherKeys?.Contains(other.KeyHash) == true
         || (other._otherKeys is { } keys && (keys.Contains(KeyHash) || _otherKeys?.Overlaps(keys) == true));
 
     /// <summary>Delivers the reply, which may be an error. Call this once, on any thread, without holding a lock.</summary>

@@ -81,6 +81,7 @@ internal static class ShardCommands
     public static Task<byte[]> CallAsync(RespSession session, RespCommand command, RespRequest request)
     {
         ShardCall call = Prepare(session, command, request.Arguments, out ReadOnlySpan<byte> key);
+        call.IsGroupable = false;
         return session.CallAsync(call, ToOperation(session, call, key, request.Encoded));
     }
 
@@ -155,7 +156,8 @@ internal static class ShardCommands
     {
         string keyspace = session.State.Keyspace;
         int shard = session.Server.Data.ShardOf(keyspace, operation.Key);
-        session.Forward(new ShardCall(session, keyspace, shard, operation.Key, operation.Kind == OperationKind.Set) { Command = name }, operation);
+        bool isWrite = operation.Kind == OperationKind.Set;
+        session.Forward(new ShardCall(session, keyspace, shard, operation.Key, isWrite) { Command = name, IsGroupable = true }, operation);
     }
 
     private static ShardCall Prepare(RespSession session, RespCommand command, CommandArguments arguments, out ReadOnlySpan<byte> key)
@@ -169,6 +171,7 @@ internal static class ShardCommands
         {
             Command = command.Name,
             FormatLevel = command.Spec.FormatLevel,
+            IsGroupable = keys.Length <= CallGroup.MaxKeysPerCall,
             IsInsertion = command.Has(CommandTraits.Insertion),
             IsBarrier = command.Has(CommandTraits.Barrier) || (keys.Length > MaxQuickKeys && SpansShards(session, command.Spec, arguments)),
         };

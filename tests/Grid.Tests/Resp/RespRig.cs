@@ -42,10 +42,11 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
     private readonly TopicHub _topics;
     private readonly Func<RespServer> _createPort;
 
-    public RespRig(GridOptions? options = null, long maxBufferBytes = 1 << 30, RespRig? joins = null)
+    public RespRig(GridOptions? options = null, long maxBufferBytes = 1 << 30, RespRig? joins = null, TimeProvider? scriptTime = null)
     {
         AuditLog audit = new(NullLoggerFactory.Instance);
-        ScriptCommands scripts = new(NullLogger.Instance, TimeProvider.System, static () => new GridOptions { RespPort = 6379 });
+        scriptTime ??= TimeProvider.System;
+        ScriptCommands scripts = new(NullLogger.Instance, scriptTime, static () => new GridOptions { RespPort = 6379 });
         Format.Adopt(FormatLevels.Commands);
         SiloCommands commands = new([new ScriptProvider(scripts)], _callers, audit, Format);
         CommandHost shardHost = commands.Host with { RequestFormatLevel = static _ => "silo old is too old" };
@@ -204,6 +205,8 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
     private static string Summary(byte[] command)
     {
         CommandArguments arguments = CommandArguments.Parse(command, []);
+        if (Ascii.Equals(arguments[0], GroupCommand.Name))
+            return $"GROUP {arguments.Count / 2}";
         return arguments.Is(0, "GRID.BATCH"u8) || arguments.Is(0, "GRID.MULTI"u8)
             ? "EXEC"
             : $"{Encoding.Latin1.GetString(arguments[0])} {Encoding.Latin1.GetString(arguments[1])}";

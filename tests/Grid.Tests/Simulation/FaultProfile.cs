@@ -59,6 +59,9 @@ internal static partial class FaultProfile
     /// <summary>Redis clients use the ports of all silos while primaries are replaced often.</summary>
     public const string RedisPort = "RedisPort";
 
+    /// <summary>The same clients only pipeline scripts and transactions.</summary>
+    public const string RedisChains = "RedisChains";
+
     /// <summary>Copies are taken over between two items of a frame, while connections break.</summary>
     public const string FrameTakeovers = "FrameTakeovers";
     public const string MixedLanes = "MixedLanes";
@@ -94,7 +97,7 @@ internal static partial class FaultProfile
     [
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
         PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
-        PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica,
+        PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica, RedisChains,
     ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
@@ -312,6 +315,9 @@ internal static partial class FaultProfile
             RedisPort, "PortIgnoresSharedKeys", "PushOvertakesWrites", "ExecIgnoresWatch", "DropsUnwantedPop", "InvitesRetryOfUnknownWrite",
             "RepeatsUnknownScripts", "IgnoresPushForBlocked", "GetOvertakesCall",
         ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)))),
+        ([
+            RedisChains, "OverlapsScripts", "GroupOvertakesCall", "RepeatsGroupLast", "RepeatsUnknownGroup", "OvertakesUnknownGroup",
+        ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)), hasOnlyChains: true)),
         ([FrameTakeovers, "TakesItemsAfterTakeover", "DropsRestOfFrame", "RefusesWrongLink"], FrameWorkload.WithTakeovers),
         ([MixedLanes], FrameWorkload.WithLanes),
         ([MixedVersions, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithOlderSilo),

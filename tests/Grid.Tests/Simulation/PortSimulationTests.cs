@@ -20,6 +20,11 @@ public sealed class PortSimulationTests(ITestOutputHelper output)
         SeedRun.Pass(output, RandomSeeds, Plan).Expect(timesPerSeed: 0.5, Events);
     }
 
+    [Fact]
+    public void Pipelined_scripts_and_transactions_keep_their_order_for_every_reader() =>
+        SeedRun.Pass(output, RandomSeeds, static plan => FaultProfile.For(FaultProfile.RedisChains, plan))
+            .Expect(timesPerSeed: 0.5, "PortChecked", "PortGroup", "PortChainRead", "StepDown");
+
     /// <summary>Tables and bit masks of shards change their behavior beyond 64.</summary>
     [Fact]
     public void The_same_holds_with_more_shards_than_a_default_cluster_has() =>

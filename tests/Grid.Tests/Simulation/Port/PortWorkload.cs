@@ -13,20 +13,22 @@ internal sealed class PortWorkload : IWorkload
     private readonly PortLists _lists;
     private readonly PortJobs _jobs;
     private readonly PortFlags _flags;
+    private readonly PortChains _chains;
     private readonly List<SimPort> _ports = [];
     private readonly List<PortConnection> _connections = [];
 
-    private PortWorkload(World world)
+    private PortWorkload(World world, bool hasOnlyChains)
     {
         _world = world;
         _random = world.RandomOf("Redis clients");
         _lists = new PortLists(world, _random);
         _jobs = new PortJobs(world, _random);
         _flags = new PortFlags(world, _random, Connect);
-        Action<PortConnection>[] clients =
+        _chains = new PortChains(world, _random, Connect);
+        Action<PortConnection>[] clients = hasOnlyChains ? [_chains.Write, _chains.Write, _chains.Write] :
         [
             _lists.Start, _lists.Start, _lists.Start, _lists.Start, _jobs.Produce, _jobs.Produce,
-            _jobs.Consume, _jobs.Consume, _jobs.Consume, _jobs.Consume, _flags.Publish,
+            _jobs.Consume, _jobs.Consume, _jobs.Consume, _jobs.Consume, _flags.Publish, _chains.Write,
         ];
         foreach (Action<PortConnection> start in clients)
             Think(start, connection: null);
@@ -38,7 +40,7 @@ internal sealed class PortWorkload : IWorkload
         connection.Unanswered == 0 || (connection.IsOpen && _jobs.IsBlockedWithoutTimeout(connection)));
 
     /// <summary>Adds the ports to a plan with several shards, and slows its other clients.</summary>
-    public static SimPlan AddTo(SimPlan plan) => plan with
+    public static SimPlan AddTo(SimPlan plan, bool hasOnlyChains = false) => plan with
     {
         Silos = 4,
         Clients = 1,
@@ -47,7 +49,7 @@ internal sealed class PortWorkload : IWorkload
         NemesisMs = 600,
         HandOverMs = 700,
         Primary = plan.Primary with { Replicas = 2 },
-        Script = static world => world.Workload = new PortWorkload(world),
+        Script = world => world.Workload = new PortWorkload(world, hasOnlyChains),
     };
 
     /// <summary>Checks the replies and the final state. A loss spreads to other shards, and voids them.</summary>
@@ -58,6 +60,7 @@ internal sealed class PortWorkload : IWorkload
         _lists.Check();
         _jobs.Check(_ports);
         _flags.Check();
+        _chains.Check();
         _world.Count("PortChecked");
     }
 

@@ -82,7 +82,12 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
 
     public int[] ShardsOf(string keyspace) => _calls.ShardsOf(keyspace);
 
-    public void Send(ShardCall call, in Operation operation) => _calls.Send(call, operation);
+    public void Send(ShardCall call, in Operation operation)
+    {
+        if (call is CallGroup)
+            _world.Count("PortGroup");
+        _calls.Send(call, operation);
+    }
 
     public IKeyspace GetKeyspace(string name) => _calls.GetKeyspace(name);
 
