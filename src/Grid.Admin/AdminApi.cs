@@ -120,6 +120,13 @@ internal sealed partial class AdminApi(
     public static async Task<TransactionReport> TransactionsAsync(IGridOperatorGrain grid, bool withKeys) =>
         (await grid.GetTransactionsAsync(MinInDoubtMs)).ShowingKeysOf(_ => withKeys);
 
+    /// <summary>Returns the hot keys, large keys and busy shards. Viewers of the page may not see those keys either.</summary>
+    public static async Task<KeyActivity> ActivityAsync(IGridOperatorGrain grid, bool withKeys)
+    {
+        IReadOnlyList<SiloSamples> silos = await grid.GetSamplesAsync(after: DateTimeOffset.MaxValue);
+        return KeyActivity.Merge(silos.Select(static silo => silo.Activity)).ShowingKeysOf(_ => withKeys);
+    }
+
     public static IResult Error(int status, string error) => Json(new ApiError(error), AdminJson.Default.ApiError, status);
 
     /// <summary>Returns a JSON response that is never cached.</summary>
@@ -142,6 +149,7 @@ internal sealed partial class AdminApi(
     {
         Task<EventPage> deaths = grid.GetEventsAsync(new EventQuery { After = time.GetUtcNow() - LostTime, Kinds = [EventKind.SiloDead] });
         Task<KeyspacePage> keyspaces = grid.GetKeyspacesAsync(null);
+        Task<KeyActivity> activity = ActivityAsync(grid, withKeys: false);
         ClusterStatus status = await grid.GetStatusAsync();
         Overview overview = new()
         {
@@ -163,6 +171,7 @@ internal sealed partial class AdminApi(
             Records = RecordsLine.Of(status),
             Lost = LostSilo.Of(await deaths, status.Silos),
             Transactions = status.FormatLevel >= FormatLevels.Extended ? await TransactionsAsync(grid, withKeys: false) : null,
+            Activity = await activity,
             Links = status.FormatLevel >= FormatLevels.Extended && links is not null ? await Links.GetLinksAsync() : [],
         };
         _overviewAt = time.GetTimestamp();

@@ -15,6 +15,7 @@ namespace Grid.Admin;
 [JsonSerializable(typeof(EventPage))]
 [JsonSerializable(typeof(KeyspacePage))]
 [JsonSerializable(typeof(TransactionReport))]
+[JsonSerializable(typeof(KeyActivity))]
 [JsonSerializable(typeof(QueueReport[]))]
 [JsonSerializable(typeof(DeadLetterPage))]
 [JsonSerializable(typeof(ShownSubscription[]))]

@@ -59,6 +59,9 @@ internal sealed record Overview
     /// <summary>The transactions in doubt and the conflicts, without keys. Null if the cluster cannot run transactions yet.</summary>
     public TransactionReport? Transactions { get; init; }
 
+    /// <summary>The hot keys, large keys and busy shards, without the keys' names.</summary>
+    public KeyActivity? Activity { get; init; }
+
     /// <summary>The links by which the cluster follows other systems.</summary>
     public IReadOnlyList<FollowStatus> Links { get; init; } = [];
 

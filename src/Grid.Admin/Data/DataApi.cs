@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Client.Queries;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -39,15 +40,19 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         DeadLetters("replay", AdminDataAccess.Write, json.ActionAnswer, static letters => letters.ReplayAsync());
         DeadLetters("discard", AdminDataAccess.Write, json.ActionAnswer, static letters => letters.DiscardAsync());
         MapQueues(actions);
-        actions.MapPost("/data/transactions", (Delegate)ReadTransactionsAsync);
+        Report("transactions", json.TransactionReport, static cluster => AdminApi.TransactionsAsync(cluster, withKeys: true));
+        Report("activity", json.KeyActivity, static cluster => AdminApi.ActivityAsync(cluster, withKeys: true));
 
-        async Task<IResult> ReadTransactionsAsync(HttpContext context)
+        void Report<T>(string name, JsonTypeInfo<T> type, Func<IGridOperatorGrain, Task<T>> ask) =>
+            actions.MapPost($"/data/{name}", (Delegate)((HttpContext context) => ReadReportAsync(context, type, ask)));
+
+        async Task<IResult> ReadReportAsync<T>(HttpContext context, JsonTypeInfo<T> type, Func<IGridOperatorGrain, Task<T>> ask)
         {
             if (access < AdminDataAccess.Read)
                 return Forbidden(AdminDataAccess.Read);
             string user = UserOf(context);
             LogAccess(context.Request.Path, user, context.Connection.RemoteIpAddress, keyspace: "*", key: "*");
-            return await api.AnswerAsync(static cluster => AdminApi.TransactionsAsync(cluster, withKeys: true), json.TransactionReport, context.RequestAborted);
+            return await api.AnswerAsync(ask, type, context.RequestAborted);
         }
 
         void Read<T>(string name, JsonTypeInfo<T> type, Handler<T> read) => Post(actions, name, AdminDataAccess.Read, type, read);

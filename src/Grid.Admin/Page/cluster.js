@@ -1,5 +1,6 @@
-// The cluster view: summary tiles, charts, the shard map, syncs, links, transactions, backing stores, queues, keyspaces and events.
+// The cluster view: summary tiles, charts, the shard map, syncs, links, hot keys, transactions, backing stores, queues, keyspaces and events.
 import { askDrain } from "./actions.js";
+import { activity } from "./activity.js";
 import { chart, highest, sum } from "./charts.js";
 import { state } from "./data.js";
 import { h } from "./dom.js";
@@ -22,6 +23,7 @@ export function cluster(overview, redraw) {
     picture(overview, redraw),
     syncs(overview),
     links(overview, redraw),
+    activity(overview, redraw),
     transactions(overview, redraw),
     stores(overview, null),
     queues(null, redraw),

@@ -84,6 +84,9 @@ internal sealed partial class Entry(Transaction transaction)
         }
     }
 
+    /// <summary>The size of the stored entry or of the change, whichever is larger. Reading it makes the call depend on nothing.</summary>
+    public long RoughBytes => _change is null ? _storedBytes : Math.Max(_storedBytes, _body.Buffer.Length);
+
     /// <summary>An estimate of the bytes that the change adds. It is negative if the entry shrinks.</summary>
     internal long Growth => _importedGrowth ?? Change switch
     {

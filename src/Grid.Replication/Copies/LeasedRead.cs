@@ -76,6 +76,8 @@ internal static class LeasedRead
         ulong dependsOn = isFound ? entry.Version : keyspace?.RemovedAt ?? 0;
         if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || now.MonotonicMs >= copy.FreshUntilMs)
             return DirectReadReader.Declined;
+        if (keyspace is not null)
+            copy.Sampler.Note(keyspace.Name, key, hash, entry.Value.Length, now.MonotonicMs);
         return isFound ? OperationStatus.Ok : OperationStatus.NotFound;
     }
 

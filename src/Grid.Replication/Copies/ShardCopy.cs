@@ -1,4 +1,5 @@
 using Grid.Formats.Mutations;
+using Grid.Replication.HotKeys;
 using Grid.Replication.Log;
 using Grid.Replication.Records;
 using Grid.Replication.Sessions;
@@ -71,6 +72,9 @@ public sealed class ShardCopy : IDisposable
 
     /// <summary>The client sessions, as of <see cref="Applied"/>.</summary>
     public SessionTable Sessions { get; } = new();
+
+    /// <summary>Samples the keys that the copy serves as a primary. Thread-safe.</summary>
+    internal KeySampler Sampler { get; } = new();
 
     /// <summary>The recent mutations: the backlog up to <see cref="Applied"/> and the tail after it.</summary>
     public MutationLog Log { get; private set; }

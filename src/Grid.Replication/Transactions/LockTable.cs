@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Grid.Commands.Transactions;
 using Grid.Formats.Mutations;
 using Grid.Formats.Transactions;
+using Grid.Replication.HotKeys;
 using Grid.Replication.Time;
 using Grid.Storage;
 
@@ -34,7 +35,7 @@ internal sealed partial class LockTable(int shard, long epoch)
 
     public WriteLocks Written { get; } = new();
 
-    public ConflictCounts Conflicts { get; } = new();
+    public FrequentKeys Conflicts { get; } = new();
 
     /// <summary>Returns the identity of an owner that starts on this shard. It is younger than all earlier ones.</summary>
     public (TransactionId Id, long StartedMs) NextOwner(Instant now) =>

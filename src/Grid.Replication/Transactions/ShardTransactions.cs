@@ -1,4 +1,5 @@
 using Grid.Formats.Transactions;
+using Grid.Replication.HotKeys;
 using Grid.Replication.Primary;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Time;
@@ -46,7 +47,7 @@ internal sealed class ShardTransactions
     /// <inheritdoc cref="Decisions.Logged"/>
     public long Decided => _decisions.Logged;
 
-    public ConflictCounts Conflicts => _term.Locks.Conflicts;
+    public FrequentKeys Conflicts => _term.Locks.Conflicts;
 
     public TransactionCounts Counts => Coordinator.Counts;
 

@@ -1,5 +1,6 @@
 using Grid.Commands.Transactions;
 using Grid.Formats.Operations;
+using Grid.Replication.HotKeys;
 using Grid.Replication.Time;
 
 namespace Grid.Replication.Transactions;
@@ -10,7 +11,7 @@ internal sealed class SharedPrefixes
 {
     private const byte Delimiter = (byte)':';
 
-    private readonly ConflictCounts _counts = new();
+    private readonly FrequentKeys _counts = new();
 
     /// <summary>Counts a complete evaluation if all of its keys start with <c>PREFIX:NAME:</c>.</summary>
     public void Note(Transaction transaction, Instant now)
@@ -24,5 +25,5 @@ internal sealed class SharedPrefixes
 
     /// <summary>Returns the most frequent prefixes of the last five to ten minutes, each with a lower bound on its calls.</summary>
     public IEnumerable<(string Keyspace, byte[] Prefix, long Calls)> Top(Instant now) =>
-        _counts.Top(now.MonotonicMs).Select(static counted => (counted.Keyspace, counted.Key, counted.Conflicts));
+        _counts.Top(now.MonotonicMs).Select(static counted => (counted.Keyspace, counted.Key, counted.Count));
 }

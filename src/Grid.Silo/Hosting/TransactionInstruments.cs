@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
 using Grid.Node.Copies;
 using Grid.Node.Time;
+using Grid.Replication.HotKeys;
 using Grid.Replication.Transactions;
 using Grid.Transport.Telemetry;
 
@@ -14,7 +15,7 @@ internal sealed class TransactionInstruments(CopyHost host, IMeterFactory meters
     private static readonly TimeSpan SnapshotLifetime = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _lock = new();
-    private HashSet<(TransactionCounts Calls, ConflictCounts Conflicts)> _terms = [];
+    private HashSet<(TransactionCounts Calls, FrequentKeys Conflicts)> _terms = [];
     private Totals _ended;
     private Snapshot? _snapshot;
 
@@ -30,7 +31,7 @@ internal sealed class TransactionInstruments(CopyHost host, IMeterFactory meters
         return Task.CompletedTask;
     });
 
-    private static Totals Add(Totals sum, (TransactionCounts Calls, ConflictCounts Conflicts) term) => new(
+    private static Totals Add(Totals sum, (TransactionCounts Calls, FrequentKeys Conflicts) term) => new(
         sum.Committed + term.Calls.Committed,
         sum.ReadOnly + term.Calls.ReadOnly,
         sum.Aborted + term.Calls.Aborted,
@@ -57,7 +58,7 @@ internal sealed class TransactionInstruments(CopyHost host, IMeterFactory meters
 
     private Snapshot Take()
     {
-        HashSet<(TransactionCounts, ConflictCounts)> terms = [];
+        HashSet<(TransactionCounts, FrequentKeys)> terms = [];
         (long prepared, long oldestMs, long nowMs) = (0, 0, time.Now.UnixMs);
         foreach (HostedCopy hosted in host.All)
         {

@@ -161,7 +161,8 @@ internal sealed class GridSiloService(
 
     public ValueTask<IReadOnlyList<ClusterEvent>> GetEventsAsync(EventQuery query) => new(events.Get(query));
 
-    public ValueTask<SiloSamples> GetSamplesAsync(DateTimeOffset? after) => new(sampler.Get(after));
+    public ValueTask<SiloSamples> GetSamplesAsync(DateTimeOffset? after) =>
+        OffTurn(() => sampler.Get(after) with { Activity = KeyActivityCensus.Of(host, time.Now) });
 
     public ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name) =>
         OffTurn<IReadOnlyList<KeyspaceReport>>(() => KeyspaceCensus.Of(host, operations, name));

@@ -29,12 +29,19 @@ internal sealed partial class OperatorGrain
     public Task PauseTransactionsAsync(bool isPaused) => Task.WhenAll(membership.Current.Reachable.Select(
         silo => silos.AnnounceAsync(silo, there => there.PauseTransactionsAsync(isPaused), AnswerTime, LogNoAnswer)));
 
-    /// <summary>Authorizes a call, and removes the keys that the caller may not read from its result.</summary>
+    /// <summary>Authorizes a call, and removes the keys that the caller may not see from its result.</summary>
     private async Task InvokeHidingKeysAsync(IIncomingGrainCallContext call)
     {
         await gate.CheckAsync(call, typeof(IGridOperatorGrain));
-        if (call.Result is TransactionReport report && await gate.IdentifyAsync(call, typeof(IGridOperatorGrain)) is { } user)
-            call.Result = report.ShowingKeysOf(keyspace => user.On(Encoding.UTF8.GetBytes(keyspace)).HasFlag(GridPermissions.Read));
+        bool hasKeys = call.Result is TransactionReport or IReadOnlyList<SiloSamples>;
+        if (!hasKeys || await gate.IdentifyAsync(call, typeof(IGridOperatorGrain)) is not { } user)
+            return;
+        if (call.Result is TransactionReport report)
+            call.Result = report.ShowingKeysOf(Permits(GridPermissions.Read));
+        else if (call.Result is IReadOnlyList<SiloSamples> samples)
+            call.Result = samples.Select(silo => silo with { Activity = silo.Activity?.ShowingKeysOf(Permits(GridPermissions.Scan)) }).ToArray();
+
+        Func<string, bool> Permits(GridPermissions needed) => keyspace => user.On(Encoding.UTF8.GetBytes(keyspace)).HasFlag(needed);
     }
 
     private async Task<LossReport> WithTransactionsAsync(LossReport loss)

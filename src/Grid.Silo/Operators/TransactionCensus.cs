@@ -38,7 +38,7 @@ internal static class TransactionCensus
             Conflicts =
             [
                 .. primary.Transactions.Conflicts.Top(now.MonotonicMs)
-                    .Select(hot => new KeyConflicts(ReportedKey.Of(hot.Keyspace, hot.Key), copy.Shard, hot.Conflicts)),
+                    .Select(hot => new KeyConflicts(ReportedKey.Of(hot.Keyspace, hot.Key), copy.Shard, hot.Count)),
             ],
             SharedPrefixes =
             [

@@ -129,6 +129,7 @@ public sealed class AdminPageTests
         await browser.UntilAsync("all is well", "return document.querySelector('#health').innerText.includes('All shards served')");
         await browser.UntilAsync("the keyspace is listed", "return document.querySelector('#keyspaces')?.innerText.includes('bench')");
         await browser.UntilAsync("the metadata voters are shown", "return document.querySelector('#records')?.innerText.startsWith('Metadata: stored on silo-0, silo-1 and silo-2, quorum 2; in memory.')");
+        await browser.UntilAsync("large keys have no names", "return document.querySelector('#large-keys')?.innerText.includes('much/…')");
         await browser.UntilAsync("both zones are drawn", "return document.querySelectorAll('.zone:not(.plain)').length === 2");
         Assert.Equal("rgb(246, 247, 249)", await BackgroundAsync(browser, "light"));
         await browser.PictureAsync("cluster-light");

@@ -55,6 +55,27 @@ public sealed class DataApiTests(OneSilo shared) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Only_a_data_action_names_a_large_key()
+    {
+        await _grid.GetKeyspace<string, byte[]>(_name).SetAsync("secret", new byte[8 << 20], cancellationToken: Token);
+        JsonNode? hidden = null;
+        JsonNode? named = null;
+
+        await Until.AnswersAsync("the key is listed", async () =>
+        {
+            hidden = Find((await _http.GetFromJsonAsync<JsonNode>("/api/overview", Token))!["activity"]!);
+            named = Find(await PostAsync("activity", new { }));
+            return hidden is not null && named is not null;
+        });
+
+        Assert.Null(hidden!["text"]);
+        Assert.Equal("secret", (string?)named!["text"]);
+
+        JsonNode? Find(JsonNode activity) =>
+            activity["largeKeys"]!.AsArray().Select(static large => large!["key"]!).FirstOrDefault(key => (string?)key["keyspace"] == _name);
+    }
+
+    [Fact]
     public async Task An_order_covers_all_pages_and_the_plan_names_its_index()
     {
         IKeyspace<string, Order> orders = _grid.GetKeyspace<string, Order>(_name);

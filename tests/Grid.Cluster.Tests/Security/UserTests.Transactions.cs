@@ -4,7 +4,7 @@ using Grid.Client.Hosting;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Node.Copies;
 using Grid.Node.Time;
-using Grid.Replication.Transactions;
+using Grid.Replication.HotKeys;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -62,7 +62,7 @@ public sealed partial class UserTests
 
         Assert.Contains("User 'teller' requested an export: PauseTransactionsAsync(False)", _log);
 
-        bool AddConflicts(ConflictCounts? counts)
+        bool AddConflicts(FrequentKeys? counts)
         {
             foreach (string keyspace in (string[])["bank", "vault"])
                 counts?.Add(keyspace, "hot"u8, _first.Services.GetRequiredService<TimeProvider>().NowMs);

@@ -155,6 +155,8 @@ public sealed class AdminApiTests
                     return new TaskCompletionSource<EventPage>().Task;
                 case nameof(IGridOperatorGrain.GetKeyspacesAsync):
                     return new TaskCompletionSource<KeyspacePage>().Task;
+                case nameof(IGridOperatorGrain.GetSamplesAsync):
+                    return new TaskCompletionSource<IReadOnlyList<SiloSamples>>().Task;
                 case nameof(IGridOperatorGrain.AcceptLossAsync):
                     return Loss.Task;
                 default:

@@ -60,4 +60,7 @@ public sealed record SiloSamples
 
     /// <summary>The silo's version.</summary>
     [Id(4)] public string Version { get; init; } = "";
+
+    /// <summary>The activity of the silo's primaries. Null before version 0.5.0.</summary>
+    [Id(5)] internal KeyActivity? Activity { get; init; }
 }

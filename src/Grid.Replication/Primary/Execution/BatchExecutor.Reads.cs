@@ -19,6 +19,8 @@ internal sealed partial class BatchExecutor
         ulong hash = KeyHash.Compute(operation.Key);
         bool found = TryFind(ref run, keyspace, operation.Key, hash, out EntryView entry);
         keyspace?.Data.CountRead(found);
+        if (keyspace is not null)
+            _term.Copy.Sampler.Note(keyspace.Data.Name, operation.Key, hash, entry.Value.Length, run.Now.MonotonicMs);
         if (!found)
         {
             // No change tells a near cache when a row appears in the database.

@@ -75,6 +75,8 @@ internal sealed partial class BatchExecutor
         }
 
         ulong hash = KeyHash.Compute(operation.Key);
+        if (operation.Kind != OperationKind.Clear)
+            _term.Copy.Sampler.Note(keyspace.Data.Name, operation.Key, hash, operation.Value.Length, run.Now.MonotonicMs);
         switch (operation.Kind)
         {
             case OperationKind.Set:

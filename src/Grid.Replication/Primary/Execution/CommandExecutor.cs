@@ -264,6 +264,8 @@ internal sealed partial class CommandExecutor(
             run.Observe(term.LogEnd);
         foreach (Entry entry in transaction.Entries)
         {
+            if (entry.Keyspace != StagingKeyspace.Name)
+                term.Copy.Sampler.Note(entry.Keyspace, entry.Key, entry.Hash, entry.RoughBytes, run.Now.MonotonicMs);
             if (Find(entry) is not { } keyspace)
                 continue;
             if (!transaction.HasChanges)

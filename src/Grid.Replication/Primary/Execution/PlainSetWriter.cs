@@ -111,6 +111,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, Reta
             // The executor writes a key that has yet to be marked for its backing store.
             if (backing?.TryRewrite(key, hash, new UnsavedWrite(firstVersion + (uint)stored.Count, run.Now.UnixMs)) is false)
                 return;
+            term.Copy.Sampler.Note(data.Name, key, hash, value.Length, run.Now.MonotonicMs);
             MutationOrigin origin = new(run.Session!.Id, firstNumber + stored.Count, run.Header.SettledBelow);
             int length = Mutation.WriteSet(log[stored.LogBytes..], data.Id, key, value, expiry, origin);
             data.Set(key, hash, value, expiry, firstVersion + (uint)stored.Count);

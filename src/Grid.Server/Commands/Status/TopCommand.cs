@@ -20,7 +20,7 @@ internal static class TopCommand
             Description = "Print one snapshot and exit. This is the default when the output is not a terminal.",
         };
         ConnectOptions connect = new();
-        Command top = new("top", "Show live operations, latency, memory, lag, syncs and recent events until Ctrl-C.") { once };
+        Command top = new("top", "Show live operations, latency, memory, lag, syncs, hot keys and recent events until Ctrl-C.") { once };
         connect.AddTo(top);
         top.SetAction(async (parsed, cancellation) =>
         {
@@ -38,7 +38,7 @@ internal static class TopCommand
                     view.Observe(first);
                 }
 
-                Terminal.Out.Write(view.Render(first, eventsMax: 10));
+                Terminal.Out.Write(view.Render(first, eventsMax: 10, KeyActivity.MaxListed));
                 return ExitCode.Done;
             }
 
@@ -57,7 +57,10 @@ internal static class TopCommand
         {
             TopSnapshot now = await OperatorCalls.ReadAsync(() => InspectAsync(grid), cancellation);
             view.Observe(now);
-            live.UpdateTarget(view.Render(now, Math.Clamp(Terminal.Out.Profile.Height - now.Status.Silos.Count - 14, 3, 30)));
+            int freeLines = Terminal.Out.Profile.Height - now.Status.Silos.Count - 14;
+
+            // The three lists of keys and shards take up to half of those lines.
+            live.UpdateTarget(view.Render(now, Math.Clamp(freeLines, 3, 30), maxKeys: Math.Max(1, freeLines / 6)));
         }
     }
 

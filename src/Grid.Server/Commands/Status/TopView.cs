@@ -41,12 +41,15 @@ internal sealed class TopView
     public void Observe(TopSnapshot picture) => (_before, _now) = (_now, picture);
 
     /// <summary>Renders the complete view.</summary>
-    public IRenderable Render(TopSnapshot picture, int eventsMax)
+    public IRenderable Render(TopSnapshot picture, int eventsMax, int maxKeys)
     {
         List<IRenderable> parts = [new Markup(Headline(picture)), Silos(picture)];
         if (Syncs(picture) is { } syncs)
             parts.Add(syncs);
         parts.AddRange(picture.Status.Warnings.Take(3).Select(static warning => new Markup($"[yellow]! {Markup.Escape(warning)}[/]")));
+        KeyActivity activity = KeyActivity.Merge(picture.Samples.Select(static silo => silo.Activity));
+        if (KeyActivityView.Render(activity, picture.Status.Silos, maxKeys) is { } keys)
+            parts.Add(keys);
         EventPrinter printer = new(picture.Status.Silos, json: false);
         parts.Add(new Markup($"{Environment.NewLine}[bold]Recent events[/]"));
         parts.AddRange(picture.Events.Events.Count == 0 ? [new Text("  none")] : picture.Events.Events.TakeLast(eventsMax).Reverse().Select(happened => new Markup(printer.Line(happened, Terminal.Out.Profile.Width))));

@@ -86,10 +86,11 @@ internal static class TransactionsCommand
 
     private static void AddRow(Table table, params string[] cells) => table.AddRow([.. cells.Select(Markup.Escape)]);
 
-    private static string TextOf(ReportedKey key) => key switch
+    /// <summary>Returns a key without control characters, or names the permission that the viewer lacks.</summary>
+    internal static string TextOf(ReportedKey key, string permission = "read") => key switch
     {
         { Text: { } text } => EntryText.Line(Encoding.UTF8.GetBytes(text)),
         { Base64: { } binary } => EntryText.Line(Convert.FromBase64String(binary)),
-        _ => "(needs the read permission)",
+        _ => $"(needs the {permission} permission)",
     };
 }
