@@ -26,15 +26,16 @@ public sealed class GridClientOptions
     public long MaxNearCacheBytes { get; set; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of batches in flight to one shard. Operations that arrive in the meantime form the next batch. The default is 4;
+    /// The maximum number of batches in flight to one shard. Operations that arrive in the meantime form the next batch. The default is 8;
     /// the range is 1 to 64.
     /// </summary>
-    public int BatchesInFlightMax { get; set; } = 4;
+    public int BatchesInFlightMax { get; set; } = 8;
 
     /// <summary>
     /// The minimum number of operations for a batch to be sent while another batch to its shard is in flight. A smaller batch waits for
     /// that reply and collects more operations, because one call costs as much as many operations. A batch with part of a call of this
-    /// many keys waits only while two batches are in flight. The default is 8; the range is 1 to 100,000.
+    /// many keys waits only while two batches are in flight, and no batch waits unless the client has 16 times this many operations
+    /// outstanding. The default is 8; the range is 1 to 100,000.
     /// </summary>
     public int BatchOperationsMin { get; set; } = 8;
 

@@ -1,9 +1,14 @@
 namespace Grid.Client.Pipelines;
 
 /// <summary>Chooses the batch that a pipeline sends next, and owns its attempts. The pipeline's lock guards all state.</summary>
-/// <remarks>There is no batching timer: operations that arrive while batches are in flight form the next batch.</remarks>
+/// <remarks>
+/// There is no batching timer. A small batch waits for the one in flight only while the client is busy, because that adds a round trip.
+/// </remarks>
 internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, UnresolvedCommands unresolved)
 {
+    /// <summary>A client is busy if its outstanding operations would fill this many batches of the minimum size.</summary>
+    private const int BusyBatches = 16;
+
     private readonly SendQueue _queue = state.Queue;
     private readonly SendWindow _window = state.Window;
     private readonly RetryState _retry = state.Retry;
@@ -16,6 +21,8 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
     public bool HasWork => (_retry.HasResends || MaySendNew()) && !IsHeld;
 
     private bool IsHeld => _retry.IsPaused || _epoch.IsRenumbering;
+
+    private bool IsClientBusy => state.Dispatcher.Capacity.Used.Operations >= BusyBatches * state.Settings.BatchOperationsMin;
 
     /// <summary>Returns the attempt to start next, or null. Resends come first.</summary>
     public Attempt? NextAttempt()
@@ -71,6 +78,7 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
 
         // A large call waits for all its shards, so holding back its share of one would delay all its operations by a round trip.
         return _window.PendingCount == 0
+            || !IsClientBusy
             || head.IsSealed
             || head.Count >= state.Settings.BatchOperationsMin
             || (_window.PendingCount == 1 && head.LargestCall >= state.Settings.BatchOperationsMin);

@@ -254,9 +254,10 @@ public sealed class PipelineTests
     }
 
     [Theory]
-    [InlineData(7, 1)]
-    [InlineData(8, 2)]
-    public void A_small_batch_is_sent_concurrently_with_one_other_only_if_it_has_part_of_a_large_call(int keys, int inFlight)
+    [InlineData(7, 0, 8)]
+    [InlineData(7, 128, 1)]
+    [InlineData(8, 128, 2)]
+    public void A_busy_client_overlaps_a_small_batch_only_if_it_has_part_of_a_large_call(int keys, int outstanding, int inFlight)
     {
         SimulatedCluster cluster = new(1, shards: 2);
         IKeyspace<string, string> keyspace = cluster.Grid.GetKeyspace<string, string>("k");
@@ -265,6 +266,7 @@ public sealed class PipelineTests
         cluster.Get(keyspace.SetManyAsync(entries));
 
         // No batch gets a response, and each call has only three or four keys for a shard.
+        cluster.Dispatcher.Capacity.Add(outstanding, bytes: 0);
         cluster.FaultRates = FaultRates.None with { Silent = 1 };
         int before = cluster.Calls;
         for (int call = 0; call < inFlight + 1; call++)

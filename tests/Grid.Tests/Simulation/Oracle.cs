@@ -236,7 +236,7 @@ internal sealed partial class Oracle(World world, int shard)
 
     private void Require(bool holds, [InterpolatedStringHandlerArgument(nameof(holds))] ref BrokenText broken)
     {
-        if (!holds)
+        if (!holds && world.Plan.HasOracle)
             throw world.Violation($"Shard {shard}, invariant {broken.Take()}.");
     }
 

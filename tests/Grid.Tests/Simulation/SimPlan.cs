@@ -145,6 +145,15 @@ internal sealed record SimPlan
     /// <summary>The maximum delay of a call, in microseconds. Calls can be reordered within this window.</summary>
     public int CallDelayUsMax { get; init; } = 3000;
 
+    /// <summary>The delay of every message in microseconds, or null for random delays.</summary>
+    public int? FixedDelayUs { get; init; }
+
+    /// <summary>Whether the oracle's findings fail the run. It models only the data types and calls of the workloads.</summary>
+    public bool HasOracle { get; init; } = true;
+
+    /// <summary>The routing of a run without a backing store.</summary>
+    public KeyspaceRouting Routing { get; init; } = KeyspaceRouting.Initial;
+
     /// <summary>The interval between the nemesis's faults, in milliseconds; 0 for none.</summary>
     public int NemesisMs { get; init; }
 

@@ -1,4 +1,3 @@
-using Grid.Formats.Operations;
 using Grid.Formats.Snapshots;
 using Grid.Node.Settings;
 using Grid.Replication.Primary;
@@ -31,7 +30,7 @@ internal sealed class SimSettings(SimSilo silo) : INodeSettings
     private NodeOptions Create(PrimaryOptions primary, ReplicaOptions replica) => new()
     {
         ShardCount = silo.World.Plan.Shards,
-        Routing = silo.World.Database?.Routing ?? KeyspaceRouting.Initial,
+        Routing = silo.World.Database?.Routing ?? silo.World.Plan.Routing,
         Primary = primary,
         Replica = replica,
         ReplicaTimeoutMs = replica.ReplicaTimeoutMs,

@@ -155,6 +155,8 @@ internal sealed partial class World
     /// <summary>Returns a delay that is usually short, but occasionally so long that later calls overtake this one.</summary>
     public long CallDelayUs(SimSilo? to)
     {
+        if (Plan.FixedDelayUs is { } delayUs)
+            return delayUs;
         long stuck = Chaos && Random.Chance(Plan.CallStuck) ? Random.Below(400_000) : 0;
         long retransmission = to is { PacketLoss: > 0 } && Random.Chance(to.PacketLoss) ? RetransmissionUs : 0;
         long lasting = 1000L * (to?.DelayMs ?? 0);
