@@ -17,6 +17,9 @@ internal static class GroupCommand
     /// <summary>The time after which no further command starts. A group has the timeout of one script, and may be evaluated again.</summary>
     public static readonly TimeSpan MaxEvaluationTime = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>The reply is logged for a retry, so large reads are cheaper on their own.</summary>
+    public const int MaxReplyBytes = 1 << 20;
+
     public static CommandSpec Define(TimeProvider time) => new(Name, -3, KeyAccess.None, (context, arguments) => Run(context, arguments, time))
     {
         CanWrite = true,
@@ -37,6 +40,8 @@ internal static class GroupCommand
                 throw CommandException.Limit($"the commands of a group can run for at most {MaxEvaluationTime.TotalMilliseconds} ms");
             keyspace = arguments.Keyspace(next, keyspace);
             context.CallUnrelated(keyspace, arguments[next + 1], context.Reply);
+            if (context.Reply.Buffer.Length > MaxReplyBytes)
+                throw CommandException.Limit($"the reply to a group can have at most {MaxReplyBytes >> 20} MiB");
         }
 
         if (context.Transaction.WouldDropEvents)

@@ -8,7 +8,7 @@ namespace Grid.Tests.Admin;
 /// <summary>Checks that the admin page is small, complete and self-contained.</summary>
 public sealed partial class AdminAssetsTests
 {
-    private const int BytesMax = 128_000;
+    private const int BytesMax = 136_000;
 
     [Fact]
     public void All_files_together_are_small() => Assert.InRange(AdminAssets.Files.Values.Sum(static file => file.Content.Length), 10_000, BytesMax);

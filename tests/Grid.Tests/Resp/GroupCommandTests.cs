@@ -29,8 +29,9 @@ public sealed class GroupCommandTests : IDisposable
     [Theory]
     [InlineData("SET a 1; SET b 1", "*2", 1)]
     [InlineData("SET a 1; SLOW; SET b 1", "-LIMIT", 0)]
+    [InlineData("SETRANGE a 2000000 x; GET a", "-LIMIT", 0)]
     [InlineData("SET a 1; SET b 1; DEL b", "-ERR The group would lose the events", 0)]
-    public void A_group_that_is_slow_or_would_lose_events_changes_nothing(string commands, string reply, int keys)
+    public void A_group_that_is_slow_or_large_or_would_lose_events_changes_nothing(string commands, string reply, int keys)
     {
         string[] arguments = [.. Encode(commands).SelectMany(static command => (string[])["default", Encoding.Latin1.GetString(command)])];
         Assert.StartsWith(reply, _rig.Run([GroupCommand.Name, .. arguments]), StringComparison.Ordinal);

@@ -28,6 +28,7 @@ public sealed class KeyActivityTests
     public void Every_kind_of_call_is_sampled(string kind)
     {
         _rig.Do(Op.Set("hot", "1"));
+        _rig.Wait(50);
         Action use = kind switch
         {
             "get" => () => _rig.Do(Op.Get("hot")),
