@@ -316,8 +316,8 @@ internal static partial class FaultProfile
             "RepeatsUnknownScripts", "IgnoresPushForBlocked", "GetOvertakesCall",
         ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)))),
         ([
-            RedisChains, "OverlapsScripts", "GroupOvertakesCall", "RepeatsGroupLast", "RepeatsUnknownGroup", "OvertakesUnknownGroup",
-        ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)), hasOnlyChains: true)),
+            RedisChains, "OverlapsScripts", "OvertakesHeldCalls", "RepeatsGroupLast", "RepeatsUnknownGroup", "OvertakesUnknownGroup",
+        ], plan => PortWorkload.AddTo(AcrossShards(Failovers(plan)), hasChains: true)),
         ([FrameTakeovers, "TakesItemsAfterTakeover", "DropsRestOfFrame", "RefusesWrongLink"], FrameWorkload.WithTakeovers),
         ([MixedLanes], FrameWorkload.WithLanes),
         ([MixedVersions, "CountsFailedCall", "CreditsUnreceivedItems"], FrameWorkload.WithOlderSilo),

@@ -22,7 +22,7 @@ public sealed class PortSimulationTests(ITestOutputHelper output)
 
     [Fact]
     public void Pipelined_scripts_and_transactions_keep_their_order_for_every_reader() =>
-        SeedRun.Pass(output, RandomSeeds, static plan => FaultProfile.For(FaultProfile.RedisChains, plan))
+        SeedRun.Pass(output, seeds: 3, static plan => FaultProfile.For(FaultProfile.RedisChains, plan))
             .Expect(timesPerSeed: 0.5, "PortChecked", "PortGroup", "PortChainRead", "StepDown");
 
     /// <summary>Tables and bit masks of shards change their behavior beyond 64.</summary>

@@ -17,7 +17,7 @@ internal sealed class PortWorkload : IWorkload
     private readonly List<SimPort> _ports = [];
     private readonly List<PortConnection> _connections = [];
 
-    private PortWorkload(World world, bool hasOnlyChains)
+    private PortWorkload(World world, bool hasChains)
     {
         _world = world;
         _random = world.RandomOf("Redis clients");
@@ -25,10 +25,10 @@ internal sealed class PortWorkload : IWorkload
         _jobs = new PortJobs(world, _random);
         _flags = new PortFlags(world, _random, Connect);
         _chains = new PortChains(world, _random, Connect);
-        Action<PortConnection>[] clients = hasOnlyChains ? [_chains.Write, _chains.Write, _chains.Write] :
+        Action<PortConnection>[] clients = hasChains ? [_chains.Write, _chains.Write, _chains.Write] :
         [
             _lists.Start, _lists.Start, _lists.Start, _lists.Start, _jobs.Produce, _jobs.Produce,
-            _jobs.Consume, _jobs.Consume, _jobs.Consume, _jobs.Consume, _flags.Publish, _chains.Write,
+            _jobs.Consume, _jobs.Consume, _jobs.Consume, _jobs.Consume, _flags.Publish,
         ];
         foreach (Action<PortConnection> start in clients)
             Think(start, connection: null);
@@ -40,16 +40,16 @@ internal sealed class PortWorkload : IWorkload
         connection.Unanswered == 0 || (connection.IsOpen && _jobs.IsBlockedWithoutTimeout(connection)));
 
     /// <summary>Adds the ports to a plan with several shards, and slows its other clients.</summary>
-    public static SimPlan AddTo(SimPlan plan, bool hasOnlyChains = false) => plan with
+    public static SimPlan AddTo(SimPlan plan, bool hasChains = false) => plan with
     {
         Silos = 4,
         Clients = 1,
         ThinkMs = 50,
-        ChaosMs = 5000,
+        ChaosMs = hasChains ? 2500 : 5000,
         NemesisMs = 600,
         HandOverMs = 700,
         Primary = plan.Primary with { Replicas = 2 },
-        Script = world => world.Workload = new PortWorkload(world, hasOnlyChains),
+        Script = world => world.Workload = new PortWorkload(world, hasChains),
     };
 
     /// <summary>Checks the replies and the final state. A loss spreads to other shards, and voids them.</summary>

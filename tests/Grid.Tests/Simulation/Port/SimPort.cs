@@ -85,7 +85,7 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
     public void Send(ShardCall call, in Operation operation)
     {
         if (call is CallGroup)
-            _world.Count("PortGroup");
+            OnGroup(call.Shard);
         _calls.Send(call, operation);
     }
 
@@ -100,6 +100,17 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
         throw new NotSupportedException();
 
     public Task<int> CountReplicasAsync(long wanted) => throw new NotSupportedException();
+
+    /// <summary>Sometimes freezes the home of a group until just after its timeout, so that it takes effect after its error.</summary>
+    private void OnGroup(int shard)
+    {
+        _world.Count("PortGroup");
+        int freezeMs = (int)_dispatcher.Options.Timeout.TotalMilliseconds + Server.Options.MaxScriptMs + 50;
+        if (_world.Directory[shard] is not { Up: true } home || home == Silo || home.FrozenUntilUs > _world.NowUs)
+            return;
+        if (freezeMs < _world.Plan.Primary.ReplicaTimeoutMs && _world.Happens(0.2))
+            home.Freeze(freezeMs);
+    }
 
     /// <summary>Remembers the ID that a client draws. The ID's other bits count the time since a date that no run reaches.</summary>
     private sealed class ClientIdRandom(int seed) : Random(seed)
