@@ -36,7 +36,7 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// </summary>
     public bool IsInsertion { get; init; }
 
-    /// <summary>Whether it is a client's own command, names few keys and has no condition on their versions; see <see cref="CallGroup"/>.</summary>
+    /// <summary>Whether it suits a <see cref="CallGroup"/>: a client's own command on few keys, none of them watched.</summary>
     public bool IsGroupable { get; set; }
 
     /// <summary>Whether it is a script or a transaction that names keys of several shards.</summary>

@@ -9,7 +9,6 @@ using Grid.Replication.Time;
 using Grid.Resp.Data;
 using Grid.Resp.Sessions;
 using Grid.Silo.Telemetry;
-using Grid.Storage;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Silo;
 using Grid.Tests.Telemetry;

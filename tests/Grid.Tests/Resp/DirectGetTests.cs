@@ -1,4 +1,3 @@
-using Grid.Resp.Sessions;
 using Grid.Silo;
 using Xunit;
 

@@ -22,7 +22,8 @@ public sealed class RoundTripTests : IDisposable
     public void Dispose() => _cluster.Dispose();
 
     [Fact]
-    public void A_get_takes_one() => Assert.Equal(1, _cluster.Count(() => Numbers.GetAsync("key", cancellationToken: Token).AsTask(), Overlapping));
+    public void A_get_takes_one() =>
+        Assert.Equal(1, _cluster.Count(() => Numbers.GetAsync("key", cancellationToken: Token).AsTask(), Overlapping));
 
     [Theory]
     [InlineData(1)]
