@@ -7,6 +7,7 @@ using Grid.Harness.Bench.Memory;
 using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Queries;
 using Grid.Harness.Bench.Restart;
+using Grid.Harness.Bench.Steady;
 using Grid.Harness.Bench.Storage;
 using Grid.Harness.Bench.Streams;
 using Grid.Harness.Bench.Sync;
@@ -48,6 +49,7 @@ internal static class BenchCommand
         bench.Add(LocalBenchCommand.Create());
         bench.Add(PeersBenchCommand.Create());
         bench.Add(MemoryBenchCommand.Create());
+        bench.Add(SteadyBenchCommand.Create());
         bench.Add(QueriesBenchCommand.Create());
         bench.Add(TransactionsBenchCommand.Create());
         bench.Add(DatabaseBenchCommand.Create());

@@ -28,7 +28,8 @@ internal sealed class GridLoadStore(IKeyspace keyspace) : ILoadStore
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<LoadOutcome> SetAsync(LoadCaller caller)
     {
-        await keyspace.SetAsync(caller.RandomKey(), caller.RandomValue().Span);
+        SetOptions options = caller.Lifetime is { } lifetime ? SetOptions.ExpireAfter(lifetime) : default;
+        await keyspace.SetAsync(caller.RandomKey(), caller.RandomValue().Span, options);
         return new(1, 0, 0);
     }
 

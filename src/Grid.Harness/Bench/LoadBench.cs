@@ -59,6 +59,12 @@ public sealed class LoadBench
     /// <summary>The fixed rate of all callers together, or 0 for as many calls as possible.</summary>
     internal int CallsPerSecond { get; init; }
 
+    /// <summary>Replaces the buffer that values are sliced from.</summary>
+    internal byte[] Values
+    {
+        init => _values = value;
+    }
+
     /// <summary>Preloads, warms up and measures.</summary>
     /// <exception cref="OperationCanceledException">The run was canceled.</exception>
     public async Task<LoadResult> RunAsync(CancellationToken cancellationToken = default)

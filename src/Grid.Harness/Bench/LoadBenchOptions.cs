@@ -42,6 +42,9 @@ public sealed record LoadBenchOptions
     /// <summary>Whether a set-many draws each key at random, as a get-many does. By default, its keys are consecutive.</summary>
     internal bool ScattersKeys { get; init; }
 
+    /// <summary>The lifetime of the entries that single sets write, or null if they do not expire.</summary>
+    internal TimeSpan? Lifetime { get; init; }
+
     /// <summary>The duration of the measurement, from 100 ms to 1 day. Default: 10 s.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(10);
 

@@ -31,6 +31,9 @@ internal sealed class LoadCaller
 
     public int Number { get; }
 
+    /// <inheritdoc cref="LoadBenchOptions.Lifetime"/>
+    public TimeSpan? Lifetime => _options.Lifetime;
+
     /// <summary>Makes one call, chosen at random according to the mix.</summary>
     public ValueTask<LoadOutcome> CallOnceAsync(ILoadStore store) => store.CallAsync(RandomOperation(), this);
 

@@ -44,7 +44,7 @@ internal sealed class RedisLoadStore(IDatabase server, int awaitedReplicas) : IL
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<LoadOutcome> SetAsync(LoadCaller caller)
     {
-        Task<bool> write = server.StringSetAsync(caller.RandomKey(), caller.RandomValue());
+        Task<bool> write = server.StringSetAsync(caller.RandomKey(), caller.RandomValue(), caller.Lifetime, When.Always);
         if (awaitedReplicas > 0)
             await WaitForReplicasAsync();
         await write;

@@ -36,6 +36,9 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
     /// <summary>Whether the silos accept Redis clients.</summary>
     public bool HasRespPorts { get; init; }
 
+    /// <summary>The certificates of the silos and their clients, or null for no TLS.</summary>
+    public BenchCertificates? Certificates { get; init; }
+
     /// <summary>Further arguments of <c>grid serve</c>.</summary>
     public string[] Arguments { get; init; } = [];
 
@@ -102,7 +105,10 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
     /// <param name="cancellation">Cancels the wait.</param>
     /// <param name="through">The silo to connect to, or null for any.</param>
     public Task<HarnessClient> ConnectAsync(CancellationToken cancellation, int? through = null) =>
-        HarnessClient.ConnectToBenchAsync([.. through is { } one ? [GatewayOf(one)] : Enumerable.Range(0, count).Select(GatewayOf)], new(), cancellation);
+        HarnessClient.ConnectToBenchAsync(
+            [.. through is { } one ? [GatewayOf(one)] : Enumerable.Range(0, count).Select(GatewayOf)],
+            new() { Certificate = Certificates?.Client ?? "" },
+            cancellation);
 
     /// <summary>Waits until all copies are in sync, rebalanced and, with a data directory, on disk.</summary>
     public async Task<ClusterStatus> UntilHealthyAsync(IGridOperatorGrain cluster, CancellationToken cancellation)
@@ -153,6 +159,8 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
             ("Grid:RespPort", HasRespPorts ? RespPortOf(silo).Port : 0),
             ("Grid:BootstrapSilos", count),
         ];
+        if (Certificates is not null)
+            own = [.. own, ("Security:Certificate", Certificates.Server)];
         return own.Concat(settings).Select(static setting => string.Create(CultureInfo.InvariantCulture, $"--{setting.Key}={setting.Value}"));
     }
 }

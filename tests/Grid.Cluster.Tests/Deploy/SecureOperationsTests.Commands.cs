@@ -25,6 +25,7 @@ public sealed partial class SecureOperationsTests
     private static readonly string[] SelfContained =
     [
         "bench storage", "bench streams", "bench sync", "bench restart", "bench local", "bench peers", "bench memory", "bench queries",
+        "bench steady",
         "bench transactions", "bench database", "chaos", "chaos measure",
     ];
 

@@ -77,6 +77,7 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup, ClientApi ap
         ServedSilos silos = new(setup.Servers, folder, settings)
         {
             Keepers = setup.IsProduction ? setup.Servers : 1,
+            Certificates = setup.Certificates,
             HasRespPorts = setup is { Load: PeersLoad.RespBenchmark } or { IsProduction: true, Load: not PeersLoad.Applications },
         };
         GridPeer peer = new(silos, setup, api);

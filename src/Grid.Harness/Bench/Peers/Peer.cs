@@ -105,6 +105,7 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
         .. RedisServer.Arguments(at, folder), "--appendonly", setup.OnDisk ? "yes" : "no",
         "--appendfsync", setup.Durability == Durability.Persisted ? "always" : "everysec",
         "--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0", "--client-output-buffer-limit", "replica 0 0 0",
+        .. setup.Certificates?.RedisArguments(at.Port) ?? [],
     ];
 
     /// <summary>Gives Garnet enough memory for the data. On disk, it acknowledges a write after flushing its log.</summary>

@@ -50,6 +50,9 @@ internal sealed record PeersSetup(int Servers, bool OnDisk, Durability Durabilit
     /// <summary>Whether this is <see cref="Production"/> or one of its variants.</summary>
     public bool IsProduction { get; init; }
 
+    /// <summary>The certificates with which clients and replicas connect, or null for no TLS.</summary>
+    public BenchCertificates? Certificates { get; init; }
+
     /// <summary>The source of the load.</summary>
     public PeersLoad Load { get; init; }
 

@@ -9,7 +9,7 @@ using StackExchange.Redis;
 namespace Grid.Harness.Bench.Peers;
 
 /// <summary>A RESP server on loopback, optionally with replicas, and its StackExchange.Redis clients in this process.</summary>
-internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeerServer
+internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas, BenchCertificates? certificates) : IPeerServer
 {
     /// <summary>The connections of a single client that sends WAIT. The command blocks its connection, so one would serialize all callers.</summary>
     private const int WaitingConnections = 64;
@@ -35,8 +35,8 @@ internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeer
     public IReadOnlyList<int> Processes { get => field ?? [.. _servers.Select(static server => server.Id)]; private init; }
 
     /// <summary>Returns Redis clients of a server that is already running. Disposing them leaves the server running.</summary>
-    public static IPeerServer ClientsOf(IPeerServer server) =>
-        new RedisPeer(server.RespPort, awaitedReplicas: 0) { Version = server.Version, Processes = server.Processes };
+    public static IPeerServer ClientsOf(IPeerServer server, BenchCertificates? certificates = null) =>
+        new RedisPeer(server.RespPort, awaitedReplicas: 0, certificates) { Version = server.Version, Processes = server.Processes };
 
     /// <summary>Starts the server. If the setup has replicas, also starts them and waits until they are in sync.</summary>
     /// <param name="program">The name of the executable.</param>
@@ -55,7 +55,7 @@ internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeer
     {
         string path = InstalledProgram.Find(program) ?? throw new CommandException(ExitCode.Failed, $"{program} is not installed.");
         IPEndPoint[] endpoints = [.. FreePorts.Find(setup.Servers).Select(static port => new IPEndPoint(IPAddress.Loopback, port))];
-        RedisPeer peer = new(endpoints[0], awaitedReplicas)
+        RedisPeer peer = new(endpoints[0], awaitedReplicas, setup.Certificates)
         {
             Driver = setup.Load switch
             {
@@ -93,6 +93,7 @@ internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas) : IPeer
         while (_connections.Count < connections)
         {
             ConfigurationOptions options = new() { EndPoints = { primary }, AllowAdmin = true, ConnectTimeout = CallMs, AsyncTimeout = CallMs };
+            certificates?.Apply(options);
             _connections.Add(await ConnectionMultiplexer.ConnectAsync(options).WaitAsync(cancellation));
         }
 

@@ -1,0 +1,41 @@
+using System.Globalization;
+using Grid.Harness.Processes;
+using StackExchange.Redis;
+
+namespace Grid.Harness.Bench;
+
+/// <summary>The certificates of a benchmark with mutual TLS, which Grid and its peers share.</summary>
+/// <param name="Folder">The directory of the certificates.</param>
+internal sealed record BenchCertificates(string Folder)
+{
+    public string Server => Path.Combine(Folder, "silo.crt");
+
+    public string Client => Path.Combine(Folder, "client.crt");
+
+    private string Authority => Path.Combine(Folder, "ca.crt");
+
+    public static async Task<BenchCertificates> CreateAsync(string folder)
+    {
+        await ProgramRun.RunAsync(required: true, [.. OwnProgram.Command(), "certificate", "init", folder]);
+        return new BenchCertificates(folder);
+    }
+
+    /// <summary>Returns the arguments that replace the plain port of redis-server or valkey-server.</summary>
+    public string[] RedisArguments(int port) =>
+    [
+        "--port", "0", "--tls-port", port.ToString(CultureInfo.InvariantCulture), "--tls-replication", "yes",
+        "--tls-cert-file", Server, "--tls-key-file", KeyOf(Server), "--tls-ca-cert-file", Authority,
+    ];
+
+    /// <summary>Makes a Redis client connect with TLS.</summary>
+    public void Apply(ConfigurationOptions options)
+    {
+        options.Ssl = true;
+        options.SslHost = "localhost";
+        options.CheckCertificateRevocation = false;
+        options.TrustIssuer(Authority);
+        options.SetUserPemCertificate(Client, KeyOf(Client));
+    }
+
+    private static string KeyOf(string certificate) => Path.ChangeExtension(certificate, "key");
+}
