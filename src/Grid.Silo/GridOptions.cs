@@ -188,9 +188,9 @@ public sealed partial class GridOptions
     }
 
     /// <summary>
-    /// The memory that all backlogs of this silo share, in the notation of <see cref="MemoryMax"/>. Each copy is guaranteed an equal part
+    /// The space that all backlogs of this silo share, in the notation of <see cref="MemoryMax"/>. Each copy is guaranteed an equal part
     /// per shard, and borrows what other copies do not use. If empty, it is an eighth of <see cref="MemoryMax"/>; if that is empty too, only
-    /// <see cref="BacklogBytesMax"/> applies.
+    /// <see cref="BacklogBytesMax"/> applies. With a data directory, nearly all of it is on disk instead of in memory.
     /// </summary>
     [Setting(Amount = true)]
     public string MaxBacklogMemory { get; set; } = "";

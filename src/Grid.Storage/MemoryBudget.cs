@@ -32,6 +32,7 @@ public sealed class MemoryBudget
     private long _bytesFound;
     private long _droppedBytes;
     private long _logBytes;
+    private long _evictedLogBytes;
 
     /// <summary>
     /// The bytes used by pages (excluding free slots), large values, logs and use tables. A keyspace reports its share in steps of 16 KiB.
@@ -76,6 +77,9 @@ public sealed class MemoryBudget
     /// <summary>The part of <see cref="UsedBytes"/> that holds logs.</summary>
     internal long LogBytes => Volatile.Read(ref _logBytes);
 
+    /// <summary>The size of the logs' mutations that are on disk instead of in memory.</summary>
+    internal long EvictedLogBytes => Volatile.Read(ref _evictedLogBytes);
+
     /// <summary>Dates the uses of the entries that share this budget.</summary>
     internal UseClock UseClock { get; } = new();
 
@@ -98,6 +102,9 @@ public sealed class MemoryBudget
 
     /// <summary>Adds to <see cref="LogBytes"/>, but not to the usage. A negative value subtracts.</summary>
     internal void CountLogBytes(long bytes) => Interlocked.Add(ref _logBytes, bytes);
+
+    /// <summary>Adds to <see cref="EvictedLogBytes"/>. A negative value subtracts.</summary>
+    internal void CountEvictedLogBytes(long bytes) => Interlocked.Add(ref _evictedLogBytes, bytes);
 
     /// <summary>Subtracts bytes that now await garbage collection.</summary>
     public void Drop(long bytes)

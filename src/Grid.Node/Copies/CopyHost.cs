@@ -1,5 +1,6 @@
 using Grid.Node.Time;
 using Grid.Replication.Copies;
+using Grid.Replication.Log;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Storage;
@@ -32,6 +33,9 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     /// <summary>The size of the pages that the copies use for entries, as opposed to logs.</summary>
     public long PageBytes => Math.Max(pages.RentedBytes - pages.Memory.LogBytes, 0);
 
+    /// <summary>Set when a copy has something new for the journal.</summary>
+    public ChangeSignal Changes { get; } = new();
+
     /// <summary>Adds the copies to a list.</summary>
     public void CopyTo(List<HostedCopy> all) => all.AddRange(All);
 
@@ -49,7 +53,8 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     }
 
     /// <summary>Creates a copy without installing it.</summary>
-    public ShardCopy MakeCopy(int shard, Guid copyId) => new(shard, new CopyName(Silo, copyId), pages) { Persisted = KeepsOnDisk ? 0 : -1 };
+    public ShardCopy MakeCopy(int shard, Guid copyId) =>
+        new(shard, new CopyName(Silo, copyId), pages) { Persisted = KeepsOnDisk ? 0 : -1, Changes = Changes };
 
     /// <summary>Adds a copy restored from disk. Call this before the silo has any other copies.</summary>
     public HostedCopy Restore(ShardCopy copy) => _copies.GetOrAdd(copy.Shard, () => new HostedCopy(copy));

@@ -71,14 +71,17 @@ internal sealed class HostedCopy(ShardCopy copy)
     public T Use<T>(Func<ShardCopy, T> use) => Use(use, static (copy, use) => use(copy));
 
     /// <summary>Like <see cref="Use{T}"/>, but returns null if the lock stays taken for <paramref name="timeout"/>.</summary>
-    public bool? TryUse(Func<ShardCopy, bool> use, TimeSpan timeout)
+    public bool? TryUse(Func<ShardCopy, bool> use, TimeSpan timeout) => TryUse(use, static (copy, use) => use(copy), timeout);
+
+    /// <summary>Like the other overload, with an argument instead of a closure.</summary>
+    public bool? TryUse<TArgument>(TArgument argument, Func<ShardCopy, TArgument, bool> use, TimeSpan timeout)
     {
         Lock gate = Copy.Gate;
         if (!gate.TryEnter(timeout))
             return null;
         try
         {
-            return Use(use);
+            return Use(argument, use);
         }
         finally
         {

@@ -21,14 +21,14 @@ namespace Grid.Node.Disks;
 /// </summary>
 /// <remarks>
 /// Checkpoints are written one at a time on dedicated threads, so a stalled disk does not block full syncs. If the journal is keeping up
-/// with the copy, the writer pauses after each piece for as long as the piece took. Otherwise, the copy's log retains the mutations after
+/// with the copy, the writer pauses after each short burst (<see cref="WorkPacer"/>). Otherwise, the copy's log retains the mutations after
 /// the checkpoint (<see cref="LogHold"/>); if they exceed the limit, the checkpoint restarts with twice the limit. Only the journal writer
 /// may call <see cref="Tend"/>; all other members are thread-safe.
 /// </remarks>
 internal sealed partial class CopyBases(
     CopyHost host, INodeSettings settings, OperationMeter operations, ILogger<CopyBases> logger, TimeProvider time) : IDisposable
 {
-    private const int PieceBytes = 1 << 20;
+    private const int PieceBytes = 256 << 10;
 
     /// <summary>The maximum number of times that the log retention limit is doubled.</summary>
     private const int DoublingsMax = 16;
@@ -44,6 +44,7 @@ internal sealed partial class CopyBases(
     private BackgroundThreads? _threads;
     private Task _producing = Task.CompletedTask;
     private volatile bool _isProducing;
+    private bool _hasWork;
 
     /// <summary>The delay before retrying a failed checkpoint, in milliseconds.</summary>
     public int RetryMs { get; init; } = 5000;
@@ -53,6 +54,9 @@ internal sealed partial class CopyBases(
 
     /// <summary>Whether a checkpoint is waiting for <see cref="Tend"/>.</summary>
     public bool HasCompleted => !_complete.IsEmpty;
+
+    /// <summary>Whether no checkpoint is needed, in progress or waiting, as of the last <see cref="Tend"/>.</summary>
+    public bool IsIdle => !_hasWork && !HasCompleted;
 
     /// <summary>Starts writing checkpoints to a directory.</summary>
     public void Start(IDiskFolder folder)
@@ -100,7 +104,11 @@ internal sealed partial class CopyBases(
             return;
         long nowMs = time.NowMs;
         CompactIfWasteful(journal, copies, nowMs);
-        int[] wanted = [.. journal.WantBase().Where(shard => !_attempts.TryGetValue(shard, out Attempts made) || nowMs - made.LastAtMs >= RetryMs)];
+        IReadOnlyList<int> needed = journal.WantBase();
+        _hasWork = needed.Count > 0 || journal.IsCompacting;
+        if (needed.Count == 0)
+            return;
+        int[] wanted = [.. needed.Where(shard => !_attempts.TryGetValue(shard, out Attempts made) || nowMs - made.LastAtMs >= RetryMs)];
 
         // A copy whose log is held already has a checkpoint in progress.
         HostedCopy? next = copies.Where(hosted => wanted.Contains(hosted.Shard) && hosted.Copy is { State: CopyState.Complete, Log.Hold: null })
@@ -178,7 +186,7 @@ internal sealed partial class CopyBases(
         long began = Stopwatch.GetTimestamp();
         try
         {
-            BaseFile made = await _threads!.RunAsync(() => WriteAsync(shard, hold, isUrgent));
+            BaseFile made = await Task.Run(() => WriteAsync(shard, hold, isUrgent));
             double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
             LogMade(shard, made.Offset, made.Bytes, seconds);
             _isProducing = false;
@@ -201,21 +209,32 @@ internal sealed partial class CopyBases(
     {
         using CopyReading reading = new(host, shard, () => settings.Current.MaxScanKeptBytes);
         Beginning at = await reading.BeginAsync(copy => Fix(copy, reading, hold));
-        using SnapshotProducer producer = new(at.Plan, shard, PieceBytes, step => Task.Run(() => reading.Use(_ => step())), headRoom: 0);
+
+        // The scan takes the copy's lock, so it runs at normal priority. It never leaves its thread, because each slice completes at once.
+        return await Task.Factory.StartNew(
+            () => ScanAsync(reading, at, hold, isUrgent ? null : new WorkPacer()),
+            _stopping.Token, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
+    }
+
+    private async Task<BaseFile> ScanAsync(CopyReading reading, Beginning at, LogHold? hold, WorkPacer? pacer)
+    {
+        using SnapshotProducer producer = new(at.Plan, at.Base.Shard, PieceBytes, RunSlice, headRoom: 0);
         using BaseWriter writer = new(_folder!, at.Base);
-        long began = Stopwatch.GetTimestamp();
         await foreach (PooledBuffer piece in producer.ProduceAsync(_stopping.Token))
         {
             writer.Append(piece.Span);
             piece.Release();
             if (hold is { IsOver: true })
                 throw new InvalidOperationException($"More than {hold.BytesMax} bytes of mutations were written to the shard during the checkpoint, which exceeds its log retention limit. The next attempt doubles the limit, up to Grid:SyncPinBytesMax and as far as memory allows.");
-            if (!isUrgent)
-                await Task.Delay(Stopwatch.GetElapsedTime(began), _stopping.Token);
-            began = Stopwatch.GetTimestamp();
         }
 
         return writer.Complete();
+
+        Task<bool> RunSlice(Func<bool> slice)
+        {
+            pacer?.Pace();
+            return Task.FromResult(reading.Use(_ => slice()));
+        }
     }
 
     /// <summary>Fixes the checkpoint's offset. Called under the copy's lock.</summary>

@@ -75,19 +75,23 @@ internal sealed class CopyDisk(string? folder, INodeSettings settings, IDiskEven
     /// <summary>
     /// Refreshes the disk space periodically. Only the journal writer may call this, because it blocks on a stalled disk.
     /// </summary>
-    public void Poll()
+    /// <param name="archivedBytes">The size of the backlogs on disk, which have their own directory.</param>
+    public void Poll(long archivedBytes = 0)
     {
         if (_room is not null && Stopwatch.GetElapsedTime(_polledAt) < PollPeriod)
             return;
         _room = new Room(
             Poll(DiskSpace.FreeBytes),
-            Poll(static path => new DirectoryInfo(path).EnumerateFiles().Sum(static file => file.Length)));
+            Poll(static path => new DirectoryInfo(path).EnumerateFiles().Sum(static file => file.Length)) + archivedBytes);
         _polledAt = Stopwatch.GetTimestamp();
     }
 
     /// <summary>Records that all data as of a given time is on disk.</summary>
     /// <param name="at">The time, as a <see cref="Stopwatch"/> timestamp.</param>
     public void NoteSafe(long at) => Volatile.Write(ref _safeAt, at);
+
+    /// <summary>Records that all data is on disk, so that there is no <see cref="Lag"/> until the next <see cref="NoteSafe"/>.</summary>
+    public void NoteIdle() => Volatile.Write(ref _safeAt, 0);
 
     /// <summary>Reports a failed write.</summary>
     /// <returns>True if the disk was healthy before.</returns>

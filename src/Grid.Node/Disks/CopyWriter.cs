@@ -21,16 +21,20 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     : IFlushable, IDisposable
 {
     /// <summary>Limits a round, so that continuously written copies cannot delay the flush for the others.</summary>
-    private const int PartsMax = 16;
+    private const int PartsMax = 64;
 
     /// <summary>A copy whose lock is held for longer, such as by a script, is left to the next round, so that the others can be flushed.</summary>
     private static readonly TimeSpan MaxLockWait = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>The time between rounds while no copy changes. They check the files, the free space and the need for a compaction.</summary>
+    private static readonly TimeSpan IdlePeriod = TimeSpan.FromMilliseconds(CompactionSchedule.PeriodMs);
+
     private static readonly TimeSpan FailureDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FileCheckPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxPacedTime = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan EndTime = TimeSpan.FromSeconds(30);
 
-    private readonly ManualResetEventSlim _wake = new();
+    private readonly ManualResetEventSlim _wake = new(initialState: false, spinCount: 0);
     private readonly Dictionary<int, Guid> _kept = [];
     private readonly List<HostedCopy> _copies = [];
     private readonly List<HostedCopy> _reported = [];
@@ -42,6 +46,9 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     private bool _isComplete;
     private volatile bool _ends;
     private volatile bool _isLate;
+
+    /// <summary>Occurs on the writer's thread after each round, even one that failed.</summary>
+    public event Action? RoundEnded;
 
     /// <summary>Starts the writer thread.</summary>
     public void Start(CopyJournal journal)
@@ -56,6 +63,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         disk.NoteSafe(Stopwatch.GetTimestamp());
         host.KeepsOnDisk = true;
         bases.Completed += _wake.Set;
+        host.Changes.Raised += _wake.Set;
         _thread = new Thread(Run) { IsBackground = true, Name = "grid disk" };
         _thread.Start();
     }
@@ -89,7 +97,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         ShardCopy copy = hosted.Copy;
 
         // The size is only a hint without the lock, which most ticks then do not need.
-        if (copy.Log.Bytes <= bytesMax)
+        if (copy.Log.ResidentBytes <= bytesMax)
             return;
         bool isFarBehind;
         lock (copy.Gate)
@@ -118,6 +126,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     /// <inheritdoc/>
     public void Dispose()
     {
+        host.Changes.Raised -= _wake.Set;
         if (_thread is not { IsAlive: true })
             _wake.Dispose();
     }
@@ -141,18 +150,21 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         {
             // Use half the interval, because a mutation applied just after one round must wait for the next round and its flush.
             TimeSpan period = TimeSpan.FromMilliseconds(settings.Current.FlushMs / 2.0);
+            SleepWhileIdle();
             TimeSpan left = period - Stopwatch.GetElapsedTime(_wroteAllAt);
 
             // A wait drops fractions of a millisecond, and the loop would run empty rounds until the period has ended.
             if (left > TimeSpan.Zero)
                 _wake.Wait((int)Math.Ceiling(left.TotalMilliseconds));
             _wake.Reset();
-            disk.Poll();
+            disk.Poll(host.Pages.Memory.EvictedLogBytes);
 
             // Checkpoints follow each other without a pause during a compaction, and while copies are not on disk, as after delta syncs.
             bool isNextBaseDue = bases.HasCompleted && (disk.CopiesMissing > 0 || _journal!.IsCompacting);
             bool isDue = Stopwatch.GetElapsedTime(_wroteAllAt) >= period || isNextBaseDue;
-            if (!TryWrite(all: isDue) && !_ends)
+            bool isWritten = TryWrite(all: isDue);
+            RoundEnded?.Invoke();
+            if (!isWritten && !_ends)
                 Thread.Sleep(FailureDelay);
         }
 
@@ -162,9 +174,28 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             goesOn = TryWrite(all: true) && !_isComplete;
     }
 
+    /// <summary>Waits for a change or a request if everything is on disk. A change starts a period, in which others join its flush.</summary>
+    private void SleepWhileIdle()
+    {
+        bool isSettled = host.KeepsOnDisk && disk.CopiesMissing == 0 && bases.IsIdle;
+        if (!isSettled || _ends || !host.Changes.TryArm())
+            return;
+        disk.NoteIdle();
+        bool isWoken = _wake.Wait(IdlePeriod);
+        long now = Stopwatch.GetTimestamp();
+        disk.NoteSafe(now);
+        if (isWoken)
+            _wroteAllAt = now;
+
+        // Requests without changes must not postpone the next full round forever.
+        host.Changes.Set();
+    }
+
     private bool TryWrite(bool all)
     {
         long began = Stopwatch.GetTimestamp();
+        if (all)
+            host.Changes.Reset();
         _copies.Clear();
         _reported.Clear();
         host.CopyTo(_copies);
@@ -179,6 +210,10 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             {
                 _wroteAllAt = began;
                 disk.NoteSafe(began);
+            }
+            else if (all)
+            {
+                host.Changes.Set();
             }
 
             if (disk.Works())
@@ -238,17 +273,20 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
                 _reported.Add(hosted);
         }
 
+        Func<ShardCopy, HostedCopy, bool> take = Take, confirm = Confirm;
         int missing;
         bool more, hasSkipped = false;
         int part = 0;
+        long began = Stopwatch.GetTimestamp();
+        WorkPacer pacer = new();
         do
         {
             missing = 0;
             foreach (HostedCopy hosted in _copies)
             {
                 if (_journal!.IsFull)
-                    _journal.Write(flush: false);
-                missing += UseOrSkip(hosted, copy => Take(hosted, copy)) == false ? 1 : 0;
+                    WritePart(pacer, began);
+                missing += UseOrSkip(hosted, take) == false ? 1 : 0;
             }
 
             more = _journal!.HasMore;
@@ -258,7 +296,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
 
         foreach (HostedCopy hosted in _copies)
         {
-            if (UseOrSkip(hosted, copy => !hosted.IsFreed && Confirm(copy)) == true && !_reported.Contains(hosted))
+            if (UseOrSkip(hosted, confirm) == true && !_reported.Contains(hosted))
                 _reported.Add(hosted);
         }
 
@@ -266,9 +304,9 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             disk.CopiesMissing = missing;
         return !more && !hasSkipped;
 
-        bool? UseOrSkip(HostedCopy hosted, Func<ShardCopy, bool> use)
+        bool? UseOrSkip(HostedCopy hosted, Func<ShardCopy, HostedCopy, bool> use)
         {
-            if (hosted.TryUse(use, MaxLockWait) is { } result)
+            if (hosted.TryUse(hosted, use, MaxLockWait) is { } result)
                 return result;
             hasSkipped = true;
             if (_reported.Remove(hosted))
@@ -277,8 +315,16 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         }
     }
 
+    /// <summary>Writes a full batch, and then leaves the CPU to requests unless someone is waiting or the round is a long one.</summary>
+    private void WritePart(WorkPacer pacer, long began)
+    {
+        _journal!.Write(flush: false);
+        if (_reported.Count == 0 && !_wake.IsSet && Stopwatch.GetElapsedTime(began) < MaxPacedTime)
+            pacer.Pace();
+    }
+
     /// <returns>False if the copy needs a checkpoint before the journal can continue.</returns>
-    private bool Take(HostedCopy hosted, ShardCopy copy)
+    private bool Take(ShardCopy copy, HostedCopy hosted)
     {
         if (hosted.IsFreed || copy.State != CopyState.Complete)
             return true;
@@ -298,8 +344,10 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         && hosted is not ({ Primary.IsDown: false } or { Replica.Phase: ReplicaPhase.Following });
 
     /// <returns>True if the copy is on disk for the first time.</returns>
-    private bool Confirm(ShardCopy copy)
+    private bool Confirm(ShardCopy copy, HostedCopy hosted)
     {
+        if (hosted.IsFreed)
+            return false;
         long before = copy.Persisted;
         _journal!.Confirm(copy);
         if (copy.Persisted < 0)

@@ -19,7 +19,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     {
         if (!link.Streams)
             return;
-        while (link.NextOffset <= term.LogEnd && HasCapacityFor(link, 0))
+        while (link.NextOffset <= term.LogEnd && HasCapacityFor(link, 0) && term.Copy.Log.TryLoad(link.NextOffset))
         {
             LogSlice slice = term.Copy.Log.Read(link.NextOffset, term.Options.ItemBytesMax);
             if (!HasCapacityFor(link, slice.Bytes.Length) || (link.Phase == LinkPhase.Syncing && !IsKept(link, slice)))

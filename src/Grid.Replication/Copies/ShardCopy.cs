@@ -62,7 +62,22 @@ public sealed class ShardCopy : IDisposable
     public CopyName Name { get; }
 
     /// <summary>The completeness of the copy.</summary>
-    public CopyState State { get; set; }
+    public CopyState State
+    {
+        get;
+        set
+        {
+            field = value;
+            Changes?.Set();
+        }
+    }
+
+    /// <summary>Set when anything changes that the journal records, or null.</summary>
+    internal ChangeSignal? Changes
+    {
+        get => Log.Changes;
+        init => Log.Changes = value;
+    }
 
     /// <summary>The copy's lineage, or empty until it holds data.</summary>
     public Guid Lineage { get; set; }
@@ -96,7 +111,12 @@ public sealed class ShardCopy : IDisposable
     public long CommittedSeen
     {
         get => Volatile.Read(ref _committedSeen);
-        set => Volatile.Write(ref _committedSeen, value);
+        set
+        {
+            if (value != _committedSeen)
+                Changes?.Set();
+            Volatile.Write(ref _committedSeen, value);
+        }
     }
 
     /// <summary>
@@ -159,6 +179,7 @@ public sealed class ShardCopy : IDisposable
     internal LogPosition IssuePosition(long offset)
     {
         Log.Readers.NotePosition(offset);
+        Log.Archive?.OnPositionIssued(offset);
         return PositionAt(offset);
     }
 
@@ -187,6 +208,8 @@ public sealed class ShardCopy : IDisposable
     {
         if (epoch > EpochSeen)
             FreshUntilMs = long.MinValue;
+        if (epoch > EpochSeen || recordVersion > RecordVersionSeen)
+            Changes?.Set();
         EpochSeen = Math.Max(EpochSeen, epoch);
         RecordVersionSeen = Math.Max(RecordVersionSeen, recordVersion);
     }
@@ -210,7 +233,7 @@ public sealed class ShardCopy : IDisposable
     {
         if (State != CopyState.Complete || epoch < EpochSeen)
             return false;
-        RecordVersionSeen = Math.Max(RecordVersionSeen, recordVersion);
+        Observe(EpochSeen, recordVersion);
         GrantedUntilMs = Math.Max(GrantedUntilMs, nowMs + leaseMs);
         GrantedEpoch = Math.Max(GrantedEpoch, epoch);
         return true;
@@ -239,6 +262,7 @@ public sealed class ShardCopy : IDisposable
         CommittedSeen = Math.Min(CommittedSeen, offset);
         Log.TruncateAfter(offset);
         History.TruncateAfter(offset);
+        Changes?.Set();
     }
 
     /// <summary>Appends mutations to the log, and records their epoch in the history if it is new.</summary>
@@ -286,7 +310,7 @@ public sealed class ShardCopy : IDisposable
     public void BeginAt(long baseOffset, IEnumerable<EpochStart> history)
     {
         Log.Dispose();
-        Log = new MutationLog(baseOffset) { Pages = _pages };
+        Log = new MutationLog(baseOffset) { Pages = _pages, Changes = Changes };
         History = new ShardHistory(history);
         Applied = baseOffset;
         Persisted = Math.Min(Persisted, 0);
@@ -309,6 +333,7 @@ public sealed class ShardCopy : IDisposable
     public void Dispose()
     {
         Log.Dispose();
+        Changes?.Set();
         if (_ownsStore)
             Store.Dispose();
     }

@@ -9,8 +9,9 @@ public sealed partial class CopyJournal
     private bool _isCompactionRequested;
 
     /// <summary>The total size of the segments and of the checkpoints in use, in bytes.</summary>
-    internal long StoredBytes =>
-        _segments.Sum(static segment => segment.Bytes) + _places.Values.Sum(static place => place.Taken.Base?.Bytes ?? 0);
+    internal long StoredBytes => _segments.Sum(static segment => segment.Bytes) + CheckpointBytes;
+
+    private long CheckpointBytes => _places.Values.Sum(static place => place.Taken.Base?.Bytes ?? 0);
 
     /// <summary>Whether a compaction is waiting for its segment or for checkpoints.</summary>
     internal bool IsCompacting => _isCompactionRequested || _places.Values.Any(static place => place.AwaitsCompaction);

@@ -20,6 +20,9 @@ public sealed partial class CopyJournal
 
     /// <summary>Whether a write was rolled back, so the next flush must run even if no copy has new data.</summary>
     private bool _isBehind;
+
+    /// <summary>Whether a segment, a checkpoint or a copy has begun or ended since the last flush, or a deletion has failed.</summary>
+    private bool _mayHaveUnneeded;
     private JournalCounts _counts = new();
 
     /// <summary>The journal's statistics. Thread-safe.</summary>
@@ -85,7 +88,9 @@ public sealed partial class CopyJournal
         foreach (JournalPlace place in _places.Values)
             place.Flushed();
         _segments[^1] = new JournalSegment(_sequence, _flushed);
-        RemoveUnneeded();
+        if (_mayHaveUnneeded)
+            RemoveUnneeded();
+        _mayHaveUnneeded = _unneeded.Count > 0;
         _spare.Take();
     }
 
@@ -111,6 +116,7 @@ public sealed partial class CopyJournal
         _file?.Dispose();
         _file = next;
         _sequence++;
+        _mayHaveUnneeded = true;
         _flushed = next.Length;
         _written += next.Length;
         _segments.Add(new JournalSegment(_sequence, _flushed));

@@ -91,7 +91,7 @@ public sealed partial class CopyJournal : IDisposable
         _unfinished.Remove(copy.Shard);
         if (copy.State != CopyState.Complete)
             return true;
-        if (!_places.TryGetValue(copy.Shard, out JournalPlace? place) && copy.Log.FirstOffset == 1)
+        if (!_places.TryGetValue(copy.Shard, out JournalPlace? place) && copy.Log.FirstResidentOffset == 1)
         {
             Begin(copy, null);
             place = _places[copy.Shard];
@@ -102,7 +102,7 @@ public sealed partial class CopyJournal : IDisposable
             return Want(copy.Shard);
 
         long common = place.Taken.CommonEnd(copy);
-        if (common < place.Taken.BaseOffset || common + 1 < copy.Log.FirstOffset)
+        if (common < place.Taken.BaseOffset || common + 1 < copy.Log.FirstResidentOffset)
             return Want(copy.Shard);
         if (copy.Lineage != place.Lineage)
         {
@@ -135,8 +135,8 @@ public sealed partial class CopyJournal : IDisposable
     {
         ArgumentNullException.ThrowIfNull(copy);
         long offset = at?.Offset ?? 0;
-        if (at is null ? copy.Log.FirstOffset > 1 : !Fits(copy, at))
-            throw new ArgumentException($"Shard {copy.Shard}: the log from {copy.Log.FirstOffset} to {copy.Log.EndOffset} of copy {copy.Name.CopyId} does not continue from {at?.Name ?? "the first mutation"}.", nameof(at));
+        if (at is null ? copy.Log.FirstResidentOffset > 1 : !Fits(copy, at))
+            throw new ArgumentException($"Shard {copy.Shard}: the log from {copy.Log.FirstResidentOffset} to {copy.Log.EndOffset} of copy {copy.Name.CopyId} does not continue from {at?.Name ?? "the first mutation"}.", nameof(at));
         JournalPlace? place = _places.GetValueOrDefault(copy.Shard);
         if (place is { Lacking: "" } && place.CopyId == copy.Name.CopyId)
         {
@@ -154,6 +154,7 @@ public sealed partial class CopyJournal : IDisposable
 
         if (at is not null)
             _bases.Add(at.Name);
+        _mayHaveUnneeded = true;
         place.LogBytes = 0;
         place.AwaitsCompaction = false;
         _wanting.Remove(copy.Shard);
@@ -171,7 +172,8 @@ public sealed partial class CopyJournal : IDisposable
         (long begun, long taken) = _places.GetValueOrDefault(copy.Shard) is { Lacking: "" } place && place.CopyId == copy.Name.CopyId
             ? (place.Taken.BaseOffset, place.Taken.CommonEnd(copy))
             : (0, 0);
-        return at.Shard == copy.Shard && at.CopyId == copy.Name.CopyId && at.Offset >= begun && at.Offset <= copy.Log.EndOffset && Math.Max(at.Offset, taken) + 1 >= copy.Log.FirstOffset;
+        return at.Shard == copy.Shard && at.CopyId == copy.Name.CopyId && at.Offset >= begun && at.Offset <= copy.Log.EndOffset
+            && Math.Max(at.Offset, taken) + 1 >= copy.Log.FirstResidentOffset;
     }
 
     /// <summary>Stops journaling a copy. Its files are deleted at the next flush. Does nothing if the shard has a different copy.</summary>
@@ -182,6 +184,7 @@ public sealed partial class CopyJournal : IDisposable
         _highestNumber = Math.Max(_highestNumber, place.Taken.Number);
         KeepEnded(place);
         _places.Remove(shard);
+        _mayHaveUnneeded = true;
         _wanting.Remove(shard);
         JournalFrame.Write(_batch.Reserve(JournalFrame.HeadBytes), JournalRecordKind.Ended, shard, 0);
         _batch.Add(JournalFrame.HeadBytes);
@@ -227,7 +230,8 @@ public sealed partial class CopyJournal : IDisposable
     /// <summary>Returns the newest segment that must be deleted to meet the size limit, or -1 if there is none.</summary>
     private long LastExcessive()
     {
-        long excess = _segments.Sum(static segment => segment.Bytes) - _options.LogBytesMax;
+        // Deleting a segment can take a checkpoint of every copy. With a fixed limit, their cost per write would grow with the data.
+        long excess = _segments.Sum(static segment => segment.Bytes) - Math.Max(_options.LogBytesMax, CheckpointBytes / 2);
         long last = -1;
         for (int i = 0; i < _segments.Count && excess > 0; i++)
         {

@@ -13,6 +13,7 @@ public sealed record JournalOptions
     public long SegmentBytes { get; init; } = 64 << 20;
 
     /// <summary>The total segment size in bytes above which the copies that pin the oldest segment need new checkpoints.</summary>
+    /// <remarks>If half the total size of the checkpoints is more, that applies instead.</remarks>
     public long LogBytesMax { get; init; } = 1L << 30;
 
     /// <summary>
@@ -22,10 +23,10 @@ public sealed record JournalOptions
     public long CopyLogBytes { get; init; } = 64 << 20;
 
     /// <summary>The bytes taken from one copy while its lock is held. One mutation may exceed this.</summary>
-    public int TakeBytes { get; init; } = 1 << 20;
+    public int TakeBytes { get; init; } = 256 << 10;
 
     /// <summary>The bytes taken from all copies before they are written. One mutation may exceed this.</summary>
-    public int BatchBytes { get; init; } = 8 << 20;
+    public int BatchBytes { get; init; } = 512 << 10;
 
     /// <summary>
     /// The bytes reserved, if the folder reports free space, so that on a full disk a new segment can start and free older files.

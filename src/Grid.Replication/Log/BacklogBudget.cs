@@ -3,8 +3,8 @@ using Grid.Storage;
 namespace Grid.Replication.Log;
 
 /// <summary>
-/// The memory that all backlogs of a silo share. Each copy is guaranteed an equal part, and borrows what the other copies leave unused.
-/// The default value lends nothing.
+/// The space that all backlogs of a silo share. Each copy is guaranteed an equal part, and borrows what the other copies leave unused.
+/// Archived mutations count too, so it also limits their files. The default value lends nothing.
 /// </summary>
 /// <param name="SiloBytes">The size of the budget.</param>
 /// <param name="MaxCopyBytes">The size up to which one backlog can grow by borrowing.</param>
@@ -18,7 +18,7 @@ internal readonly record struct BacklogBudget(long SiloBytes, long MaxCopyBytes)
     {
         if (MaxCopyBytes <= guaranteedBytes || log.Pages?.Memory is not MemoryBudget memory)
             return guaranteedBytes;
-        long unused = SiloBytes - memory.LogBytes;
+        long unused = SiloBytes - memory.LogBytes - memory.EvictedLogBytes;
         if (memory.LimitBytes is > 0 and long limit)
             unused = Math.Min(unused, limit - (limit / ReservedPart) - memory.UsedBytes);
         return Math.Clamp(log.Bytes + unused, guaranteedBytes, MaxCopyBytes);

@@ -1,9 +1,10 @@
 using Grid.Formats.Mutations;
+using Grid.Storage;
 
 namespace Grid.Replication.Log;
 
 /// <summary>One block of a <see cref="MutationLog"/>: consecutive mutations of one epoch.</summary>
-internal sealed class LogChunk(ArraySegment<byte> buffer, ulong block, long epoch, long firstOffset, long start)
+internal sealed class LogChunk(ChunkMemory memory, long epoch, long firstOffset, long start)
 {
     /// <summary>The number of mutations between two indexed positions.</summary>
     public const int MarkEvery = 16;
@@ -14,10 +15,21 @@ internal sealed class LogChunk(ArraySegment<byte> buffer, ulong block, long epoc
     private int _previousPosition;
     private List<int>? _marks;
 
-    public ArraySegment<byte> Buffer { get; } = buffer;
+    /// <summary>The memory, or the default value if the chunk is evicted or dropped.</summary>
+    public ChunkMemory Memory { get; set; } = memory;
 
-    /// <summary>The page pool's block handle, or 0 for an array.</summary>
-    public ulong Block { get; } = block;
+    public ArraySegment<byte> Buffer => Memory.Buffer;
+
+    public bool IsResident => Buffer.Array is not null;
+
+    /// <summary>The chunk's location in the <see cref="LogArchive"/>.</summary>
+    public ArchiveEntry Entry { get; set; }
+
+    /// <summary>Whether a reader is waiting for the chunk to be loaded.</summary>
+    public bool IsRequested { get; set; }
+
+    /// <summary>Whether the latest reader has reached the chunk's end.</summary>
+    public bool IsConsumed { get; set; }
 
     public long Epoch { get; } = epoch;
 
@@ -29,6 +41,15 @@ internal sealed class LogChunk(ArraySegment<byte> buffer, ulong block, long epoc
     public int Used { get; set; }
 
     public int Count { get; set; }
+
+    public long LastOffset => FirstOffset + Count - 1;
+
+    public void Release(PagePool? pages)
+    {
+        Memory.Return(pages);
+        Memory = default;
+        _marks = null;
+    }
 
     public bool Contains(long offset) => offset >= FirstOffset && offset < FirstOffset + Count;
 

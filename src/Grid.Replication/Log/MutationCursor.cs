@@ -22,7 +22,10 @@ internal ref struct MutationCursor(MutationLog log, ulong after, long lastOffset
     /// <summary>Whether the cursor has reached the last offset.</summary>
     public readonly bool IsAtEnd => EntryVersion.Offset(Version) >= lastOffset;
 
-    /// <summary>Reads the next mutation, or returns false at the last offset or the size limit.</summary>
+    /// <summary>Whether the cursor has stopped at an archived mutation, which is now being loaded.</summary>
+    public bool IsWaiting { get; private set; }
+
+    /// <summary>Reads the next mutation, or returns false at the last offset, the size limit or an archived mutation.</summary>
     public bool TryRead(out Mutation mutation)
     {
         if (_unread.IsEmpty && !TryReadSlice())
@@ -42,6 +45,9 @@ internal ref struct MutationCursor(MutationLog log, ulong after, long lastOffset
         if (IsAtEnd || _bytesLeft <= 0)
             return false;
         long offset = EntryVersion.Offset(Version);
+        IsWaiting = !log.TryLoad(offset + 1);
+        if (IsWaiting)
+            return false;
         LogSlice slice = log.Read(offset + 1, _bytesLeft, lastOffset);
         _unread = slice.Bytes;
         _bytesLeft -= slice.Bytes.Length;

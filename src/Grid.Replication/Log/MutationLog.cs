@@ -1,4 +1,3 @@
-using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Storage;
 
@@ -65,6 +64,18 @@ public sealed class MutationLog : IDisposable
     /// </summary>
     internal IOlderMutations? Older { get; set; }
 
+    /// <summary>Tracks the chunks that are in files, or null if all are in memory.</summary>
+    internal LogArchive? Archive { get; set; }
+
+    /// <summary>The offset from which mutations are in memory without a <see cref="TryLoad"/>.</summary>
+    internal long FirstResidentOffset => Math.Max(FirstOffset, (Archive?.SealedOffset ?? 0) + 1);
+
+    /// <summary>The part of <see cref="Bytes"/> that is in memory.</summary>
+    internal long ResidentBytes => Bytes - (Archive?.EvictedBytes ?? 0);
+
+    /// <summary>Set when mutations are appended, or null.</summary>
+    internal ChangeSignal? Changes { get; set; }
+
     /// <summary>The total size of the mutations that were appended, including those that were dropped since.</summary>
     internal long AppendedBytes => _appended;
 
@@ -87,6 +98,7 @@ public sealed class MutationLog : IDisposable
     /// <remarks>
     /// The result must be exact, because it decides whether writes are rejected and links are closed, and mutation sizes in a chunk can
     /// differ widely. Each chunk is indexed once, after which a call scans at most <see cref="LogChunk.MarkEvery"/> mutations.
+    /// Only an evicted chunk counts in full, and it has no uncommitted mutations.
     /// </remarks>
     public long BytesFrom(long offset)
     {
@@ -95,7 +107,7 @@ public sealed class MutationLog : IDisposable
         if (offset <= FirstOffset)
             return Bytes;
         LogChunk chunk = Find(offset);
-        return _appended - chunk.Start - chunk.PositionOf(offset);
+        return _appended - chunk.Start - (chunk.IsResident ? chunk.PositionOf(offset) : 0);
     }
 
     /// <summary>Reserves space at the end for one mutation of at most <paramref name="lengthMax"/> bytes.</summary>
@@ -104,7 +116,7 @@ public sealed class MutationLog : IDisposable
         LogChunk? last = _last;
         if (last is null || last.Epoch != epoch || last.Buffer.Count - last.Used < lengthMax)
         {
-            last = MakeChunk(lengthMax, epoch);
+            last = new LogChunk(ChunkMemory.Rent(Pages, lengthMax), epoch, EndOffset + 1, _appended);
             _chunks.Add(last);
             _last = last;
         }
@@ -143,6 +155,7 @@ public sealed class MutationLog : IDisposable
         last.Count += count;
         Bytes += length;
         _appended += length;
+        Changes?.Set();
         return EndOffset += count;
     }
 
@@ -178,17 +191,29 @@ public sealed class MutationLog : IDisposable
     /// <summary>Returns whether the log holds the mutation at <paramref name="offset"/>.</summary>
     public bool Holds(long offset) => offset >= FirstOffset && offset <= EndOffset;
 
+    /// <summary>Returns whether <see cref="Read"/> can read an offset without waiting for the disk, and requests it otherwise.</summary>
+    internal bool TryLoad(long offset)
+    {
+        if (!Holds(offset))
+            return false;
+        Readers.NoteRead(offset);
+        return Archive?.Request(offset) ?? true;
+    }
+
     /// <summary>
     /// Reads mutations of one epoch from <paramref name="offset"/> on: at most <paramref name="bytesMax"/> bytes, but at least one
     /// mutation.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The log does not hold that offset.</exception>
+    /// <exception cref="IOException">The offset is archived and unreadable. <see cref="TryLoad"/> avoids the disk.</exception>
     public LogSlice Read(long offset, int bytesMax, long lastOffset = long.MaxValue)
     {
         if (!Holds(offset))
             throw new ArgumentOutOfRangeException(nameof(offset), offset, $"The log holds {FirstOffset} to {EndOffset}.");
         Readers.NoteRead(offset);
         LogChunk chunk = Find(offset);
+        if (!chunk.IsResident)
+            Archive!.LoadNow(chunk);
         int start = chunk.Seek(offset);
         int end = start;
         int count = 0;
@@ -210,6 +235,7 @@ public sealed class MutationLog : IDisposable
         }
 
         chunk.Remember(offset + count, end);
+        chunk.IsConsumed = end == chunk.Used;
         return new LogSlice { Epoch = chunk.Epoch, FirstOffset = offset, Count = count, Bytes = chunk.Buffer.AsSpan(start, end - start) };
     }
 
@@ -271,7 +297,7 @@ public sealed class MutationLog : IDisposable
     {
         if (offset >= EndOffset)
             return;
-        ArgumentOutOfRangeException.ThrowIfLessThan(offset, FirstOffset - 1);
+        ArgumentOutOfRangeException.ThrowIfLessThan(offset, FirstResidentOffset - 1);
         while (_chunks.Count > _head && _chunks[^1].FirstOffset > offset)
         {
             Bytes -= _chunks[^1].Used;
@@ -280,7 +306,7 @@ public sealed class MutationLog : IDisposable
             _chunks.RemoveAt(_chunks.Count - 1);
         }
 
-        _last = _chunks.Count > _head ? _chunks[^1] : null;
+        ReopenLastChunk();
         if (_last is { } last)
         {
             int used = last.Seek(offset + 1);
@@ -307,6 +333,7 @@ public sealed class MutationLog : IDisposable
         Bytes = 0;
         FirstOffset = EndOffset + 1;
         Older = null;
+        Archive = null;
     }
 
     /// <summary>Prepends the chunks of a log that ends where this one begins.</summary>
@@ -318,45 +345,27 @@ public sealed class MutationLog : IDisposable
         _chunks.RemoveRange(0, _head);
         _chunks.InsertRange(0, older._chunks);
         _head = _lastFound = 0;
-        _last = _chunks.Count > 0 ? _chunks[^1] : null;
+        ReopenLastChunk();
+        Archive?.Rewind();
         Bytes += older.Bytes;
         FirstOffset = older.FirstOffset;
         older._chunks.Clear();
         older._last = null;
     }
 
-    private LogChunk MakeChunk(int bytesMin, long epoch)
-    {
-        ArraySegment<byte> buffer;
-        ulong block = 0;
-        if (Pages is not null && bytesMin <= ChunkBytes)
-        {
-            block = Pages.RentBlock(out buffer);
-        }
-        else
-        {
-            buffer = BytePool.Instance.Rent(Math.Max(bytesMin, ChunkBytes));
-            Pages?.Memory.Take(buffer.Count);
-        }
-
-        Pages?.Memory.CountLogBytes(buffer.Count);
-        return new LogChunk(buffer, block, epoch, EndOffset + 1, _appended);
-    }
+    private void ReopenLastChunk() =>
+        _last = _chunks.Count > _head && _chunks[^1].FirstOffset > (Archive?.SealedOffset ?? 0) ? _chunks[^1] : null;
 
     private void Free(LogChunk chunk)
     {
-        Pages?.Memory.CountLogBytes(-chunk.Buffer.Count);
-        if (chunk.Block != 0)
-        {
-            Pages!.ReturnBlock(chunk.Block);
-            return;
-        }
-
-        Pages?.Memory.Take(-chunk.Buffer.Count);
-        BytePool.Instance.Return(chunk.Buffer.Array!);
+        if (chunk.IsResident)
+            chunk.Release(Pages);
+        else
+            Archive!.OnDropped(chunk);
     }
 
-    private LogChunk Find(long offset)
+    /// <summary>Returns the chunk with an offset that the log holds.</summary>
+    internal LogChunk Find(long offset)
     {
         for (int i = Math.Max(_lastFound, _head); i < Math.Min(_lastFound + 2, _chunks.Count); i++)
         {

@@ -170,7 +170,7 @@ internal sealed class ChangePoll
                 Add(page, copy.Store, mutation, keyspace, cursor.Version, now);
         }
 
-        return !cursor.IsAtEnd;
+        return !cursor.IsAtEnd && !cursor.IsWaiting;
     }
 
     private bool Concerns(in Mutation mutation, int keyspace)

@@ -101,6 +101,18 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
         return over;
     }
 
+    /// <summary>Returns a link whose next mutation was lost with the archive, or null.</summary>
+    public PrimaryLink? FindLinkBeforeLog()
+    {
+        foreach (PrimaryLink link in links)
+        {
+            if (link.Pins && link.NextOffset < log.FirstOffset)
+                return link;
+        }
+
+        return null;
+    }
+
     /// <summary>Raises a silo's budget for its next attempt.</summary>
     /// <returns>The new budget, and whether the silo exceeded the maximum budget for the first time.</returns>
     public (long Next, bool IsNewLaggard) Raise(in PinOverrun overrun)

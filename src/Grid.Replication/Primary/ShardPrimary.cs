@@ -151,6 +151,7 @@ public sealed partial class ShardPrimary
         NoteFreshness(now);
         EndSilentLinks(now);
         EndLinksThatPinTooMuch(now);
+        ContinueFromArchive(now);
         _fullSyncs.CloseWindowWhenDue(now);
         _fullSyncs.DropSnapshotWhenOld(now);
         _replies.ReleaseLeased(now);

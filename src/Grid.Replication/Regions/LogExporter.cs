@@ -38,7 +38,7 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
     private ShardStore _store = null!;
     private bool _isLost;
 
-    /// <summary>Appends the run after a cursor, unless the primary cannot judge the cursor yet.</summary>
+    /// <summary>Appends the run after a cursor, unless the primary cannot judge the cursor yet or is loading its mutations.</summary>
     public void Read(ShardCopy copy, in PrimaryState primary, in LogCursor cursor, PooledBuffer runs)
     {
         LogPosition after = LogPosition.Of(cursor.After);
@@ -51,6 +51,8 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
         copy.Log.Readers.NotePosition(primary.Committed);
         bool canResume = cursor.Mark == primary.Mark && copy.CanResume(after, primary.Committed);
         _isLost = !canResume || (cursor.Prepares.Length > 0 && !copy.Log.Reaches(EntryVersion.Offset(cursor.Prepares.Min())));
+        if (!_isLost && !TryLoad(copy.Log, cursor))
+            return;
         _store = copy.Store;
         ulong last = _isLost ? 0 : Export(copy.Log, cursor, primary.Committed);
         long end = EntryVersion.Offset(last);
@@ -61,6 +63,15 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
         run.Write(runs);
         _names.Clear();
         _steps.Clear();
+    }
+
+    private static bool TryLoad(MutationLog log, in LogCursor cursor)
+    {
+        long next = EntryVersion.Offset(cursor.After) + 1;
+        bool isLoaded = !log.Holds(next) || log.TryLoad(next);
+        foreach (ulong version in cursor.Prepares)
+            isLoaded &= log.TryLoad(EntryVersion.Offset(version));
+        return isLoaded;
     }
 
     private ulong Export(MutationLog log, in LogCursor cursor, long committed)

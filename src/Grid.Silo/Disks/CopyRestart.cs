@@ -24,6 +24,7 @@ internal sealed partial class CopyRestart(
     CopyHost host,
     CopyWriter writer,
     CopyBases bases,
+    BacklogArchiver archiver,
     PagePool pages,
     GridSettings settings,
     EventRing events,
@@ -66,6 +67,7 @@ internal sealed partial class CopyRestart(
         _dropped.Cancel();
         _ahead?.ContinueWith(static _ => { }, TaskScheduler.Default).Wait();
         _dropped.Dispose();
+        archiver.Dispose();
 
         // A silo that failed to start may not have been stopped. If the writer is blocked on the disk, keep the directory locked until the
         // process exits, so that no other process writes to it.
@@ -88,6 +90,8 @@ internal sealed partial class CopyRestart(
         }
 
         bases.Start(_folder!);
+        archiver.Start(Path.Combine(Path.GetDirectoryName(folder)!, "backlog"));
+        writer.RoundEnded += archiver.OnJournaled;
         writer.Start(_journal!);
     }
 

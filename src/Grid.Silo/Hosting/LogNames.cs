@@ -33,6 +33,7 @@ internal static class LogNames
     {
         Add<MembershipWaker>("Copies.ClusterBell");
         Add<CopyClock>("Copies.CopyClock");
+        Add<BacklogArchiver>("Disks.BacklogArchiver");
         Add<CopyBases>("Disks.CopyBases");
         Add<CopyWriter>("Disks.CopyWriter");
         Add<CopyCheck>("Elastic.CopyCheck");

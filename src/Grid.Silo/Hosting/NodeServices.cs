@@ -37,6 +37,7 @@ internal static class NodeServices
         services.AddSingleton(static provider => provider.GetRequiredService<GridNode>().Replication);
 
         services.AddSingleton(CreateDisk);
+        services.AddSingleton<BacklogArchiver>();
         services.AddSingleton<CopyBases>();
         services.AddSingleton<CopyWriter>();
 

@@ -26,6 +26,7 @@ internal static class ThrottledLogs
         Add<ClusterKeyspaces>(services);
         Add<ClusterUsers>(services);
         Add<ClusterWatch>(services);
+        Add<BacklogArchiver>(services);
         Add<CopyBases>(services);
         Add<CopyWriter>(services);
         Add<LeaseRenewals>(services);

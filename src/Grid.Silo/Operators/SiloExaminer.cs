@@ -30,7 +30,7 @@ internal sealed class SiloExaminer(
         int copies = 0;
         foreach (HostedCopy hosted in host.All)
         {
-            (long dataBytes, long logBytes) = hosted.Use(static copy => (copy.Store.MemoryBytes, copy.Log.Bytes));
+            (long dataBytes, long logBytes) = hosted.Use(static copy => (copy.Store.MemoryBytes, copy.Log.ResidentBytes));
             data += dataBytes;
             log += logBytes;
             copies++;

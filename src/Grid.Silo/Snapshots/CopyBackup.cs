@@ -57,7 +57,7 @@ internal sealed class CopyBackup(
         else if (at.Content == BackupContent.Mutations)
         {
             LogPosition since = new(known!.Epoch, known.Offset);
-            _mutations = new MutationPieces(_reading, new MutationFileHead(shard, at.Point.Lineage, since), at.Point.Offset, codec);
+            _mutations = new MutationPieces(_reading, new MutationFileHead(shard, at.Point.Lineage, since), at.Point.Offset, codec, time);
         }
 
         return new BackupStart
@@ -101,7 +101,7 @@ internal sealed class CopyBackup(
     private async Task<BackupPiece> MakeAsync()
     {
         if (_mutations is not null)
-            return _mutations.Next(PieceBytes);
+            return await _mutations.NextAsync(PieceBytes);
         if (_pieces is not null && await _pieces.MoveNextAsync())
             return new BackupPiece { Bytes = _pieces.Current, Sent = _producer!.Entries };
         return new BackupPiece { Sent = _producer?.Entries ?? 0, Done = true };

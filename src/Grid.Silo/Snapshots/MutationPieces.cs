@@ -3,15 +3,19 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Snapshots;
 using Grid.Node.FullSync;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 
 namespace Grid.Silo.Snapshots;
 
 /// <summary>Reads mutations from a copy's log as the pieces of a mutation file.</summary>
-internal sealed class MutationPieces(CopyReading reading, MutationFileHead head, long last, SnapshotCodec codec) : IDisposable
+internal sealed class MutationPieces(CopyReading reading, MutationFileHead head, long last, SnapshotCodec codec, TimeProvider time)
+    : IDisposable
 {
     private const int StepBytes = 256 << 10;
+
+    private static readonly TimeSpan LoadPollPeriod = TimeSpan.FromMilliseconds(2);
 
     private readonly MutationFileWriter _writer = new(codec);
     private readonly PooledBuffer _step = PooledBuffer.Rent(StepBytes);
@@ -19,14 +23,14 @@ internal sealed class MutationPieces(CopyReading reading, MutationFileHead head,
 
     /// <summary>Returns the next piece, with about <paramref name="bytes"/> uncompressed bytes and at least one mutation.</summary>
     /// <exception cref="InvalidOperationException">The log no longer has the next mutation.</exception>
-    public BackupPiece Next(int bytes)
+    public async Task<BackupPiece> NextAsync(int bytes)
     {
         PooledBuffer piece = PooledBuffer.Rent(bytes);
         if (_writer.Count == 0)
             _writer.Begin(head, piece);
         for (int raw = 0; raw < bytes && _next <= last; raw += _step.Length)
         {
-            (long epoch, int count) = reading.Use(Take);
+            (long epoch, int count) = await TakeAsync();
             _writer.Write(epoch, count, _step.Span, piece);
             _next += count;
         }
@@ -43,10 +47,24 @@ internal sealed class MutationPieces(CopyReading reading, MutationFileHead head,
         _step.Release();
     }
 
-    private (long Epoch, int Count) Take(ShardCopy copy)
+    /// <summary>Takes the next mutations, and waits for archived ones until they are loaded or the archive drops them.</summary>
+    private async ValueTask<(long Epoch, int Count)> TakeAsync()
     {
+        while (true)
+        {
+            if (reading.Use(Take) is { } taken)
+                return taken;
+            await Task.Delay(LoadPollPeriod);
+        }
+    }
+
+    private (long Epoch, int Count)? Take(ShardCopy copy)
+    {
+        copy.Log.Archive?.DropIfStalled(time.NowMs);
         if (!copy.Log.Holds(_next))
             throw new InvalidOperationException($"The log of shard {copy.Shard} on silo {copy.Name.Silo} no longer has the mutations from offset {_next}. Start again with a full backup.");
+        if (!copy.Log.TryLoad(_next))
+            return null;
         LogSlice slice = copy.Log.Read(_next, StepBytes, last);
         _step.Truncate(0);
         _step.Write(slice.Bytes);

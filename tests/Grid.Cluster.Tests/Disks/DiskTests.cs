@@ -48,6 +48,34 @@ public sealed class DiskTests
         await RestartOneByOneAsync(cluster, [.. Enumerable.Range(Silos, Silos)]);
     }
 
+    [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
+    public async Task A_restarted_silo_resumes_from_the_backlogs_that_the_others_have_moved_to_disk()
+    {
+        using TemporaryDirectory home = new();
+        await using GridProcesses cluster = await DiskCluster.StartAsync(
+            home, Silos, "--Grid:Replicas=2", "--Grid:DeltaSync=false", "--Grid:ReplicaTimeoutMs=12000");
+        await DiskCluster.UntilHealthyAsync(cluster, Silos, copies: 3);
+        await DiskCluster.UntilOnDiskAsync(cluster);
+        await cluster.ConnectAsync(0);
+        cluster.Silo(2).Kill();
+        await cluster.Silo(2).ExitAsync(DiskCluster.WaitLimit);
+        string[] before = DiskCluster.FullSyncs(cluster, Silos);
+
+        IKeyspace keyspace = cluster.Grid.GetKeyspace("archived");
+        for (int i = 0; i < 2000; i++)
+            await keyspace.SetAsync(BitConverter.GetBytes(i), new byte[10_000], cancellationToken: TestContext.Current.CancellationToken);
+        await Until.TrueAsync(() => ArchivedBytes() > 36_000_000, () => $"{ArchivedBytes()} bytes are archived");
+
+        cluster.StartSilo(sameAs: 2);
+        await DiskCluster.UntilHealthyAsync(cluster, Silos, copies: 3);
+        DiskCluster.ExpectNoFullSync(cluster, Silos + 1, before);
+        Assert.True((await cluster.RunAsync("digest", "--json", "--wait", "30")).Expect(0).Json.GetProperty("equal").GetBoolean());
+
+        long ArchivedBytes() =>
+            new DirectoryInfo(home.Sub("data")).EnumerateFiles("backlog-*", SearchOption.AllDirectories).Sum(static file => file.Length);
+    }
+
     /// <param name="cluster">The cluster.</param>
     /// <param name="processes">The process number of each silo.</param>
     private static async Task RestartOneByOneAsync(GridProcesses cluster, int[] processes)

@@ -42,6 +42,9 @@ internal sealed class SimFolder : IDiskFolder
     /// <summary>A hook that runs before each mutating call. It may block or throw.</summary>
     public Action<string>? Before { get; set; }
 
+    /// <summary>Called before a file is opened for reading.</summary>
+    public Action<string>? BeforeRead { get; set; }
+
     /// <summary>Whether power has been lost.</summary>
     public bool IsDark { get; private set; }
 
@@ -70,6 +73,7 @@ internal sealed class SimFolder : IDiskFolder
 
     public Stream OpenRead(string name)
     {
+        BeforeRead?.Invoke(name);
         ThrowIfDark();
         return _names.TryGetValue(name, out SimFile? file) ? new MemoryStream([.. file.Contents, .. new byte[file.Room]], writable: false) : throw new FileNotFoundException($"{name} is not there.");
     }
