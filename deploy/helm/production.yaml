@@ -7,6 +7,7 @@ zones:
   required: true
 settings:
   Grid:
+    MemoryMax: 85%
     # An updated or rescheduled pod returns with its copies on its volume, so wait before replacing them.
     NodeLeftDelayMs: 300000
     # Syncs leave half of a 10 Gbit/s network for clients.

@@ -18,10 +18,12 @@ image:
 
 # The number of silos. Ignored if autoscaling is enabled.
 replicas: 3
-# The memory request and limit of each silo, in Mi, Gi or Ti. At least 512Mi.
+# The memory request and limit of each silo, in Mi, Gi or Ti. At least 512Mi. For three silos, allow 1.5 times the data; see
+# "Sizing" in deploy/README.md.
 memory: 4Gi
 # The share of the memory that the .NET heap can use. The rest is for code, threads and connections.
-heapPercent: 75
+# If empty, the heap leaves 384Mi, but gets at least 75% and at most 90%.
+heapPercent: ""
 # The CPU request. There is no limit, because a throttled silo can be declared dead.
 cpu: 1
 
@@ -47,6 +49,7 @@ settings:
     # Three copies of each shard. Writes continue while one is unavailable.
     Replicas: 2
     MinInSync: 1
+    # A share of the heap. From 4Gi of memory on, 85% leaves enough for the rest of the process.
     MemoryMax: 80%
 
 # Permits configurations in which a single failure can lose data or stop writes, such as one silo for development.

@@ -53,6 +53,17 @@ public sealed class ValuesTests
         Assert.Equal(640L << 20, Convert.ToInt64((string?)heap["value"], 16));
     }
 
+    [Theory]
+    [InlineData(1, 75)]
+    [InlineData(2, 81)]
+    [InlineData(18, 90)]
+    public async Task A_larger_pod_gives_its_heap_a_larger_share(long gibibytes, int percent)
+    {
+        Manifests chart = await Manifests.RenderAsync("--set", $"memory={gibibytes}Gi");
+        JsonNode heap = chart.Container["env"]!.AsArray().Single(static variable => (string?)variable!["name"] == "DOTNET_GCHeapHardLimit")!;
+        Assert.Equal((gibibytes << 30) * percent / 100, Convert.ToInt64((string?)heap["value"], 16));
+    }
+
     [Fact]
     public async Task One_silo_is_possible_at_the_users_risk_and_waits_for_no_other_seed()
     {

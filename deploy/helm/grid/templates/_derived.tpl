@@ -14,7 +14,9 @@
 {{- end -}}
 
 {{- define "grid.heapLimit" -}}
-{{- printf "0x%X" (div (mul (include "grid.mebibytes" .Values.memory) 1048576 .Values.heapPercent) 100) -}}
+{{- $memory := include "grid.mebibytes" .Values.memory -}}
+{{- $percent := .Values.heapPercent | default (div (mul (sub $memory 384) 100) $memory | min 90 | max 75) -}}
+{{- printf "0x%X" (div (mul $memory 1048576 $percent) 100) -}}
 {{- end -}}
 
 {{/* The installed StatefulSet as JSON. Empty before the installation, and in 'helm template'. */}}

@@ -24,6 +24,9 @@ internal static class SiloChecks
         "RespAddress", "RespAdvertisedHost", "RespAdvertisedPortOffset",
     ];
 
+    /// <summary>Each of these settings limits the memory of the backlogs.</summary>
+    private static readonly string[] BacklogSettings = ["MemoryMax", "MaxBacklogMemory", "DataDirectory"];
+
     public static void Check(IReadOnlyList<SiloExamination> silos, Func<string, string> nameOf, Findings findings)
     {
         foreach (SiloExamination silent in silos.Where(static silo => silo.Problem is not null))
@@ -75,7 +78,7 @@ internal static class SiloChecks
             findings.Error("memory.limit",
                 $"The GC heap limit of {name} is {Amounts.Bytes(silo.HeapLimitBytes)}, but its process is limited to " +
                 $"{Amounts.Bytes(silo.MemoryLimitBytes)}. The kernel will kill it when it exceeds that.",
-                "Remove DOTNET_GCHeapHardLimit, or set it to three quarters of the process limit.");
+                "Remove DOTNET_GCHeapHardLimit, or set it to at most 90% of the process limit.");
         if (silo.MemoryLimitBytes > 0 && silo.ResidentBytes > FullOfMemory * silo.MemoryLimitBytes)
             findings.Error("memory.resident",
                 $"{name} uses {Amounts.Bytes(silo.ResidentBytes)} of its {Amounts.Bytes(silo.MemoryLimitBytes)} memory limit. " +
@@ -85,16 +88,21 @@ internal static class SiloChecks
             return;
         long held = silo.DataBytes + silo.LogBytes;
         int others = all.Length - 1;
-        double afterLoss = others < 1 ? held : held * (double)all.Length / others;
+        double growth = others < 1 ? 1 : (double)all.Length / others;
+
+        // A silo has at most one copy of each shard.
+        if (silo.Copies > 0 && int.TryParse(silo.Settings.GetValueOrDefault(nameof(GridOptions.ShardCount)), out int shards))
+            growth = Math.Min(growth, (double)shards / silo.Copies);
+        double afterLoss = held * growth;
         string limit = $"its GC heap limit is {Amounts.Bytes(silo.HeapLimitBytes)}";
         if (held > FullOfHeap * silo.HeapLimitBytes)
             findings.Error("memory.full",
                 $"{name} holds {Amounts.Bytes(held)} of data and logs; {limit}.", "Start more silos, or give each more memory.");
-        else if (others > 0 && afterLoss > FullAfterLoss * silo.HeapLimitBytes)
+        else if (growth > 1 && afterLoss > FullAfterLoss * silo.HeapLimitBytes)
             findings.Warn("memory.headroom",
                 $"{name} holds {Amounts.Bytes(held)} of data and logs, and would hold {Amounts.Bytes((long)afterLoss)} after a silo failure; {limit}.",
                 "Start another silo, or give each more memory. The remaining silos must have capacity for a failed silo's data.");
-        if (silo.Settings.GetValueOrDefault("MemoryMax", "").Length > 0 || silo.Settings.GetValueOrDefault("MaxBacklogMemory", "").Length > 0)
+        if (BacklogSettings.Any(key => silo.Settings.GetValueOrDefault(key, "").Length > 0))
             return;
 
         // Without a budget, only BacklogBytesMax limits the backlogs.

@@ -142,6 +142,14 @@ public sealed partial class DoctorTests
     }
 
     [Fact]
+    public void A_silo_with_a_disk_and_every_shard_needs_no_memory_for_a_failure_or_for_backlogs()
+    {
+        Findings all = new();
+        Silos(all, Silo("a", new GridOptions { DataDirectory = "data" }) with { DataBytes = 2 * GiB, Copies = 64 }, Silo("b"), Silo("c"));
+        Assert.Empty(all.All);
+    }
+
+    [Fact]
     public void Each_silo_may_have_its_own_Redis_address()
     {
         Findings all = new();
