@@ -16,7 +16,8 @@ public sealed class PartialPartitionTests
         if (await NetworkNamespace.FindProblemAsync() is { } problem)
             Assert.Skip($"This test needs network namespaces: {problem}.");
         using TemporaryDirectory home = new();
-        string[] arguments = "--silos 3 --faults Bridge --count 2 --seconds 300 --seed 1 --rate 300 --keys 60 --shards 12".Split(' ');
+        string[] arguments =
+            "--set Silo:Lanes=4 --silos 3 --faults Bridge --count 2 --seconds 300 --seed 1 --rate 300 --keys 60 --shards 12".Split(' ');
         CommandOutcome outcome = await ChaosProcess.RunAsync(home.Sub("chaos"), TimeSpan.FromMinutes(8), arguments);
         outcome.Expect(ExitCode.Done);
     }

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using Grid.Client;
+using Grid.Client.Commands;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Client.Near;
+using Grid.Client.Routes;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Security;
 using Grid.Cluster.Tests.Server;
@@ -144,6 +146,36 @@ public sealed class OwnConnectionTests
         Assert.Null((await users.SetUserAsync(new UserRecord { Name = "reader", Grants = ["*=scan"] }, isNew: false)).Problem);
         await Until.TrueAsync("the cache is empty", () => cache.Usage.Entries == 0);
         await Assert.ThrowsAsync<GridAccessDeniedException>(() => keyspace.GetAsync(1, local, Token).AsTask());
+        await client.StopAsync(CancellationToken.None);
+        await EmbeddedHost.StopAsync(silo);
+    }
+
+    [Theory]
+    [InlineData(0, 4)]
+    [InlineData(100, 1)]
+    public async Task A_client_connects_to_each_lane_unless_its_connections_are_limited(int quota, int connections)
+    {
+        IHost silo = EmbeddedHost.Build(
+            static builder =>
+            {
+                builder.AddGrid();
+                builder.Services.Configure<GridProcessOptions>(static process => process.Lanes = 4);
+            },
+            "Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=8", $"Grid:ClientConnectionsMax={quota}");
+        await silo.StartAsync(Token);
+        using IHost client = await StartClientAsync(silo);
+        ShardRouter router = ClusterChannel.Of(EmbeddedHost.GridOf(client).GetKeyspace("asked")).Calls.Dispatcher.Router;
+        RequestConnection?[] ofShard = [];
+
+        await UntilUsedAsync(silo, client);
+        await Until.TrueAsync("every shard has a connection", () =>
+        {
+            ofShard = [.. Enumerable.Range(0, 8).Select(router.FindConnection)];
+            return !ofShard.Contains(null);
+        });
+
+        Assert.Equal(connections, ofShard.Distinct().Count());
+        Assert.Equal(ofShard[..4], ofShard[4..]);
         await client.StopAsync(CancellationToken.None);
         await EmbeddedHost.StopAsync(silo);
     }
