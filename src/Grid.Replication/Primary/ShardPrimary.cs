@@ -180,6 +180,7 @@ public sealed partial class ShardPrimary
         _retention.TrimByAge(Committed, now.MonotonicMs);
         _retention.TrimObsolete(_copy.Store, Committed, now.MonotonicMs);
         _hasActivity |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
+        _copy.Sampler.Large.Prune(_copy.Store, now);
         _sender.SendHeartbeats(now);
         AskForReplicas(now);
         _logEndAtTick = LogEnd;

@@ -79,6 +79,21 @@ public sealed class KeyActivityTests
     }
 
     [Fact]
+    public void Deleted_keys_do_not_hide_a_smaller_one_from_the_first_report()
+    {
+        for (int i = 0; i < LargeKeys.Capacity; i++)
+        {
+            _rig.Do(Op.Set($"{i}", LargeValue + LargeValue));
+            _rig.Do(Op.Delete($"{i}"));
+        }
+
+        _rig.Wait(LargeKeys.PrunePeriodMs);
+        _rig.Do(Op.Set("kept", LargeValue));
+
+        Assert.Equal("kept", Assert.Single(Activity.LargeKeys).Key.Text);
+    }
+
+    [Fact]
     public void A_full_list_takes_a_larger_key()
     {
         for (int i = 0; i < 2 * LargeKeys.Capacity; i++)
