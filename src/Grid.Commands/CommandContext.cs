@@ -18,12 +18,16 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <summary>A call that announces this much work at once does not start it on a shared thread.</summary>
     private const int LongWorkSteps = 1 << 16;
 
+    /// <summary>A clock that is this far behind the last timestamp has been set back, and the timestamps follow it.</summary>
+    private const long MaxTimestampLeadUs = 1_000_000;
+
     private readonly CallMemory _memory = new();
     private CommandCall _call;
     private int _depth;
     private int _commands;
     private ulong _random;
     private ulong _firstRandom;
+    private long _timestampUs;
     private LimitExemption? _exemption;
 
     /// <summary>Whether user code is running without the shard's lock.</summary>
@@ -286,6 +290,14 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <summary>Parses a stored counter. Redis clients get the rules of Redis, and .NET clients those of their other increments.</summary>
     public bool TryParseCounter(ReadOnlySpan<byte> text, out long number) =>
         _call.HasLenientIntegers ? NumberText.TryParseLeniently(text, out number) : NumberText.TryParse(text, out number);
+
+    /// <summary>Returns <see cref="NowMs"/> in microseconds, raised above the last result, since scripts use it as a unique name.</summary>
+    public long NextTimestamp()
+    {
+        long nowUs = NowMs * 1000;
+        _timestampUs = _timestampUs - nowUs is >= 0 and < MaxTimestampLeadUs ? _timestampUs + 1 : nowUs;
+        return transaction.Remote?.PinTimestamp(_timestampUs) ?? _timestampUs;
+    }
 
     /// <summary>Returns a pseudorandom number from 0 up to, but not including, <paramref name="bound"/>.</summary>
     public long NextRandom(long bound)

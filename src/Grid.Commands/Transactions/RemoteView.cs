@@ -22,9 +22,14 @@ internal sealed class RemoteView(ulong seed)
     private const int InitialReach = 1024;
     private const int MaxReach = 1 << 22;
 
+    /// <summary>Most calls need fewer rounds, so their time is later than the writes that they have read.</summary>
+    private const int RoundsToPinTimestamps = 4;
+
     private readonly Dictionary<(string Keyspace, ulong Hash), RemoteEntry> _byHash = [];
     private readonly List<RemoteEntry> _entries = [];
     private readonly Dictionary<int, List<RemoteEntry>> _requested = [];
+    private List<long>? _timestamps;
+    private int _nextTimestamp;
     private int _round;
     private int _evaluation;
     private long _fetchedBytes;
@@ -39,6 +44,9 @@ internal sealed class RemoteView(ulong seed)
 
     /// <summary>Whether anything has been requested yet.</summary>
     public bool HasFetched => _round > 0;
+
+    /// <summary>The number of rounds of fetches since the call's start or its last conflict.</summary>
+    public int RoundsOfAttempt { get; private set; }
 
     /// <summary>Whether the call depends on entries that it has read from copies on this silo.</summary>
     public bool HasLocalReads => !HasFetched && _entries.Exists(static entry => entry.IsLocalRead);
@@ -71,6 +79,7 @@ internal sealed class RemoteView(ulong seed)
     {
         DropLocalReads();
         _round++;
+        RoundsOfAttempt++;
         _requested.Clear();
         foreach (RemoteEntry entry in _entries)
         {
@@ -136,6 +145,8 @@ internal sealed class RemoteView(ulong seed)
         DropLocalReads();
         _entries.RemoveAll(entry => entry.Evaluation != _evaluation);
         JudgesExpiry = !HasFewKeys;
+        RoundsOfAttempt = 0;
+        _timestamps = null;
         _byHash.Clear();
         _requested.Clear();
         (_fetchedBytes, Reach, _needsMoreReach) = (0, InitialReach, false);
@@ -152,6 +163,7 @@ internal sealed class RemoteView(ulong seed)
     {
         (IsComplete, _guesses) = (true, 0);
         _evaluation++;
+        _nextTimestamp = 0;
         if (_lacksMemory)
             throw new CommandException("OOM the silo has no memory left for the keys of other shards; nothing was written") { IsFatal = true };
         if (_fetchedBytes > MaxFetchedBytes)
@@ -159,6 +171,18 @@ internal sealed class RemoteView(ulong seed)
             throw CommandException.Limit(
                 $"a call can read at most {MaxFetchedBytes >> 20} MiB from other shards; give its largest keys a common hash tag");
         }
+    }
+
+    /// <summary>Returns the current timestamp or, after several rounds, the one that the previous evaluation had at this point.</summary>
+    /// <remarks>A script that names a key after the time would otherwise miss another key in every evaluation.</remarks>
+    internal long PinTimestamp(long current)
+    {
+        if (RoundsOfAttempt < RoundsToPinTimestamps)
+            return current;
+        _timestamps ??= [];
+        if (_nextTimestamp == _timestamps.Count)
+            _timestamps.Add(current);
+        return _timestamps[_nextTimestamp++];
     }
 
     /// <summary>Returns the entry for a key, which has no contents if it is new.</summary>

@@ -20,6 +20,9 @@ internal static class GroupCommand
     /// <summary>The reply is logged for a retry, so large reads are cheaper on their own.</summary>
     public const int MaxReplyBytes = 1 << 20;
 
+    /// <summary>A script that names a key after a new stream ID needs no fetch on its own shard, but never finishes on another.</summary>
+    public const int MaxFetchRounds = 16;
+
     public static CommandSpec Define(TimeProvider time) => new(Name, -3, KeyAccess.None, (context, arguments) => Run(context, arguments, time))
     {
         CanWrite = true,
@@ -31,6 +34,8 @@ internal static class GroupCommand
     {
         if (arguments.Count % 2 == 0)
             throw CommandException.Syntax();
+        if (context.Transaction.Remote?.RoundsOfAttempt > MaxFetchRounds)
+            throw CommandException.Limit($"a group can fetch its keys in at most {MaxFetchRounds} rounds");
         long startedAt = time.GetTimestamp();
         string keyspace = context.Keyspace;
         context.Reply.Array(arguments.Count / 2);

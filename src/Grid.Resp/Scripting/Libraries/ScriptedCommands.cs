@@ -155,8 +155,8 @@ internal static class ScriptedCommands
                 return null;
             case ("TIME", 1):
                 reply.Array(2);
-                reply.Bulk(run.Context.NowMs / 1000);
-                reply.Bulk(run.Context.NowMs % 1000 * 1000);
+                reply.Bulk(run.TimestampUs / TimeSpan.MicrosecondsPerSecond);
+                reply.Bulk(run.TimestampUs % TimeSpan.MicrosecondsPerSecond);
                 return null;
             case ("PUBLISH" or "SPUBLISH", 3):
                 return Publish(run, arguments[1].ToArray(), arguments[2].ToArray(), isSharded: name == "SPUBLISH", reply);

@@ -17,6 +17,7 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
 
     private Dictionary<object, int>? _addresses;
     private int _logged;
+    private long? _timestampUs;
 
     public CommandContext Context => context;
 
@@ -53,6 +54,9 @@ internal sealed partial class ScriptCall(CommandContext context, ScriptTopics? t
 
     /// <summary>Holds the reply to <see cref="Command"/>.</summary>
     public PooledBuffer Reply { get; } = PooledBuffer.Rent(256);
+
+    /// <summary>The result of TIME in Unix microseconds, which is constant during the run.</summary>
+    public long TimestampUs => _timestampUs ??= context.NextTimestamp();
 
     /// <summary>The state of <c>math.random</c>, or null before its first use.</summary>
     public long? RandomState { get; set; }
