@@ -59,6 +59,9 @@ public sealed class RowImportTests
     [InlineData("id,a\n", "no rows")]
     [InlineData("PK\u0003\u0004", "workbook")]
     [InlineData("Title\nno;a\n1;2", "line 2: there is no column 'id'. Choose one with --key: 'no', 'a'")]
+    [InlineData("code,name\nDE,Germany\nID,Indonesia\nIT,Italy", "'code', 'name'. If this is a title, add --header-line 3")]
+    [InlineData("_key,id,zip\n'1,1,'00123", "Omit --key")]
+    [InlineData("\uFEFFid,a\nx,y\n\uFEFFid,a\nz,y", "line 3: the row repeats the header")]
     [InlineData("id,a,A\n1,2,3", "line 1: two columns are named")]
     [InlineData("id,a\n1,\"x\r\ny\"\n\n1,z", "line 5: the key '1' is also in line 2")]
     [InlineData("id,a\r\n\r\n,x\r\n", "line 3: the key ('id') is empty")]
@@ -87,6 +90,13 @@ public sealed class RowImportTests
         RowException refused = Assert.Throws<RowException>(() => Examine(Encoding.UTF8.GetBytes(file), $"--key id {options}"));
         Assert.Contains(expected, refused.Message);
     }
+
+    [Theory]
+    [InlineData("Exported,today\nid,a\n1,x", "--header-line 2")]
+    [InlineData("_key,id,a\nk,1,x", "--type _key=skip")]
+    [InlineData("\uFEFF\n\uFEFF{\"id\":1,\"a\":\"x\"}", "--format jsonl")]
+    public void An_unusual_layout_can_be_imported(string file, string options) =>
+        Assert.Equal(["""1={"id":1,"a":"x"}"""], Import(file, options));
 
     [Theory]
     [InlineData("+4930123", "", "\"+4930123\"")]

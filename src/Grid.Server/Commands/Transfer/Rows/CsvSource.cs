@@ -30,6 +30,12 @@ internal sealed class CsvSource : IRowSource
         StringComparer comparer = settings.IsExport ? StringComparer.Ordinal : StringComparer.OrdinalIgnoreCase;
         if (columns.CountBy(static column => column.Member, comparer).FirstOrDefault(static name => name.Value > 1).Key is { } repeated)
             throw new RowException(_table.HeaderLine, $"two columns are named {RowException.Show(repeated)}. Rename one in the file.");
+        if (!settings.IsExport && columns[0] is { Name: ExportColumns.Key, Type: null })
+        {
+            throw new RowException(_table.HeaderLine, "the file seems to be from 'grid export', and --key would keep the apostrophes that " +
+                $"mark its text. Omit --key, or add --type {ExportColumns.Key}=text to import the cells unchanged.");
+        }
+
         _key = columns.First(column => settings.IsKey(column.Name));
         _members = [.. columns.Where(column => column.Type != ColumnType.Skip && !(settings.IsExport && ExportColumns.Contains(column.Name)))];
         if (_table.HeaderLine > 1)

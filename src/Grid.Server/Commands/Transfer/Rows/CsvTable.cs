@@ -46,7 +46,7 @@ internal sealed class CsvTable
             if (cells.Length != firstLength && Math.Max(cells.Length, firstLength.Value) > Header.Length)
                 throw new RowException(line, $"the row has {cells.Length} cells, but the first one has {firstLength}. {QuoteAdvice}.");
             ExpectNamed(line, cells);
-            if (!_settings.IsExport && cells.AsSpan().SequenceEqual(Header))
+            if (RepeatsHeader(cells))
                 throw new RowException(line, "the row repeats the header. Remove it.");
             yield return (line, cells);
         }
@@ -68,6 +68,11 @@ internal sealed class CsvTable
     private static string[] CellsOf(CsvReader reader) => [.. Enumerable.Range(0, reader.FieldCount).Select(index => reader.GetString(index))];
 
     private static int LinesOf(ReadOnlySpan<byte> record) => 1 + record.Count("\n"u8) + record.Count("\r"u8) - record.Count("\r\n"u8);
+
+    /// <summary>Detects concatenated files. An exported entry can equal the header, but never begins with a byte order mark.</summary>
+    private bool RepeatsHeader(string[] cells) => cells[0].StartsWith('\uFEFF')
+        ? cells[0][1..] == Header[0]
+        : !_settings.IsExport && cells.AsSpan().SequenceEqual(Header);
 
     private void ExpectNamed(long line, string[] cells)
     {
@@ -115,7 +120,12 @@ internal sealed class CsvTable
                 .Select(separator => (Separator: separator, Cells: NamesAt(line, separator)))
                 .OrderByDescending(static reading => reading.Cells.Length)];
             if (readings.FirstOrDefault(reading => reading.Cells.Any(_settings.IsKey)) is (char found, not null))
+            {
+                if (_settings.HeaderLine is null)
+                    ExpectOnlyTitlesAbove(line, found);
                 return (line, found);
+            }
+
             if (readings[0].Cells.Length > widest.Cells.Length)
                 widest = (line, readings[0].Cells);
         }
@@ -123,6 +133,18 @@ internal sealed class CsvTable
         throw widest.Line == 0
             ? new RowException(_settings.HeaderLine is null ? "it is empty." : $"line {_settings.HeaderLine} (--header-line) is empty.")
             : new RowException(widest.Line, _settings.DescribeMissingKey(widest.Cells));
+    }
+
+    /// <summary>A value can equal the name in a wrong <c>--key</c>. Taking its row for the header would drop those above.</summary>
+    private void ExpectOnlyTitlesAbove(int header, char separator)
+    {
+        int width = Math.Max(2, NamesAt(header, separator).Length);
+        for (int line = 1; line < header; line++)
+        {
+            string[] names = NamesAt(line, separator);
+            if (names.Length >= width)
+                throw new RowException(line, $"{_settings.DescribeMissingKey(names)} If this is a title, add --header-line {header}.");
+        }
     }
 
     private string[] NamesAt(int line, char separator)

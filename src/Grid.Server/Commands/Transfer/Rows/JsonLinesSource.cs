@@ -24,7 +24,9 @@ internal sealed class JsonLinesSource(Stream file, RowSettings settings) : IRowS
     public IEnumerable<Row> Read()
     {
         using RowText text = new(file, settings.Encoding);
-        while (text.ReadLine() is { } line)
+
+        // Concatenated files each begin with their own byte order mark.
+        while (text.ReadLine()?.TrimStart('\uFEFF') is { } line)
         {
             if (!string.IsNullOrWhiteSpace(line))
                 yield return Parse(text.Line, line);
