@@ -1,11 +1,12 @@
 using System.CommandLine.Parsing;
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Grid.Server.Commands.Entries;
 
 namespace Grid.Server.Commands.Backups;
 
 /// <summary>Parses and formats the times of restores.</summary>
-internal static class MomentText
+internal static partial class MomentText
 {
     private const string Ago = " ago";
 
@@ -14,7 +15,7 @@ internal static class MomentText
     [
         .. from separator in (string[])["'T'", " "]
            from time in (string[])["HH:mm:ss.FFFFFFF", "HH:mm"]
-           from zone in (string[])["'Z'", "' UTC'", "zzz", " zzz"]
+           from zone in (string[])["'Z'", "' UTC'", "zzz", " zzz", "zz"]
            select $"yyyy-MM-dd{separator}{time}{zone}",
     ];
 
@@ -34,9 +35,19 @@ internal static class MomentText
     public static DateTimeOffset? TryParse(string text, DateTimeOffset now)
     {
         if (text.EndsWith(Ago, StringComparison.Ordinal))
-            return TimeText.TryParse(text[..^Ago.Length], out TimeSpan age) ? now - age : null;
+        {
+            // A duration defaults to seconds, but "10 ago" may mean minutes, and would then include the mistake.
+            string duration = text[..^Ago.Length];
+            return TimeText.TryParse(duration, out TimeSpan age) && char.IsAsciiLetter(duration[^1]) ? now - age : null;
+        }
+
+        text = Fraction().Replace(text, ".$1");
         return DateTimeOffset.TryParseExact(text, Formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
             ? time
             : null;
     }
+
+    /// <summary>Logs and <c>date -Ins</c> print nanoseconds, of which .NET parses seven digits.</summary>
+    [GeneratedRegex("[.,]([0-9]{1,7})[0-9]*")]
+    private static partial Regex Fraction();
 }

@@ -187,7 +187,7 @@ internal static class RestoreCommand
         if (taken.Count > 0 && !overwrite)
             throw new CommandException(ExitCode.No,
                 $"the cluster already has entries ({string.Join(", ", taken)}); nothing was written. Use --overwrite to overwrite them " +
-                $"with the backup's keys, or --map NAME=NAME to restore into another keyspace.");
+                $"with the backup's keys, --keyspace to select other keyspaces, or --map NAME=NAME to restore into another keyspace.");
     }
 
     private static async Task WriteAsync(RestoreRun run, RestoreReport report, Func<IImportTarget> target, CancellationToken cancellation)

@@ -28,6 +28,14 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
             WarnAboutNewest();
             if (log.Newest >= (backups.Newest?.Log?.From ?? backups.Newest?.Ended))
                 time = log.Newest;
+            if (log.IsBroken)
+                throw new CommandException(ExitCode.No,
+                    $"the newest data in {location} cannot be restored, and nothing was written: a part of its log is missing or corrupt. " +
+                    $"To restore the data before that part, add {OptionFor(backups.Newest!)}.");
+        }
+        else if (time is null && log.EndOf(Find(number!.Value)) is { } end)
+        {
+            Terminal.Note($"warning: --backup alone omits the changes after that backup. For those, use --at {MomentText.Of(end)}.");
         }
 
         if (time is not { } at)
@@ -41,9 +49,30 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
             $"{MomentText.Of(at)} cannot be restored from {location}, and nothing was written: {reason}. See 'grid restore --list'.");
     }
 
+    /// <summary>Describes the losses that the newest data may include, each with the option that selects the data before it.</summary>
+    public IEnumerable<string> DescribeLosses()
+    {
+        foreach (BackupManifest larger in BackupPlan.LargerThanNewest(backups.Readable))
+        {
+            string option = log.EndOf(larger) is null ? $"--backup {larger.Number}" : "--at with a time before the loss";
+            yield return $"{BackupPlan.DescribeLoss(larger, backups.Newest!)}. If the cluster lost data in between, use {option}";
+        }
+
+        // The entry counts do not show this loss if the data is only in the log, as it is during a cluster's first week.
+        foreach ((BackupManifest newer, BackupManifest older) in backups.Readable.Zip(backups.Readable.Skip(1)))
+        {
+            if (older.Log is not null && older.Shards.Zip(newer.Shards).Any(static pair => pair.First.Lineage != pair.Second.Lineage))
+            {
+                yield return $"backup {newer.Number} is of a new cluster, or of one that lost a shard. For the data before that, use " +
+                    OptionFor(older);
+            }
+        }
+    }
+
     public void Print(bool json)
     {
         WarnAboutFiles();
+        WarnAboutLosses();
         BackupManifest[] oldestFirst = [.. backups.Readable.Reverse()];
         if (json)
         {
@@ -74,6 +103,10 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
 
     private static string Describe(KeyspaceClear clear) =>
         $"'{clear.Keyspace}' was cleared by {MomentText.Of(clear.Seen)}; for its entries, use --at {MomentText.Of(clear.Before)}";
+
+    /// <summary>Returns the option that restores a backup with all of its log.</summary>
+    private string OptionFor(BackupManifest backup) =>
+        log.EndOf(backup) is { } end ? $"--at {MomentText.Of(end)}" : $"--backup {backup.Number}";
 
     private string Explain(DateTimeOffset time)
     {
@@ -106,14 +139,17 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
             Terminal.Note($"warning: {problem}.");
     }
 
+    private void WarnAboutLosses()
+    {
+        foreach (string loss in DescribeLosses())
+            Terminal.Note($"warning: {loss}.");
+    }
+
     /// <summary>Warns if the newest data, which is restored by default, may be from after a loss.</summary>
     private void WarnAboutNewest()
     {
         WarnAboutFiles();
-        foreach (BackupManifest larger in BackupPlan.LargerThanNewest(backups.Readable))
-            Terminal.Note(
-                $"warning: {BackupPlan.DescribeLoss(larger, backups.Newest!)}. If the cluster lost data in between, use --backup " +
-                $"{larger.Number}.");
+        WarnAboutLosses();
         if (log.Timeline.Clears is [.., var last])
             Terminal.Note($"warning: keyspace {Describe(last)}. For all clears, see 'grid restore --list'.");
     }

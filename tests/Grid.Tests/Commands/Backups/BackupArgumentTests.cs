@@ -16,6 +16,9 @@ public sealed class BackupArgumentTests
     [InlineData("10m ago", "1969-12-31T23:50:00.000Z")]
     [InlineData("2027-03-01T14:30:00", null)]
     [InlineData("03/01/2027 14:30Z", null)]
+    [InlineData("2027-03-01 16:30:00.125000+02", "2027-03-01T14:30:00.125Z")]
+    [InlineData("2027-03-01T14:30:00,125999999+00:00", "2027-03-01T14:30:00.125Z")]
+    [InlineData("10 ago", null)]
     [InlineData("", null)]
     public void A_time_is_never_guessed(string text, string? expected) =>
         Assert.Equal(expected, MomentText.TryParse(text, DateTimeOffset.UnixEpoch) is { } time ? MomentText.Of(time) : null);

@@ -53,7 +53,7 @@ internal sealed class LogRig(int shards) : IDisposable
         }
     }
 
-    public Task<string[]> RestoreAsync(DateTimeOffset time) => BackupTesting.RestoreAsync(Store, number: null, time);
+    public Task<string[]> RestoreAsync(DateTimeOffset? time) => BackupTesting.RestoreAsync(Store, number: null, time);
 
     public void Dispose()
     {

@@ -154,10 +154,48 @@ public sealed class PointInTimeTests : IDisposable
             }
         }
 
+        Assert.EndsWith(MomentText.Of(before), (await Assert.ThrowsAsync<BackupException>(() => _rig.RestoreAsync(_rig.Now))).Message);
         Assert.Empty(await _rig.RestoreAsync(before));
         _rig.Store.Files.TryRemove(name, out _);
         Assert.Equal([$"{name} is missing"], (await BackupTesting.CatalogAsync(_rig.Store)).Problems);
         await AssertRefusedAsync(_rig.Now, $"newest restorable time is {MomentText.Of(before)}");
+    }
+
+    [Theory]
+    [InlineData(3, 3, "add --at 2027-01-01T00:00:02.000Z")]
+    [InlineData(1, 2, "add --backup 1")]
+    [InlineData(1, 4, "add --backup 1")]
+    public async Task Older_data_never_passes_for_the_newest(int firstDeleted, int lastDeleted, string advice)
+    {
+        await _rig.BackUpAsync();
+        for (int segment = 3; segment <= 4; segment++)
+        {
+            _rig.Cluster.Set(0, "a", $"{segment}");
+            _rig.Read();
+            _rig.Upload();
+        }
+
+        for (int segment = firstDeleted; segment <= lastDeleted; segment++)
+            _rig.Store.Files.TryRemove(BackupNames.Segment(segment), out _);
+        await AssertRefusedAsync(time: null, advice);
+
+        await _rig.BackUpAsync();
+        Assert.Equal(["all/a=4"], await BackupTesting.RestoreAsync(_rig.Store, number: null, time: null));
+    }
+
+    [Fact]
+    public async Task The_loss_of_data_that_is_only_in_the_log_is_reported_with_its_last_time()
+    {
+        await _rig.BackUpAsync();
+        _rig.Cluster.Set(0, "a", "1");
+        DateTimeOffset last = _rig.Read();
+        _rig.Upload();
+        _rig.Cluster.Renew(0);
+        await _rig.Cluster.BackUpAsync(_rig.Store, settings: new BackupSettings { Cluster = "test" });
+
+        RestorePoints points = await RestorePoints.ReadAsync(new BackupDirectory(_rig.Store), "store", TestContext.Current.CancellationToken);
+        Assert.EndsWith($"--at {MomentText.Of(last)}", Assert.Single(points.DescribeLosses()));
+        Assert.Equal(["all/a=1"], await _rig.RestoreAsync(last));
     }
 
     [Fact]
@@ -174,7 +212,7 @@ public sealed class PointInTimeTests : IDisposable
 
     private static string Golden([CallerFilePath] string file = "") => Path.Combine(Path.GetDirectoryName(file)!, "Log1");
 
-    private async Task AssertRefusedAsync(DateTimeOffset time, string reason)
+    private async Task AssertRefusedAsync(DateTimeOffset? time, string reason)
     {
         CommandException refused = await Assert.ThrowsAsync<CommandException>(() => _rig.RestoreAsync(time));
         Assert.Equal(ExitCode.No, refused.ExitCode);

@@ -6,6 +6,9 @@ internal sealed class LogCatalog
     /// <summary>The backups that a log continues, newest first, each with the times that it can restore.</summary>
     private readonly List<(BackupManifest Backup, TimeRange[] Ranges)> _starts = [];
 
+    /// <summary>The highest segment that is missing or corrupt, or 0.</summary>
+    private long _lastUnusable;
+
     /// <summary>The restorable times, and the clears that a restore can undo.</summary>
     public Timeline Timeline { get; private set; } = Timeline.Empty;
 
@@ -14,6 +17,9 @@ internal sealed class LogCatalog
 
     /// <summary>The end of the newest log, or null if no time is restorable.</summary>
     public DateTimeOffset? Newest => _starts is [var start, ..] ? start.Ranges[^1].To : null;
+
+    /// <summary>Whether missing or corrupt segments keep a restore from reaching changes after <see cref="Newest"/>.</summary>
+    public bool IsBroken { get; private set; }
 
     public static async Task<LogCatalog> ReadAsync(BackupDirectory directory, BackupList backups, CancellationToken cancellation)
     {
@@ -34,8 +40,13 @@ internal sealed class LogCatalog
 
         catalog.Timeline = Timeline.Of(
             catalog._starts.SelectMany(static start => start.Ranges), clears.Where(clear => catalog.StartsFor(clear.Before).Any()));
+        catalog.IsBroken = backups.Newest is { Log: { } log } newest
+            && (catalog._lastUnusable >= log.FirstSegment || catalog.EndOf(newest) is null);
         return catalog;
     }
+
+    /// <summary>Returns the last time that the log reaches from a backup, or null if it does not continue the backup.</summary>
+    public DateTimeOffset? EndOf(BackupManifest backup) => _starts.Find(start => start.Backup.Number == backup.Number).Ranges?[^1].To;
 
     /// <summary>Returns the backups from which the log reaches a time, newest first.</summary>
     public IEnumerable<BackupManifest> StartsFor(DateTimeOffset time) =>
@@ -51,7 +62,7 @@ internal sealed class LogCatalog
         {
             if (current is not null && current.First != number + 1)
             {
-                Problems.Add($"{BackupNames.Segment(number + 1)} is missing");
+                AddProblem(number + 1, $"{BackupNames.Segment(number + 1)} is missing");
                 current = null;
             }
 
@@ -71,12 +82,18 @@ internal sealed class LogCatalog
             }
             catch (BackupException unusable)
             {
-                Problems.Add(unusable.Message);
+                AddProblem(number, unusable.Message);
                 current = null;
             }
         }
 
         return found;
+    }
+
+    private void AddProblem(long segment, string problem)
+    {
+        Problems.Add(problem);
+        _lastUnusable = Math.Max(_lastUnusable, segment);
     }
 
     /// <summary>Consecutive stored segments of one chain.</summary>

@@ -21,15 +21,22 @@ internal sealed class LogReplay(BackupDirectory directory, BackupManifest backup
     public async Task<(DateTimeOffset Reached, BackupMetadata Metadata)> RunAsync(DateTimeOffset time, CancellationToken cancellation)
     {
         (DateTimeOffset Reached, BackupMetadata Metadata) result = default;
-        await foreach ((string name, LogRound round, ReadOnlyMemory<byte> files) in ReadRoundsAsync(cancellation))
+        try
         {
-            if (round.IsComplete && round.Ended > time)
-                break;
-            Apply(name, round, files.Span);
-            if (round.IsComplete)
-                result = (round.Ended, _latest);
-            if (result.Reached == time)
-                break;
+            await foreach ((string name, LogRound round, ReadOnlyMemory<byte> files) in ReadRoundsAsync(cancellation))
+            {
+                if (round.IsComplete && round.Ended > time)
+                    break;
+                Apply(name, round, files.Span);
+                if (round.IsComplete)
+                    result = (round.Ended, _latest);
+                if (result.Reached == time)
+                    break;
+            }
+        }
+        catch (BackupException unusable) when (result.Reached >= backup.Log!.From)
+        {
+            throw new BackupException($"{unusable.Message}. The log is intact up to {MomentText.Of(result.Reached)}", unusable);
         }
 
         return result.Reached >= backup.Log!.From ? result : throw new BackupException($"the log does not continue backup {backup.Number}");
