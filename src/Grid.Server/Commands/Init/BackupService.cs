@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client.Hosting;
+using Grid.Server.Commands.Backups.Continuous;
 using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Configuration;
@@ -32,6 +33,7 @@ internal static class BackupService
     public const int DefaultMetricsPort = 9464;
 
     private const string ContainerPath = "/backups";
+    private const int StartTimeoutSeconds = 90;
 
     /// <summary>A shell, systemd and Compose all read single-quoted values in the same way.</summary>
     private const string Credentials = """
@@ -39,6 +41,7 @@ internal static class BackupService
         # AWS_REGION='eu-central-1'
         # AWS_ACCESS_KEY_ID=''
         # AWS_SECRET_ACCESS_KEY=''
+        # AWS_ENDPOINT_URL=''
         # AZURE_STORAGE_CONNECTION_STRING=''
 
         """;
@@ -133,20 +136,34 @@ internal static class BackupService
         $"backup {ToolName.Quote(location)} --continuous --retain {ToolName.Quote(backup.Retain)} " +
         $"--metrics {new HostPort(address, backup.MetricsPort)}";
 
+    /// <summary>The process retries every failure, so only its log shows whether the location and the credentials work.</summary>
+    private static string WaitUntilRecording(string printLog, string isRunning) => $$"""
+        waited=0
+        until {{printLog}} 2>&1 | grep -q -e "{{ContinuousBackup.RecordingNote}}" -e "{{ContinuousBackup.StandbyNote}}"; do
+          sleep 2
+          waited=$((waited + 2))
+          [ $waited -le {{StartTimeoutSeconds}} ] && {{isRunning}} || {
+            echo "The backup has stored nothing since it started. Check its location and {{Name}}/{{EnvironmentFile}}. Its log:"
+            {{printLog}} 2>&1 | tail -n 10
+            exit 1
+          } >&2
+        done
+        """;
+
     private static string RestartProcess(BackupSettings backup) => $$"""
         {{StartScripts.ProcessFunctions}}
         stop_all {{Name}}
         set -a
         . ./{{Name}}/{{EnvironmentFile}}
+        touch {{Name}}/log
+        offset=$(($(wc -c <{{Name}}/log) + 1))
         launch {{Name}} {{Arguments(backup, backup.Location, "127.0.0.1")}}
-        sleep 3
-        is_running {{Name}} || { tail -n 10 {{Name}}/log >&2; exit 1; }
+        {{WaitUntilRecording($"tail -c +$offset {Name}/log", $"is_running {Name}")}}
         """;
 
     private static string RestartContainer() => $$"""
         docker compose up --detach --force-recreate {{Name}}
-        sleep 3
-        {{StartScripts.ContainerHasNotExited(Name)}} || { docker compose logs --tail 10 {{Name}} >&2; exit 1; }
+        {{WaitUntilRecording($"docker compose logs {Name}", StartScripts.ContainerHasNotExited(Name))}}
         """;
 
     private static string RestartUnit(BackupSettings backup)
@@ -163,9 +180,9 @@ internal static class BackupService
             rm -rf "$settings-backup"
             mv "$copy" "$settings-backup"
             systemctl reset-failed grid-backup 2>/dev/null || true
+            began=$(date +%s)
             systemctl enable --now --no-block grid-backup
-            sleep 5
-            {{StartScripts.UnitHasNotExited("grid-backup")}} || { journalctl --unit grid-backup --lines 10 --no-pager >&2; exit 1; }
+            {{WaitUntilRecording("journalctl --unit grid-backup --since @$began --no-pager", StartScripts.UnitHasNotExited("grid-backup"))}}
             """;
         return $"tar -C {Name} -czf - . | {StartScripts.AsRootOn(backup.Host!, install)}";
     }

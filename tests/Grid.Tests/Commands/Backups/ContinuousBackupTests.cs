@@ -61,6 +61,7 @@ public sealed class ContinuousBackupTests : IAsyncDisposable
     [InlineData("nothing", 1)]
     [InlineData("backlog", 2)]
     [InlineData("shard", 2)]
+    [InlineData("cluster", 2)]
     public async Task A_restart_takes_a_new_backup_only_after_a_loss(string lost, int backups)
     {
         Writer first = Start();
@@ -71,8 +72,10 @@ public sealed class ContinuousBackupTests : IAsyncDisposable
             _cluster.Set(1, $"{i}", new string('x', 50_000));
         if (lost == "backlog")
             _cluster.DropLog(1);
-        if (lost == "shard")
+        if (lost is "shard" or "cluster")
             _cluster.Renew(1);
+        if (lost == "cluster")
+            _cluster.Renew(0);
 
         await AssertCurrentAsync(Start());
         Assert.Equal(backups, Backups);
@@ -123,6 +126,28 @@ public sealed class ContinuousBackupTests : IAsyncDisposable
     {
         await _cluster.BackUpAsync(_store, settings: new BackupSettings { Cluster = "other" });
         Assert.Contains("cluster 'other'", (await Assert.ThrowsAsync<CommandException>(() => Start().Running)).Message);
+    }
+
+    [Fact]
+    public async Task A_cluster_with_the_same_ID_does_not_displace_a_running_backup()
+    {
+        using LogRig other = new(shards: 2);
+        _store.BeforeCall = () =>
+        {
+            // The other cluster's log grows between any two calls.
+            lock (other)
+            {
+                other.Read();
+                string name = BackupNames.Segment(other.Upload().Number);
+                _store.Files[name] = other.Store.Files[name];
+            }
+
+            return Task.CompletedTask;
+        };
+
+        Task running = Start().Running;
+        await UntilAsync(() => running.IsCompleted);
+        Assert.Contains("another cluster with the same ID", (await Assert.ThrowsAsync<CommandException>(() => running)).Message);
     }
 
     private Writer Start()

@@ -1,3 +1,5 @@
+using Grid.Client.Contracts.Operator;
+
 namespace Grid.Server.Commands.Backups.Continuous;
 
 /// <summary>Runs a continuous backup. Its only state is in the store, so it can be killed at any point.</summary>
@@ -5,6 +7,11 @@ namespace Grid.Server.Commands.Backups.Continuous;
 internal sealed class ContinuousBackup(
     BackupDirectory directory, ILogSource source, ContinuousSettings settings, BackupMonitor monitor, TimeProvider time)
 {
+    /// <summary>Logged when the first segment is stored. The start script waits for this or for <see cref="StandbyNote"/>.</summary>
+    public const string RecordingNote = "recording the log";
+
+    public const string StandbyNote = "standing by";
+
     /// <summary>The number of upload periods without a new segment after which a standby takes over.</summary>
     private const int StandbyPeriods = 3;
 
@@ -17,7 +24,7 @@ internal sealed class ContinuousBackup(
         {
             await RecordAsync(await monitor.RetryAsync("read the log", () => ResumeAsync(stop), stop), stop);
             stop.ThrowIfCancellationRequested();
-            monitor.Note("another process is writing this log; standing by until it stops.");
+            monitor.Note($"another process is writing this log; {StandbyNote} until it stops.");
             await monitor.RetryAsync("watch the log", () => StandByAsync(stop), stop);
         }
     }
@@ -30,6 +37,8 @@ internal sealed class ContinuousBackup(
         try
         {
             settings.Backup.DemandCluster(last?.Cluster ?? backups.Newest?.Cluster);
+            if (last is not null)
+                await ExpectNoForeignWriterAsync(last, cancellation);
         }
         catch (BackupException foreign)
         {
@@ -40,10 +49,33 @@ internal sealed class ContinuousBackup(
 
         // If segments were deleted, their numbers are not used again, or the retention would delete the new ones.
         long used = Math.Max(newest, backups.Readable.Max(static backup => backup.Log?.FirstSegment) ?? 0);
-        monitor.Note($"recording the log of cluster '{settings.Backup.Cluster}' from segment {used + 1}.");
         return last?.Number == used
             ? new SegmentBuilder(last)
             : new SegmentBuilder(settings.Backup.Cluster, Guid.NewGuid(), used + 1, source.Shards);
+    }
+
+    /// <summary>
+    /// Clusters often share the default ID, and a new writer would displace the other cluster's. A log of another history can also be from
+    /// before this cluster restarted or was replaced, but then it no longer grows.
+    /// </summary>
+    private async Task ExpectNoForeignWriterAsync(SegmentHeader last, CancellationToken cancellation)
+    {
+        if (await SharesHistoryAsync(last, cancellation))
+            return;
+        monitor.Note("the stored log does not match this cluster; checking that no other cluster is writing it.");
+        await Task.Delay(settings.UploadPeriod * StandbyPeriods, time, cancellation);
+        long newest = (await LogSegment.ListAsync(directory, cancellation)).LastOrDefault();
+        if (newest > last.Number && await TryReadAsync(newest, cancellation) is { } added && !await SharesHistoryAsync(added, cancellation))
+            throw new BackupException("another cluster with the same ID is backing up to it. Use a separate location for each cluster");
+    }
+
+    private async Task<bool> SharesHistoryAsync(SegmentHeader segment, CancellationToken cancellation)
+    {
+        IReadOnlyList<BackupLogReply> heads = await source.ReadLogsAsync(new BackupCursor?[source.Shards], cancellation);
+        BackupLogRun[] runs = [.. heads.SelectMany(static reply => reply.Runs)];
+        return runs.Length > 0
+            ? Array.Exists(runs, run => segment.Cursors.ElementAtOrDefault(run.Shard) is { } stored && stored.Mark == run.End?.Mark)
+            : throw new InvalidOperationException("no primary has responded");
     }
 
     private async Task<SegmentHeader?> TryReadAsync(long number, CancellationToken cancellation)

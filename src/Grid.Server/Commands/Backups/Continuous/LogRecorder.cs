@@ -92,6 +92,8 @@ internal sealed class LogRecorder(
             if (!await monitor.RetryAsync("store the log", () => directory.TryCreateAsync(name, bytes, cancellation), cancellation))
                 return;
             _uploads.Reader.TryRead(out _);
+            if (_stored is null)
+                monitor.Note($"{ContinuousBackup.RecordingNote} of cluster '{header.Cluster}' from segment {header.Number}.");
             _stored = header;
             monitor.AddBuffered(-bytes.Length);
             monitor.AddWritten(bytes.Length);
