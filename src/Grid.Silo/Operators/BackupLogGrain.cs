@@ -20,6 +20,10 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
     /// <summary>The grain type in the silo manifest. Releases before 0.5.0 do not have it.</summary>
     public const string Type = "grid-backup-log";
 
+    private const int MaxLoadWaitMs = 250;
+
+    private static readonly TimeSpan LoadPollPeriod = TimeSpan.FromMilliseconds(2);
+
     private SnapshotCodec? _codec;
 
     /// <summary>Returns a unique key for a reader on <paramref name="silo"/>.</summary>
@@ -33,18 +37,20 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
         return Task.CompletedTask;
     }
 
-    public Task<BackupLogReply> NextAsync(BackupCursor?[] cursors)
+    public Task<BackupLogReply> NextAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps = null)
     {
         ArgumentNullException.ThrowIfNull(cursors);
         SnapshotCodec codec = _codec ?? throw new InvalidOperationException("The read of the logs has ended. Start it again.");
 
         // Unlike a full backup, this has normal priority and no rate limit, because it must keep up with the writes.
-        return Task.Run(() => Read(cursors, codec));
+        return Task.Run(() => ReadAsync(cursors, gaps, codec));
     }
 
-    private BackupLogReply Read(BackupCursor?[] cursors, SnapshotCodec codec)
+    private async Task<BackupLogReply> ReadAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps, SnapshotCodec codec)
     {
-        LogHead[] heads = [.. host.All.Where(hosted => hosted.Shard < cursors.Length).Select(HeadOf).OfType<LogHead>()];
+        IEnumerable<LogHead?> found = gaps?.Select(gap => LogHead.Find(host.Find(gap.Shard), gap.BacklogStart!)) ?? host.All.Select(HeadOf);
+        LogHead[] heads = [.. found.OfType<LogHead>().Where(head => head.Copy.Shard < cursors.Length)];
+        await LoadAsync(heads, cursors);
         using LogTail tail = new(codec);
         BackupLogReply reply = tail.Read(heads, cursors);
 
@@ -57,6 +63,23 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
             Conversions = routing.Conversions,
             IsConverting = routing.Relocation is not null,
         };
+    }
+
+    /// <summary>Waits briefly for mutations that are in files, without holding a copy's lock.</summary>
+    private async Task LoadAsync(LogHead[] heads, BackupCursor?[] cursors)
+    {
+        for (long endMs = time.NowMs + MaxLoadWaitMs; time.NowMs < endMs; await Task.Delay(LoadPollPeriod, time))
+        {
+            heads = Array.FindAll(heads, head => LogTail.IsLoading(head, cursors[head.Copy.Shard]));
+            if (heads.Length == 0)
+                return;
+        }
+
+        foreach (LogHead late in heads)
+        {
+            lock (late.Copy.Gate)
+                late.Copy.Log.Archive?.DropIfStalled(time.NowMs);
+        }
     }
 
     private LogHead? HeadOf(HostedCopy hosted) => hosted.Use(copy =>

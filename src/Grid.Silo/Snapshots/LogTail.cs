@@ -8,11 +8,20 @@ using Grid.Replication.Log;
 
 namespace Grid.Silo.Snapshots;
 
-/// <summary>The committed end of a primary's log.</summary>
-/// <param name="Hosted">The primary's copy.</param>
+/// <summary>A committed position up to which a copy's log is read.</summary>
+/// <param name="Hosted">The copy.</param>
 /// <param name="Copy">The data that it had when <paramref name="Committed"/> was read.</param>
-/// <param name="Committed">The committed position, read under the lease.</param>
-internal sealed record LogHead(HostedCopy Hosted, ShardCopy Copy, BackupCursor Committed);
+/// <param name="Committed">The position, which a primary has issued under its lease.</param>
+internal sealed record LogHead(HostedCopy Hosted, ShardCopy Copy, BackupCursor Committed)
+{
+    /// <summary>Returns the head for a position of the shard's primary, or null unless another copy has that position too.</summary>
+    /// <remarks>Copies that share a position have the same mutations up to it.</remarks>
+    public static LogHead? Find(HostedCopy? hosted, BackupCursor position) => hosted?.Use(copy =>
+    {
+        bool isUsable = !hosted.IsFreed && copy.State == CopyState.Complete && position.Offset <= copy.Log.EndOffset;
+        return isUsable && copy.PositionAt(position.Offset).Epoch == position.Epoch ? new LogHead(hosted, copy, position) : null;
+    });
+}
 
 /// <summary>
 /// Builds one reply for a continuous backup. It only reads the backlogs and pins nothing, so a backup that stalls cannot delay writes or
@@ -28,6 +37,11 @@ internal sealed class LogTail(SnapshotCodec codec) : IDisposable
 
     /// <summary>The limit on the mutations in a reply, which the last one can exceed.</summary>
     public int MaxBytes { get; init; } = 8 << 20;
+
+    /// <summary>Returns whether the next mutations of a log are in a file, and starts to load them. A read stops at such mutations.</summary>
+    public static bool IsLoading(LogHead head, BackupCursor? after) =>
+        after is not null && after != head.Committed
+        && head.Hosted.Use(copy => IsUnchanged(head, copy) && CanResume(head, after) && !copy.Log.TryLoad(after.Offset + 1));
 
     /// <summary>Reads each log from its cursor to its head. The caller owns the reply's buffer.</summary>
     public BackupLogReply Read(IReadOnlyList<LogHead> heads, BackupCursor?[] cursors)
@@ -55,13 +69,21 @@ internal sealed class LogTail(SnapshotCodec codec) : IDisposable
     private static bool CanResume(LogHead head, BackupCursor after) =>
         after.Mark == head.Committed.Mark && head.Copy.CanResume(new LogPosition(after.Epoch, after.Offset), head.Committed.Offset);
 
+    private static BackupCursor? FindBacklogStart(LogHead head, BackupCursor after) => head.Hosted.Use(copy =>
+    {
+        long start = Math.Min(copy.Log.FirstOffset - 1, head.Committed.Offset);
+        bool isInHistory = IsUnchanged(head, copy) && after.Mark == head.Committed.Mark && after.Offset < start
+            && copy.PositionAt(after.Offset).Epoch == after.Epoch;
+        return isInHistory ? after with { Epoch = copy.PositionAt(start).Epoch, Offset = start } : null;
+    });
+
     private BackupLogRun ReadRun(LogHead head, BackupCursor after, long maxLogBytes)
     {
         int shard = head.Copy.Shard;
         if (after == head.Committed)
             return new BackupLogRun(shard, after) { IsCurrent = true };
         if (head.Hosted.Use(copy => IsUnchanged(head, copy) && !CanResume(head, after)))
-            return new BackupLogRun(shard, End: null);
+            return new BackupLogRun(shard, End: null) { BacklogStart = FindBacklogStart(head, after) };
 
         int start = _files.Length;
         BackupCursor end = after;
@@ -82,10 +104,10 @@ internal sealed class LogTail(SnapshotCodec codec) : IDisposable
         return new BackupLogRun(shard, end) { IsCurrent = end == head.Committed, Bytes = _files.Length - start, Cleared = [.. cleared] };
     }
 
-    /// <summary>Copies the next mutations, and returns their end. Returns null if they are gone, which the next read reports.</summary>
+    /// <summary>Copies the next mutations, and returns their end. Returns null if they are in a file or gone.</summary>
     private BackupCursor? TakeSlice(LogHead head, BackupCursor after, long maxBytes) => head.Hosted.Use(copy =>
     {
-        if (!IsUnchanged(head, copy) || !CanResume(head, after))
+        if (!IsUnchanged(head, copy) || !CanResume(head, after) || !copy.Log.TryLoad(after.Offset + 1))
             return null;
         LogSlice slice = copy.Log.Read(after.Offset + 1, (int)Math.Min(StepBytes, maxBytes), head.Committed.Offset);
         _step.Truncate(0);

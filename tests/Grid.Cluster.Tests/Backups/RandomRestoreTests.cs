@@ -86,6 +86,7 @@ public sealed class RandomRestoreTests(ITestOutputHelper output)
         }
 
         output.WriteLine((await cluster.RunAsync("restore", server.Location, "--list")).Expect(0).Output);
+        Assert.Single(await directory.NumbersAsync(Token));
         DateTimeOffset last = await RestoreRandomTimesAsync(cluster, directory, ledger);
         string[] maps = ["--map", "balances=balances-cli", "--map", "ledger=ledger-cli"];
         (await cluster.RunAsync(["restore", server.Location, "--at", MomentText.Of(last), .. maps])).Expect(0);

@@ -16,9 +16,10 @@ internal interface IBackupLogGrain : IGrainWithStringKey
 
     /// <summary>Returns a run for each shard whose primary is on this silo and holds its lease.</summary>
     /// <param name="cursors">For each shard of the cluster, the end of its previous run, or null to start at its committed offset.</param>
+    /// <param name="gaps">Runs with a <see cref="BackupLogRun.BacklogStart"/>. If given, the silo's copies fill those gaps instead.</param>
     /// <exception cref="InvalidOperationException">The series has ended, because it was idle.</exception>
     [Alias("Next")]
-    Task<BackupLogReply> NextAsync(BackupCursor?[] cursors);
+    Task<BackupLogReply> NextAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps = null);
 }
 
 /// <summary>A position in a shard's log. Persisted as JSON in backups.</summary>
@@ -42,6 +43,12 @@ internal sealed record BackupLogRun([property: Id(0)] int Shard, [property: Id(1
 
     /// <summary>The keyspaces that the mutations clear.</summary>
     [Id(4)] public string[] Cleared { get; init; } = [];
+
+    /// <summary>
+    /// The oldest position from which the primary can continue, if the requested one is in its history but before its backlog. The
+    /// backlog of a new copy starts at its sync, so an older copy may still have the mutations in between.
+    /// </summary>
+    [Id(5)] public BackupCursor? BacklogStart { get; init; }
 }
 
 /// <summary>One silo's reply to a read of its logs.</summary>

@@ -168,6 +168,8 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
         return reply;
     }
 
+    public HostedCopy CopyOf(int shard) => _host.Find(shard)!;
+
     public Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(BackupCursor?[] cursors, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<BackupLogReply>>([.. Enumerable.Range(0, Shards).Select(shard => ReadLog(shard, cursors))]);
 

@@ -34,11 +34,16 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
     {
         if (!_hasAllPrimaries)
             await monitor.TryAsync("find the primaries", () => FindPrimariesAsync(cancellation), cancellation);
-        BackupLogReply?[] results = await Task.WhenAll(_silos.Select(silo => ReadAsync(silo.Key, silo.Value, cursors, cancellation)));
-        BackupLogReply[] replies = [.. results.OfType<BackupLogReply>()];
+        BackupLogReply[] replies = await ReadAllAsync(gaps: null);
         int answered = replies.SelectMany(static reply => reply.Runs).DistinctBy(static run => run.Shard).Count();
-        _hasAllPrimaries = replies.Length == results.Length && answered == Shards;
-        return replies;
+        _hasAllPrimaries = replies.Length == _silos.Count && answered == Shards;
+        return await LogGaps.FillAsync(replies, ReadAllAsync);
+
+        async Task<BackupLogReply[]> ReadAllAsync(BackupLogRun[]? gaps)
+        {
+            IEnumerable<Task<BackupLogReply?>> calls = _silos.Select(silo => ReadAsync(silo.Key, silo.Value, cursors, gaps, cancellation));
+            return [.. (await Task.WhenAll(calls)).OfType<BackupLogReply>()];
+        }
     }
 
     public async Task<BackupMetadata> ReadMetadataAsync(CancellationToken cancellation)
@@ -74,7 +79,8 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
             .ToDictionary(static silo => silo, silo => _silos.GetValueOrDefault(silo) ?? new SiloReader(BackupLogGrain.NewKey(silo)));
     }
 
-    private async Task<BackupLogReply?> ReadAsync(string silo, SiloReader reader, BackupCursor?[] cursors, CancellationToken cancellation)
+    private async Task<BackupLogReply?> ReadAsync(
+        string silo, SiloReader reader, BackupCursor?[] cursors, BackupLogRun[]? gaps, CancellationToken cancellation)
     {
         BackupLogReply? reply = null;
         reader.HasBegun = await monitor.TryAsync($"read the logs of silo {silo}", CallAsync, cancellation);
@@ -89,7 +95,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
             IBackupLogGrain grain = _grains.GetGrain<IBackupLogGrain>(reader.Key);
             if (!reader.HasBegun)
                 await grain.BeginAsync((int)Codec).WaitAsync(CallTimeout.GetDelay(1), cancellation);
-            reply = await grain.NextAsync(cursors).WaitAsync(timeout, cancellation);
+            reply = await grain.NextAsync(cursors, gaps).WaitAsync(timeout, cancellation);
         }
     }
 
