@@ -7,7 +7,8 @@ namespace Grid.Server.Commands.Backups;
 internal static class BackupOutput
 {
     public static string ShrinkWarning(BackupManifest larger, BackupManifest newest) =>
-        $"warning: {BackupPlan.DescribeLoss(larger, newest)}. If the cluster has lost data, run 'grid restore --backup {larger.Number}'. " +
+        $"warning: {BackupPlan.DescribeLoss(larger, newest)}. If the cluster has lost data, run " +
+        (larger.Log is null ? $"'grid restore --backup {larger.Number}'. " : "'grid restore --at' with a time before the loss. ") +
         "Otherwise, add --accept-shrink to let that backup expire.";
 
     public static void Announce(BackupReport report, string path, TimeSpan took, bool json)
