@@ -37,6 +37,16 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
     /// <summary>The report for the other silos.</summary>
     public SlownessReport Report { get; private set; }
 
+    /// <summary>Returns whether a demotion of this silo could leave all in-sync copies of a shard in the other one of two zones.</summary>
+    /// <param name="ownZone">This silo's zone.</param>
+    /// <param name="peerZones">The zone of each other silo.</param>
+    /// <param name="replicas">The number of replicas of a shard. A single one stays in sync during a demotion.</param>
+    public static bool WouldLoseZone(string ownZone, IEnumerable<string> peerZones, int replicas)
+    {
+        string[] elsewhere = [.. peerZones.Where(zone => zone != ownZone)];
+        return replicas > 1 && elsewhere.Length >= replicas && elsewhere.Distinct().Count() == 1;
+    }
+
     /// <summary>Updates <see cref="Report"/>.</summary>
     public void EndWindow(in DemotionInputs inputs, long nowMs)
     {

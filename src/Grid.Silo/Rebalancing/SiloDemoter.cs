@@ -91,6 +91,7 @@ internal sealed partial class SiloDemoter(
     {
         GridOptions options = settings.Current;
         bool isAllowed = options is { DemoteSlowSilos: true, Replicas: > 0 };
+        List<string> zones = [];
         _peers.Clear();
         foreach (string silo in membership.Current.Active)
         {
@@ -98,12 +99,13 @@ internal sealed partial class SiloDemoter(
                 continue;
             SiloFacts facts = siloFacts.Of(silo);
             isAllowed &= facts is { Slowness: not null, Draining: false };
+            zones.Add(facts.Zone);
             _peers[silo] = facts.Slowness?.ToReport() ?? default;
         }
 
         return new DemotionInputs
         {
-            IsAllowed = isAllowed,
+            IsAllowed = isAllowed && !DemotionPolicy.WouldLoseZone(siloFacts.Own.Zone, zones, options.Replicas),
             ThresholdMs = options.SlowSiloThresholdMs,
             ProbationMs = options.SlowSiloProbationMs,
             GraceMs = 2 * options.JoinGraceMs,
