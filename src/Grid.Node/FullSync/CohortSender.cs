@@ -1,7 +1,6 @@
 using System.Globalization;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
-using Grid.Replication.Time;
 
 namespace Grid.Node.FullSync;
 
@@ -29,7 +28,7 @@ internal sealed class CohortSender(
     private const long SmallBytes = 4 << 10;
 
     private readonly List<SyncMember> _members = [.. members];
-    private readonly TimeSpan _heartbeatPeriod = TimeSpan.FromMilliseconds(Math.Min(stallTime.TotalMilliseconds / 4, Ticks.MaxSilenceMs));
+    private readonly TimeSpan _heartbeatPeriod = stallTime / 4;
     private readonly long _began = time.GetTimestamp();
 
     /// <summary>The number of remaining members.</summary>
