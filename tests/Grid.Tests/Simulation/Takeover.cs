@@ -97,6 +97,9 @@ internal sealed class Takeover(Slot slot, Action over)
             return;
         }
 
+        // The silo's view can change before a deferred adoption, so the decision is checked now.
+        if (plan is { BeginsAnew: false, Verdict: TakeoverVerdict.Adopt })
+            _world.Oracles[slot.Shard].OnTakeover(slot.Silo, record, _polled);
         if (plan.BeginsAnew)
             RestartEmpty(record, plan);
         else if (plan.Verdict == TakeoverVerdict.Create)
@@ -155,7 +158,6 @@ internal sealed class Takeover(Slot slot, Action over)
             return;
         }
 
-        _world.Oracles[slot.Shard].OnTakeover(slot.Silo, record, _polled);
         long token = slot.Hosted is { } hosted ? hosted.TakeOver(plan)!.Value : copy.TakeOwnership();
         if (!_world.Plan.Broken.HasFlag(RuntimeBug.GrantsWhileTakingOver))
             copy.Observe(plan.Epoch, 0);
