@@ -189,8 +189,9 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
     {
         context.Logger.HandlerFailed(error, ConsumerName, stream);
 
-        // Orleans does this when the exception leaves a grain call. The next attempt then reads the current state.
+        // Orleans does this when the exception leaves a grain call. The next attempt then reads the current state. With the
+        // exception in the reason, Orleans would reject the waiting calls, and a retry among them would use an attempt.
         if (error is InconsistentStateException)
-            grain?.Deactivate(new DeactivationReason(DeactivationReasonCode.ApplicationError, error, "The grain's state is out of date."));
+            grain?.Deactivate(new DeactivationReason(DeactivationReasonCode.ApplicationError, "The grain's state is out of date."));
     }
 }
