@@ -54,8 +54,11 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
             Assert.Empty(((string[])["README.md", "icon.png", "LICENSE.txt"]).Except(files));
             Assert.Contains(files, file => file.StartsWith("lib/net10.0/Grid.", StringComparison.Ordinal) && file.EndsWith(".xml", StringComparison.Ordinal) || file == "tools/net10.0/any/grid.xml");
 
-            // The package is architecture-neutral, so it must contain no native files.
-            Assert.DoesNotContain(files, file => file.Contains("/runtimes/", StringComparison.Ordinal) || file.EndsWith(".so", StringComparison.Ordinal) || file.EndsWith("/grid", StringComparison.Ordinal));
+            // The package is architecture-neutral, so it must contain no native files. Azure.Identity has a managed one for Windows.
+            Assert.All(
+                files.Where(static file => file.Contains("/runtimes/", StringComparison.Ordinal)),
+                static file => Assert.Contains("/runtimes/win/lib/", file, StringComparison.Ordinal));
+            Assert.DoesNotContain(files, file => file.EndsWith(".so", StringComparison.Ordinal) || file.EndsWith("/grid", StringComparison.Ordinal));
         });
     }
 
