@@ -268,7 +268,7 @@ public sealed class BacklogArchiveTests : IDisposable
         }
     }
 
-    /// <summary>Returns all changes after a position, or null if the watcher is told that it has missed some.</summary>
+    /// <summary>Returns all changes after a position, or null if the read reports missed changes.</summary>
     private List<Reported>? Watch(PrimaryRig rig, ChangeAnswer from)
     {
         ChangeWatcher watcher = new(entriesMax: 20) { Next = from.Next, Lineage = from.Lineage };
