@@ -15,6 +15,15 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     /// <summary>Limits the heartbeat interval during a sync, because the replica's silo may have a shorter timeout than this one.</summary>
     private const int MaxHeartbeatFactor = 3;
 
+    /// <summary>Sends the unsent mutations on all links.</summary>
+    public void Flush(Instant now)
+    {
+        if (term.IsOver)
+            return;
+        foreach (PrimaryLink link in links)
+            SendMutations(link, now);
+    }
+
     public void SendMutations(PrimaryLink link, Instant now)
     {
         if (!link.Streams)

@@ -23,7 +23,7 @@ internal sealed partial class InSyncSet
     public long LeaseUntilMs => IsAlone ? Math.Min(_leaseEndsMs, InContactUntilMs) : _leaseEndsMs;
 
     /// <summary>Called when <see cref="LeaseUntilMs"/> may have become earlier, for example because a member joins.</summary>
-    public Action? LeaseChanged { get; init; }
+    public Action? LeaseChanged { get; set; }
 
     /// <summary>Records a copy's grant.</summary>
     public void Grant(CopyName copy, long number)

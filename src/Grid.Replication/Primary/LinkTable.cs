@@ -25,6 +25,10 @@ internal sealed class LinkTable : IEnumerable<PrimaryLink>
         return link is not null;
     }
 
+    /// <summary>Finds a silo's link, unless it belongs to another attach.</summary>
+    public bool TryFind(string silo, long attach, [NotNullWhen(true)] out PrimaryLink? link) =>
+        TryFind(silo, out link) && link.Attach == attach;
+
     public bool Contains(PrimaryLink link) => TryFind(link.Silo, out PrimaryLink? there) && there == link;
 
     /// <exception cref="ArgumentException">The silo already has a link.</exception>

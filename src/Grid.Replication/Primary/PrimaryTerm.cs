@@ -42,6 +42,12 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
     /// <summary>The shard's place in the ledger. Until the term starts, the ledger ignores it.</summary>
     public ShardAccount Account { get; set; } = new(copy.Shard, inSync.Record.Epoch, copy.Name.Silo) { Owner = null };
 
+    /// <summary>Whether the primary has stepped down.</summary>
+    public bool IsOver { get; set; }
+
+    /// <summary>Whether an event or unfinished work needs the next tick, even if nothing was written.</summary>
+    public bool HasActivity { get; set; } = true;
+
     /// <summary>The offset of the term's barrier.</summary>
     public long EpochStart { get; set; }
 

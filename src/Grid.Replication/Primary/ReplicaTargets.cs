@@ -28,6 +28,9 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
     /// <summary>The silos that have been asked to start a replica.</summary>
     public IEnumerable<string> Asked => _asked.Keys;
 
+    /// <summary>Whether departed silos are expected to return with their copies.</summary>
+    public bool AwaitsSilos { get; set; }
+
     /// <summary>Sets the desired placement. Null allows any silo.</summary>
     public void Name(IEnumerable<string>? silos) =>
         _named = silos is null ? null : [.. silos.Where(silo => silo != own).Distinct().Order(StringComparer.Ordinal)];

@@ -10,17 +10,14 @@ namespace Grid.Replication.Primary;
 /// </content>
 public sealed partial class ShardPrimary
 {
-    /// <summary>Whether the term continues, and the copy has neither a new owner nor a higher epoch.</summary>
-    internal bool OwnsCopy => !_down && _copy.IsOwnedBy(_ownerToken) && _copy.EpochSeen <= _epoch;
-
     /// <summary>Continues the batches whose calls have yielded their thread.</summary>
     internal void ResumeCalls(Instant now)
     {
         try
         {
-            if (IsStillPrimary() && !IsUnconfirmed(now))
-                ContinueWaiting(now);
-            ResumeTransactions(now);
+            if (IsStillPrimary() && !_pause.IsUnconfirmed(now))
+                _background.ContinueWaiting(now);
+            _transactions.Resume(now);
         }
         catch (OperationCanceledException)
         {
@@ -37,12 +34,12 @@ public sealed partial class ShardPrimary
     internal void KeepAlive(long majorityAtMs, Instant now)
     {
         OnMajorityAnswered(majorityAtMs, now);
-        AskGrants(_inSync.TakeDueForLease(now), now);
-        NoteFreshness(now);
+        _lease.RenewIfDue(now);
+        _lease.NoteFreshness(now);
 
         // Without replicas, no acknowledgement commits the batches that ended just before the call.
         if (IsSteady)
-            AdvanceCommitted(now);
+            _committer.Advance(now);
         Flush(now);
         _sender.SendHeartbeats(now);
     }
@@ -51,7 +48,7 @@ public sealed partial class ShardPrimary
     internal void ExtendLease(CopyName copy, long number, Instant now)
     {
         _inSync.Grant(copy, number);
-        NoteFreshness(now);
+        _lease.NoteFreshness(now);
         _replies.ReleaseLeased(now);
     }
 }

@@ -1,8 +1,8 @@
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
+using Grid.Replication.Capacity;
 using Grid.Replication.CommandStream;
 using Grid.Replication.Copies;
-using Grid.Replication.FullSync;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
@@ -24,9 +24,8 @@ namespace Grid.Replication.Primary;
 /// set. Any copy that a later primary adopts therefore has every acknowledged mutation. The rules are in src/docs/internals/replication.md.
 /// </para>
 /// <para>
-/// This type receives the events and decides their order. Its parts own the state: <see cref="PrimaryTerm"/> the log and the committed
-/// offset, <see cref="BatchExecutor"/> the data, <see cref="WaitingReplies"/> the replies, <see cref="InSyncSet"/> the members and the
-/// lease, and <see cref="FullSyncs"/> the snapshots.
+/// This type checks that the term continues, and passes each event to its parts in the right order. The parts own the state and the rules.
+/// The constructor creates them in the order of their dependencies.
 /// </para>
 /// <para>Not thread-safe. The caller serializes all calls and holds the copy's lock during each.</para>
 /// </remarks>
@@ -35,13 +34,29 @@ public sealed partial class ShardPrimary
 {
     private readonly ShardCopy _copy;
     private readonly long _ownerToken;
-    private readonly IEntropy _entropy;
     private readonly IPrimaryOutput _output;
     private readonly long _epoch;
     private readonly PrimaryTerm _term;
-
-    private long _tickedAtMs;
-    private bool _down;
+    private readonly LinkTable _links = new();
+    private readonly ClientOrder _clients;
+    private readonly ReplicaTargets _targets;
+    private readonly InSyncSet _inSync;
+    private readonly LeaseRenewal _lease;
+    private readonly WaitingReplies _replies;
+    private readonly LinkSender _sender;
+    private readonly PlannedHandOver _handOver;
+    private readonly PauseDetector _pause;
+    private readonly RecordWriter _records;
+    private readonly ReplicaLinks _replicas;
+    private readonly WriteAdmission _admission;
+    private readonly BatchExecutor _executor;
+    private readonly Watchers _watchers;
+    private readonly Committer _committer;
+    private readonly RequestIntake _intake;
+    private readonly TransactionDriver _transactions;
+    private readonly BackgroundWrites _background;
+    private readonly RestDetector _rest;
+    private Action _wake = static () => { };
 
     /// <summary>Creates the primary for a new term on <paramref name="copy"/>.</summary>
     /// <param name="copy">The adopted copy. It must be complete, and the record must name it as primary.</param>
@@ -59,20 +74,28 @@ public sealed partial class ShardPrimary
             throw new InvalidOperationException($"Epoch {record.Epoch} is not above epoch {copy.History.LastEpoch} of the copy's log.");
         _copy = copy;
         _ownerToken = ownerToken;
-        _entropy = entropy;
         _output = output;
         _epoch = record.Epoch;
         _clients = new ClientOrder(options);
         _targets = new ReplicaTargets(copy.Shard, copy.Name.Silo, _links);
-        _inSync = new InSyncSet(record, _links, _targets) { Options = options, LeaseChanged = LimitVouching };
-        _retention = new LogRetention(copy.Log, _links) { Options = options };
-        _fullSyncs = new FullSyncs(copy, _links, entropy, output, this) { Options = options };
+        _inSync = new InSyncSet(record, _links, _targets) { Options = options };
         _term = new PrimaryTerm(copy, _inSync, output) { Options = options };
+        _lease = new LeaseRenewal(_term);
+        _inSync.LeaseChanged = _lease.LimitFreshness;
         _replies = new WaitingReplies(_term);
         _sender = new LinkSender(_term, _links, _replies);
-        _executor = new BatchExecutor(_term, _links, _replies, _clients, this);
+        _handOver = new PlannedHandOver(_term, _links, _replies, _sender);
+        _pause = new PauseDetector(_term);
+        _records = new RecordWriter(_term, _handOver, _lease, entropy);
+        _replicas = new ReplicaLinks(_term, _links, _targets, _sender, _lease, _records, entropy);
+        _admission = new WriteAdmission(_term, _replicas, _records);
+        _executor = new BatchExecutor(_term, _links, _replies, _clients, _admission);
         _watchers = new Watchers(_term);
-        _held = new HeldRequests(_term);
+        _committer = new Committer(_term, _links, _executor.Entries, _replies, _watchers);
+        _intake = new RequestIntake(_term, _clients, _executor, _replies, _watchers, _committer, _handOver, _pause);
+        _transactions = new TransactionDriver(_term, _executor, _replies, _watchers, _committer, _sender, _handOver, _pause);
+        _background = new BackgroundWrites(_term, _executor, _admission, _committer, _sender, _handOver);
+        _rest = new RestDetector(_term, _links, _executor, _replies, _clients, _handOver);
     }
 
     /// <summary>The term's epoch.</summary>
@@ -85,10 +108,27 @@ public sealed partial class ShardPrimary
     public long LogEnd => _copy.Log.EndOffset;
 
     /// <summary>Whether the term is over. After that, calls have no effect.</summary>
-    public bool IsDown => _down;
+    public bool IsDown => _term.IsOver;
+
+    /// <summary>Whether requests are being held for a handover.</summary>
+    public bool IsSealed => _handOver.IsSealed;
 
     /// <summary>Whether <see cref="Start"/> has run. Until then, the primary knows no live silo and has not applied its tail.</summary>
     internal bool HasStarted => _term.EpochStart > 0;
+
+    /// <summary>Whether the term continues, and the copy has neither a new owner nor a higher epoch.</summary>
+    internal bool OwnsCopy => !_term.IsOver && _copy.IsOwnedBy(_ownerToken) && _copy.EpochSeen <= _epoch;
+
+    /// <summary>Whether the term is not ending and no handover is in progress that a reply could advance.</summary>
+    internal bool IsSteady => OwnsCopy && !_handOver.IsPending;
+
+    /// <inheritdoc cref="RestDetector.Rests"/>
+    internal bool Rests => _rest.Rests;
+
+    /// <summary>Makes the shard share its limits with the others in a ledger. Call this before <see cref="Start"/>.</summary>
+    /// <param name="ledger">The silo's ledger.</param>
+    /// <param name="wake">Schedules a <see cref="Tick"/> without waiting for it. Any thread can call it.</param>
+    internal void ShareLimits(CapacityLedger ledger, Action wake) => (_term.Ledger, _wake) = (ledger, wake);
 
     /// <summary>
     /// Starts the term. Applies the adopted tail and appends the barrier. The tail stays uncommitted until the in-sync set acknowledges it
@@ -117,7 +157,8 @@ public sealed partial class ShardPrimary
             _copy.Log.Readers.NotePosition(LogEnd);
         _copy.Observe(_epoch, Record.Version);
         _copy.Lineage = Record.Lineage;
-        JoinLedger(now);
+        _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
+        _term.Account = _term.Ledger.Join(_copy.Shard, _epoch, _wake);
         _executor.Keyspaces.RestoreKeyspaces();
         _term.MakeRoomForBarrier();
         _term.EpochStart = _term.Append(Mutation.WriteBarrier(_copy.Log.Reserve(_epoch, 1)));
@@ -128,12 +169,12 @@ public sealed partial class ShardPrimary
         Transactions.Restore(now);
         Stores.Restore(now);
         _output.Report(PrimaryEvent.ReignBegan, _copy.Name.Silo, $"epoch {_epoch} from offset {_term.EpochStart}, {Record}");
-        _tickedAtMs = now.MonotonicMs;
+        _pause.Start(now);
         _inSync.Begin(now.MonotonicMs);
         OnSilosChanged(aliveSilos, now);
-        AdvanceCommitted(now);
-        _retention.Trim(Committed);
-        AskGrants(_inSync.TakeDueForLease(now), now);
+        _committer.Advance(now);
+        _replicas.Retention.Trim(Committed);
+        _lease.RenewIfDue(now);
     }
 
     /// <summary>Runs the timed work. Call this about every 50 ms, or every 250 ms while the shard is idle.</summary>
@@ -141,76 +182,128 @@ public sealed partial class ShardPrimary
     {
         if (!IsStillPrimary())
             return;
-        _hasActivity = false;
+        _term.HasActivity = false;
         _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
-        if (now.MonotonicMs - _tickedAtMs >= _term.Options.ReplicaTimeoutMs / 2)
-            _inSync.ResetMemberTimeouts(now.MonotonicMs);
-        NotePause(now);
-        _tickedAtMs = now.MonotonicMs;
-        AskGrants(_inSync.TakeDueForLease(now), now);
-        NoteFreshness(now);
-        EndSilentLinks(now);
-        EndLinksThatPinTooMuch(now);
-        ContinueFromArchive(now);
-        _fullSyncs.CloseWindowWhenDue(now);
-        _fullSyncs.DropSnapshotWhenOld(now);
+        _pause.OnTick(now);
+        _lease.RenewIfDue(now);
+        _lease.NoteFreshness(now);
+        _replicas.Tick(now);
         _replies.ReleaseLeased(now);
         ResumeWhenConfirmed(now);
         _watchers.Answer(now);
-        if (_inSync.UpdateRecall(now))
-            AdvanceCommitted(now);
+        _committer.Tick(now);
         AdvanceHandOver(now);
-        if (_down)
+        if (_term.IsOver)
             return;
         OnPersisted(now);
         _replies.FailOverdue(now);
-        UpdateInSync(now);
-        if (!IsUnconfirmed(now))
+        _records.UpdateInSync(now);
+        if (!_pause.IsUnconfirmed(now))
         {
-            ExpireSlice(now);
-            ReleaseResults(now);
-            EvictSlice(now);
-            ContinueWaiting(now);
-            TickStores(now);
-            TickTransactions(now);
+            _background.Tick(now);
+            _transactions.TickStores(now);
+            _transactions.Tick(now);
         }
 
-        _fullSyncs.AbortWhenTooLarge(now);
-        AnswerHoles(now);
-        _retention.TrimByAge(Committed, now.MonotonicMs);
-        _retention.TrimObsolete(_copy.Store, Committed, now.MonotonicMs);
-        _hasActivity |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
+        _replicas.FullSyncs.AbortWhenTooLarge(now);
+        _intake.AnswerHoles(now);
+        _replicas.Retention.TrimByAge(Committed, now.MonotonicMs);
+        _replicas.Retention.TrimObsolete(_copy.Store, Committed, now.MonotonicMs);
+        _term.HasActivity |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
         _copy.Sampler.Large.Prune(_copy.Store, now);
         _sender.SendHeartbeats(now);
-        AskForReplicas(now);
-        _logEndAtTick = LogEnd;
-        _appendedAtTick = _copy.Log.AppendedBytes;
+        _replicas.AskForReplicas(now);
+        _rest.OnTick();
+    }
+
+    /// <summary>
+    /// Takes the place of a <see cref="Tick"/> if the shard has only replicated a few writes since the last one. It then needs the timed
+    /// work no more often than an idle shard, except that its replicas must learn of the last commit, and that transactions
+    /// have timers.
+    /// </summary>
+    /// <returns>False if the caller must call <see cref="Tick"/>.</returns>
+    internal bool TryTickLightly(Instant now)
+    {
+        if (!IsSteady || !_rest.AllowsLightTick(_pause.TickedAtMs, now))
+            return false;
+        _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
+        _transactions.Tick(now);
+        _sender.SendLastCommit(now);
+        _rest.OnLightTick();
+        return true;
+    }
+
+    /// <summary>
+    /// Applies new settings. A link whose compression would change is closed and resumes with a partial resync. A syncing link does so
+    /// after it has loaded. Other links are unaffected.
+    /// </summary>
+    /// <param name="options">The new settings. The limits on client ordering do not change.</param>
+    /// <param name="now">The current time.</param>
+    public void Reconfigure(PrimaryOptions options, Instant now)
+    {
+        if (!IsStillPrimary())
+            return;
+        _term.HasActivity = true;
+        if (options.LeaseMs != _term.Options.LeaseMs)
+            _inSync.RenewLeaseSoon();
+        _term.Options = _inSync.Options = options;
+        _lease.LimitFreshness();
+        _executor.Keyspaces.BoundAll();
+        _replicas.OnOptionsChanged(now);
+        _records.UpdateInSync(now);
+        _replicas.AskForReplicas(now);
+    }
+
+    /// <summary>Starts a handover to the in-sync copy on a silo. <see cref="IPrimaryOutput.EndHandOver"/> reports the outcome.</summary>
+    /// <returns>The reason why the handover cannot start, or null if it started.</returns>
+    public string? HandOver(string silo, Instant now)
+    {
+        if (!IsStillPrimary())
+            return $"Shard {_copy.Shard} has another primary.";
+        if (_handOver.Begin(silo, now) is { } refusal)
+            return refusal;
+        _committer.Advanced = AdvanceHandOver;
+        AdvanceHandOver(now);
+        return null;
     }
 
     /// <summary>Ends the term, for example because the copy has a new owner, the silo is draining, or a higher epoch exists.</summary>
     public void StepDown(string reason)
     {
-        if (_down)
+        if (_term.IsOver)
             return;
         _copy.FreshUntilMs = long.MinValue;
-        _down = true;
+        _term.IsOver = true;
         _clients.RefuseAll((token, _) => _output.Reply(token, ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, reason)));
         _replies.RefuseAll(reason);
         _executor.Waiting.RefuseAll(reason);
         Transactions.Coordinator.RefuseAll(reason);
         _term.Ledger.Leave(_term.Account);
         _watchers.RefuseAll(reason);
-        EndHandOver(reason);
-
-        foreach (PrimaryLink link in _links)
-        {
-            _output.AbandonLink(link.Silo);
-            link.Dispose();
-        }
-
-        _links.Clear();
-        _fullSyncs.Close();
+        _handOver.Cancel(reason);
+        _intake.Held.RefuseAll(reason);
+        _replicas.Close();
         _output.StepDown(reason);
+    }
+
+    private void AdvanceHandOver(Instant now)
+    {
+        switch (_handOver.Advance(_transactions.HasOpenTransactions, now))
+        {
+            case HandOverOutcome.Surrendered:
+                StepDown(_handOver.SurrenderDetails);
+                break;
+            case HandOverOutcome.Aborted:
+                _committer.Advanced = null;
+                _intake.Held.ExecuteAll(this, now);
+                break;
+        }
+    }
+
+    private void ResumeWhenConfirmed(Instant now)
+    {
+        if (_pause.TryResume(now))
+            _intake.Held.ExecuteAll(this, now);
     }
 
     /// <summary>
@@ -219,7 +312,7 @@ public sealed partial class ShardPrimary
     /// </summary>
     private bool IsStillPrimary()
     {
-        if (_down)
+        if (_term.IsOver)
             return false;
         bool owns = _copy.IsOwnedBy(_ownerToken);
         if (owns && _copy.EpochSeen <= _epoch)

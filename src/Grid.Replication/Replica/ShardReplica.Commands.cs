@@ -1,8 +1,6 @@
 using Grid.Formats;
 using Grid.Formats.Binary;
 using Grid.Formats.Links;
-using Grid.Formats.Mutations;
-using Grid.Formats.Vcs;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Log;
@@ -13,9 +11,6 @@ namespace Grid.Replication.Replica;
 /// <content>Handles the command stream.</content>
 public sealed partial class ShardReplica
 {
-    private CommandUnpacker? _unpacker;
-    private long _appliedAtMs;
-
     /// <summary>Handles an item from the command stream.</summary>
     public void OnCommand(ReadOnlySpan<byte> bytes, Instant now)
     {
@@ -44,38 +39,28 @@ public sealed partial class ShardReplica
     private void FailCommands(PayloadException payload, Instant now)
     {
         if (payload.Fault != PayloadFault.Truncated)
-            CountCorrupt(payload.Message, now);
-        Reattach(
-            payload.Fault switch
-            {
-                PayloadFault.Incompatible => ReplicaEvent.CommandsIncompatible,
-                PayloadFault.Corrupt => ReplicaEvent.CommandsCorrupt,
-                PayloadFault.Truncated => ReplicaEvent.CommandsTruncated,
-                PayloadFault.LimitExceeded => ReplicaEvent.CommandsOverLimit,
-                _ => throw new ArgumentOutOfRangeException(nameof(payload), payload.Fault, "Unknown payload fault."),
-            },
-            payload.Message,
-            now);
+            _fault.CountCorrupt(payload.Message, now);
+        Reattach(LinkPayloads.CommandEventOf(payload.Fault), payload.Message, now);
     }
 
     /// <summary>Checks an item before decoding it. Stale and duplicate items are dropped, and a gap closes the link.</summary>
     private bool Accepts(in LinkItem item, Instant now)
     {
-        if (item.Attach != _attach || item.Epoch < Copy.EpochSeen)
+        if (item.Attach != _link.Attach || item.Epoch < Copy.EpochSeen)
             return false;
-        if (item.Sequence < _nextSequence)
+        if (item.Sequence < _link.NextSequence)
             return false;
-        if (item.Sequence > _nextSequence)
+        if (item.Sequence > _link.NextSequence)
         {
-            Reattach(ReplicaEvent.Gap, $"items {_nextSequence} to {item.Sequence - 1} of the command stream are missing", now);
+            Reattach(ReplicaEvent.Gap, $"items {_link.NextSequence} to {item.Sequence - 1} of the command stream are missing", now);
             return false;
         }
 
-        if (_epoch != 0 && item.Epoch != _epoch)
-            throw new MalformedException($"Received epoch {item.Epoch} on a link of epoch {_epoch}.");
-        _nextSequence++;
-        _epoch = item.Epoch;
-        _receivedAtMs = now.MonotonicMs;
+        if (_link.Epoch != 0 && item.Epoch != _link.Epoch)
+            throw new MalformedException($"Received epoch {item.Epoch} on a link of epoch {_link.Epoch}.");
+        _link.NextSequence++;
+        _link.Epoch = item.Epoch;
+        _link.ReceivedAtMs = now.MonotonicMs;
         Copy.Observe(item.Epoch, 0);
         return true;
     }
@@ -84,7 +69,7 @@ public sealed partial class ShardReplica
     {
         Take(item, body, now);
         if (item.ShouldPersist && Phase is (ReplicaPhase.Following or ReplicaPhase.Loading))
-            PersistNow();
+            _link.PersistNow();
     }
 
     private void Take(in LinkItem item, ReadOnlySpan<byte> body, Instant now)
@@ -95,20 +80,20 @@ public sealed partial class ShardReplica
                 TakeContinue(item, now);
                 break;
             case LinkItemKind.FullSync when Phase is ReplicaPhase.Attaching or ReplicaPhase.Loading:
-                SyncAnnouncement announcement = ReadAnnouncement(item, body);
-                Agree(announcement.CommandTraits);
+                SyncAnnouncement announcement = LinkPayloads.ReadAnnouncement(item, body);
+                _link.Agree(announcement.CommandTraits, _options);
                 BeginLoad(announcement, now);
                 break;
-            case LinkItemKind.FullSync when Phase == ReplicaPhase.Following && item.A == _loadedSnapshot:
+            case LinkItemKind.FullSync when Phase == ReplicaPhase.Following && item.A == _link.LoadedSnapshot:
                 // The snapshot stream was ahead, so the snapshot is already loaded.
-                Agree(ReadAnnouncement(item, body).CommandTraits);
+                _link.Agree(LinkPayloads.ReadAnnouncement(item, body).CommandTraits, _options);
                 Advance(item.Committed, now);
                 break;
             case LinkItemKind.Mutations when Phase is ReplicaPhase.Following or ReplicaPhase.Loading:
                 TakeMutations(item, body, now);
                 break;
-            case LinkItemKind.PackedMutations when Phase is ReplicaPhase.Following or ReplicaPhase.Loading && _unpacker is not null:
-                TakeMutations(item, _unpacker.Unpack(body), now);
+            case LinkItemKind.PackedMutations when Phase is ReplicaPhase.Following or ReplicaPhase.Loading && _link.Unpacker is not null:
+                TakeMutations(item, _link.Unpacker.Unpack(body), now);
                 break;
             case LinkItemKind.Heartbeat:
                 TakeHeartbeat(item, now);
@@ -117,18 +102,6 @@ public sealed partial class ShardReplica
                 throw new LinkFormatException(PayloadFault.Incompatible, $"Item kind {(int)kind} is unknown to this version. Upgrade the older side.");
             default:
                 throw new MalformedException($"Unexpected item {item.Kind} in replica phase {Phase}.");
-        }
-    }
-
-    private static SyncAnnouncement ReadAnnouncement(in LinkItem item, ReadOnlySpan<byte> body)
-    {
-        try
-        {
-            return SyncAnnouncement.Read(item, body);
-        }
-        catch (MalformedException malformed)
-        {
-            throw new LinkFormatException(PayloadFault.Corrupt, malformed.Message);
         }
     }
 
@@ -141,8 +114,8 @@ public sealed partial class ShardReplica
             _output.Report(ReplicaEvent.TailCut, $"mutations {common + 1} to {Copy.Log.EndOffset} were never committed");
         Copy.CutTail(common);
         BeginToFollow(now);
-        Agree((LinkTraits)item.C);
-        _output.Report(ReplicaEvent.PartialResync, $"resumes after {common} in epoch {_epoch}");
+        _link.Agree((LinkTraits)item.C, _options);
+        _output.Report(ReplicaEvent.PartialResync, $"resumes after {common} in epoch {_link.Epoch}");
         Advance(item.Committed, now);
     }
 
@@ -152,52 +125,27 @@ public sealed partial class ShardReplica
     /// </summary>
     private void TakeHeartbeat(in LinkItem item, Instant now)
     {
-        LinkTraits traits = (_traits & ~LinkTraits.OffersPacking) | ((LinkTraits)item.C & LinkTraits.OffersPacking);
-        if (traits != _traits)
-        {
-            // The primary's settings changed, and its view of this replica's capabilities may be outdated.
-            _traits = traits;
-            _isRenegotiating = true;
-        }
-
+        _link.NoteOffer((LinkTraits)item.C);
         Advance(item.Committed, now);
         bool knows = Phase == ReplicaPhase.Following && MayServe && Copy.Applied >= item.Committed;
         if (knows && item.B > Copy.FreshAtMs)
             Copy.FreshAtMs = item.B;
     }
 
-    /// <summary>Applies the link's traits, which its first item announces.</summary>
-    private void Agree(LinkTraits traits)
-    {
-        _traits = traits;
-        if (traits.HasFlag(LinkTraits.PackedCommands))
-        {
-            _unpacker ??= new CommandUnpacker(
-                _options.ItemBytesMax + Mutation.LengthMax(_options.KeyBytesMax, _options.ValueBytesMax),
-                traits.HasFlag(LinkTraits.ZstdCommands) ? VcsCodec.Zstd : VcsCodec.Lz4);
-        }
-    }
-
-    private void DropUnpacker()
-    {
-        _unpacker?.Dispose();
-        _unpacker = null;
-    }
-
     /// <summary>Appends mutations to the log. During a load, they go to the loading copy's log.</summary>
     private void TakeMutations(in LinkItem item, ReadOnlySpan<byte> mutations, Instant now)
     {
         LogSlice slice = new() { Epoch = item.A, FirstOffset = item.B, Count = (int)item.C, Bytes = mutations };
-        ShardCopy target = _loading ?? Copy;
+        ShardCopy target = _copies.Receiving;
         if (slice.FirstOffset != target.Log.EndOffset + 1)
             throw new MalformedException($"Mutations from {slice.FirstOffset} on do not follow {target.Log.EndOffset}.");
-        if (slice.Epoch < target.History.LastEpoch || slice.Epoch > _epoch)
-            throw new MalformedException($"Mutations of epoch {slice.Epoch} cannot follow epoch {target.History.LastEpoch} on a link of epoch {_epoch}.");
+        if (slice.Epoch < target.History.LastEpoch || slice.Epoch > _link.Epoch)
+            throw new MalformedException($"Mutations of epoch {slice.Epoch} cannot follow epoch {target.History.LastEpoch} on a link of epoch {_link.Epoch}.");
         target.Log.PrefetchEnd(mutations.Length);
-        CheckIntact(slice);
-        if (_loading is not null && _loading.Log.Bytes + slice.Bytes.Length > _keptBytesMax)
+        LinkPayloads.CheckIntact(slice);
+        if (_copies.Loading is not null && _copies.Loading.Log.Bytes + slice.Bytes.Length > _link.KeptBytesMax)
         {
-            FailLoad(ReplicaEvent.LoadOverrun, $"the primary sent more mutations than fit in the load buffer of {_keptBytesMax} bytes", now);
+            FailLoad(ReplicaEvent.LoadOverrun, $"the primary sent more mutations than fit in the load buffer of {_link.KeptBytesMax} bytes", now);
             return;
         }
 
@@ -205,38 +153,10 @@ public sealed partial class ShardReplica
         Advance(item.Committed, now, _options.MinAppliedTogether);
     }
 
-    /// <summary>Verifies that the mutations can be parsed before they enter the log.</summary>
-    /// <exception cref="LinkFormatException">The mutations are malformed or do not match the item's header.</exception>
-    private static void CheckIntact(in LogSlice slice)
-    {
-        ReadOnlySpan<byte> rest = slice.Bytes;
-        for (int i = 0; i < slice.Count; i++)
-        {
-            if (rest.IsEmpty)
-                throw new LinkFormatException(PayloadFault.Truncated, $"An item of {slice.Count} mutations ends after {i} of them.");
-            rest = rest[LengthOfFirst(rest)..];
-        }
-
-        if (!rest.IsEmpty || slice.Count == 0)
-            throw new LinkFormatException(PayloadFault.Corrupt, $"{rest.Length} bytes remain after {slice.Count} mutations.");
-    }
-
-    private static int LengthOfFirst(ReadOnlySpan<byte> mutations)
-    {
-        try
-        {
-            return Mutation.LengthOf(mutations);
-        }
-        catch (MalformedException malformed)
-        {
-            throw new LinkFormatException(PayloadFault.Corrupt, malformed.Message);
-        }
-    }
-
     /// <summary>Acknowledges the log. Applies committed mutations if there are <paramref name="minApplied"/> or a tick has passed.</summary>
     private void Advance(long committed, Instant now, int minApplied = 1)
     {
-        _committed = Math.Max(_committed, committed);
+        _link.Committed = Math.Max(_link.Committed, committed);
         if (Phase == ReplicaPhase.Following)
         {
             Copy.CommittedSeen = Math.Max(Copy.CommittedSeen, committed);
@@ -247,11 +167,11 @@ public sealed partial class ShardReplica
             }
 
             Copy.Log.DropBefore(Copy.Applied + 1, _options.BacklogBudget.AllowanceOf(Copy.Log, _options.BacklogBytesMax));
-            Acknowledge(Copy.Log.EndOffset, now);
+            _link.Acknowledge(Copy.Log.EndOffset, now);
         }
         else
         {
-            Acknowledge(-1, now);
+            _link.Acknowledge(-1, now);
         }
     }
 }

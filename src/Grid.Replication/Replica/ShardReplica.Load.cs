@@ -2,28 +2,22 @@ using System.Globalization;
 using System.Runtime.ExceptionServices;
 using Grid.Formats;
 using Grid.Formats.Binary;
+using Grid.Formats.Buffers;
 using Grid.Formats.Links;
-using Grid.Formats.Vcs;
-using Grid.Replication.Copies;
+using Grid.Replication.Delta;
 using Grid.Replication.Links;
-using Grid.Replication.Log;
 using Grid.Replication.Time;
 
 namespace Grid.Replication.Replica;
 
-/// <content>Handles the snapshot stream.</content>
+/// <content>Handles the events of full syncs and delta syncs.</content>
 public sealed partial class ShardReplica
 {
-    private ShardCopy? _loading;
-    private long _loadingToken;
-    private SnapshotLoad? _load;
-    private long _nextChunk;
-    private long _pieceAtMs;
-    private long _loadedSnapshot;
-    private long _failedSnapshot;
-
     /// <summary>The load in progress, or null if there is none.</summary>
-    public SnapshotLoad? Load => _load;
+    public SnapshotLoad? Load => _snapshots.Load;
+
+    /// <summary>The delta sync in progress, or null if there is none.</summary>
+    internal DeltaLoad? Delta => _deltas.Load;
 
     /// <summary>Handles an item from the snapshot stream.</summary>
     public void OnSnapshot(ReadOnlySpan<byte> bytes, Instant now)
@@ -46,8 +40,8 @@ public sealed partial class ShardReplica
         try
         {
             LinkItem item = LinkItem.Read(bytes, out ReadOnlySpan<byte> body);
-            if (_load is null || _loading != Copy)
-                return TakeSnapshotItem(item, body, now) ? new SnapshotPiece(_load!) : null;
+            if (Load is null || !_copies.IsLoadingInPlace)
+                return TakeSnapshotItem(item, body, now) ? new SnapshotPiece(Load!) : null;
 
             // The loading copy is already the silo's copy, so it can be used only under its lock.
             LoadAtOnce(item, body, bytes, now);
@@ -60,7 +54,7 @@ public sealed partial class ShardReplica
         }
         catch (PayloadException strange)
         {
-            FailLoad(KindOf(strange.Fault), strange.Message, now);
+            FailLoad(LinkPayloads.LoadEventOf(strange.Fault), strange.Message, now);
             return null;
         }
     }
@@ -70,7 +64,7 @@ public sealed partial class ShardReplica
     {
         ArgumentNullException.ThrowIfNull(piece);
         piece.Dispose();
-        if (piece.Of != _load || !Owns())
+        if (piece.Of != Load || !Owns())
             return;
         switch (piece.Failure)
         {
@@ -78,7 +72,7 @@ public sealed partial class ShardReplica
                 FailLoad(ReplicaEvent.LoadCorrupt, malformed.Message, now);
                 break;
             case PayloadException payload:
-                FailLoad(KindOf(payload.Fault), payload.Message, now);
+                FailLoad(LinkPayloads.LoadEventOf(payload.Fault), payload.Message, now);
                 break;
             case { } internalError:
                 ExceptionDispatchInfo.Throw(internalError);
@@ -86,11 +80,60 @@ public sealed partial class ShardReplica
         }
     }
 
+    /// <summary>Runs one short step of the delta sync that <see cref="IReplicaOutput.BeginDelta"/> has started.</summary>
+    /// <param name="attach">The attach number of the sync.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="request">A request, if one is due. The host sends it to the primary and reports <see cref="OnDeltaResponse"/>.</param>
+    /// <returns>Whether another step can follow immediately. If not, and there is no request, the sync has ended.</returns>
+    internal bool ContinueDelta(long attach, Instant now, out PooledBuffer? request)
+    {
+        request = null;
+        if (!Owns() || attach != _link.Attach || Delta is not { IsWaiting: false } delta)
+            return false;
+        try
+        {
+            if (delta.Phase == ComparisonPhase.Asking)
+                request = delta.NextRequest(_link.Attach, _link.Epoch);
+            else if (delta.Phase == ComparisonPhase.Working)
+                delta.Compare();
+            else if (_deltas.PatchSome() is { } summary)
+                FinishLoad(ReplicaEvent.DeltaEnded, summary, now);
+        }
+        catch (Exception failure) when (failure is DeltaException or MalformedException)
+        {
+            FailDelta(failure, now);
+        }
+
+        return request is null && Delta is not null;
+    }
+
+    /// <summary>Handles the response to a request of <see cref="ContinueDelta"/>. It is empty if the call failed or was refused.</summary>
+    internal void OnDeltaResponse(long attach, ReadOnlySpan<byte> response, Instant now)
+    {
+        if (!Owns() || attach != _link.Attach || Delta is not { IsWaiting: true } delta)
+            return;
+        if (response.IsEmpty)
+        {
+            DropLoad("the primary did not answer a request");
+            DetachAndRetry(now);
+            return;
+        }
+
+        try
+        {
+            delta.OnResponse(response);
+        }
+        catch (Exception failure) when (failure is MalformedException or PayloadException)
+        {
+            FailDelta(failure, now);
+        }
+    }
+
     private void LoadAtOnce(in LinkItem item, ReadOnlySpan<byte> body, ReadOnlySpan<byte> bytes, Instant now)
     {
         if (!TakeSnapshotItem(item, body, now))
             return;
-        SnapshotPiece piece = new(_load!);
+        SnapshotPiece piece = new(Load!);
         piece.Load(bytes);
         EndPiece(piece, now);
     }
@@ -105,12 +148,12 @@ public sealed partial class ShardReplica
         {
             switch (item.Kind)
             {
-                case LinkItemKind.FullSync when item.Attach == _attach:
-                    _receivedAtMs = now.MonotonicMs;
-                    BeginLoad(ReadAnnouncement(item, body), now);
+                case LinkItemKind.FullSync when item.Attach == _link.Attach:
+                    _link.ReceivedAtMs = now.MonotonicMs;
+                    BeginLoad(LinkPayloads.ReadAnnouncement(item, body), now);
                     break;
-                case LinkItemKind.SnapshotChunk or LinkItemKind.SnapshotEnd when IsOfThisLoad(item):
-                    _receivedAtMs = _pieceAtMs = now.MonotonicMs;
+                case LinkItemKind.SnapshotChunk or LinkItemKind.SnapshotEnd when _snapshots.IsOfThisLoad(item, _link.Attach):
+                    _link.ReceivedAtMs = now.MonotonicMs;
                     return TakePiece(item, body, now);
             }
         }
@@ -120,130 +163,63 @@ public sealed partial class ShardReplica
         }
         catch (PayloadException payload)
         {
-            FailLoad(KindOf(payload.Fault), payload.Message, now);
+            FailLoad(LinkPayloads.LoadEventOf(payload.Fault), payload.Message, now);
         }
 
         return false;
     }
-
-    private static ReplicaEvent KindOf(PayloadFault fault) => fault switch
-    {
-        PayloadFault.Truncated => ReplicaEvent.LoadTruncated,
-        PayloadFault.Corrupt => ReplicaEvent.LoadCorrupt,
-        PayloadFault.Incompatible => ReplicaEvent.LoadIncompatible,
-        PayloadFault.LimitExceeded => ReplicaEvent.LoadOverLimit,
-        _ => throw new ArgumentOutOfRangeException(nameof(fault), fault, "Unknown payload fault."),
-    };
-
-    /// <summary>
-    /// Diskless pieces are shared by the cohort and have attach number 0. Pieces of a file carry the link's attach number.
-    /// </summary>
-    private bool IsOfThisLoad(in LinkItem item) => _load?.SnapshotId == item.A && (item.Attach == 0 || item.Attach == _attach);
 
     private void BeginLoad(SyncAnnouncement announcement, Instant now)
     {
         if (Delta is not null)
             throw new MalformedException($"Snapshot {announcement.SnapshotId:x} was announced during a delta sync.");
-        if (_load is not null)
+        if (Load is not null)
         {
-            if (_load.SnapshotId != announcement.SnapshotId)
-                throw new MalformedException($"Snapshot {announcement.SnapshotId:x} was announced during the load of {_load.SnapshotId:x}.");
+            if (Load.SnapshotId != announcement.SnapshotId)
+                throw new MalformedException($"Snapshot {announcement.SnapshotId:x} was announced during the load of {Load.SnapshotId:x}.");
             return;
         }
 
         Phase = ReplicaPhase.Loading;
-        _nextChunk = 1;
-        _pieceAtMs = now.MonotonicMs;
-        _loading = _output.MakeCopy(_nextCopyId);
-        _loadingToken = _loading.TakeOwnership();
-        _loading.State = CopyState.Loading;
-        _loading.Lineage = announcement.Lineage;
-        _loading.Observe(Copy.EpochSeen, Copy.RecordVersionSeen);
-        _loading.BeginAt(announcement.BaseOffset, announcement.History);
-        if (announcement.IsDelta)
-        {
-            BeginDelta(announcement, now);
-            return;
-        }
-
-        _load = new SnapshotLoad(_loading, announcement, _options);
-        _output.Report(ReplicaEvent.LoadBegan, $"snapshot {announcement.SnapshotId:x} at {announcement.BaseOffset}, {(!announcement.Compressed ? "plaintext" : announcement.Codec == VcsCodec.Zstd ? "zstd" : "lz4")}");
-        if (_options.LoadMode == LoadMode.Discard)
-            PutInPlace(_loading, _loadingToken);
-    }
-
-    /// <summary>Replaces the silo's copy and frees the old one.</summary>
-    private void PutInPlace(ShardCopy next, long token)
-    {
-        ShardCopy old = Copy;
-        Copy = next;
-        _ownerToken = token;
-
-        // The new copy's offsets may belong to another lineage.
-        _backlogAge = new BacklogAge();
-        _obsoleteBacklog = new ObsoleteBacklog();
-        _output.InstallCopy(next, old);
+        _snapshots.PieceAtMs = now.MonotonicMs;
+        _copies.BeginLoading(_link.NextCopyId, announcement);
+        if (!announcement.IsDelta)
+            _snapshots.Begin(announcement, _options);
+        else if (!_deltas.TryBegin(announcement, _link.Attach, _options))
+            DetachAndRetry(now);
     }
 
     /// <returns>Whether the body must be loaded.</returns>
     private bool TakePiece(in LinkItem item, ReadOnlySpan<byte> body, Instant now)
     {
-        if (item.Sequence < _nextChunk)
+        if (!_snapshots.Accept(item, now))
             return false;
-        if (item.Sequence > _nextChunk || item.B != _load!.WireBytes)
-        {
-            FailLoad(
-                ReplicaEvent.LoadTruncated,
-                $"received snapshot piece {item.Sequence} at byte {item.B}, but expected piece {_nextChunk} at byte {_load!.WireBytes}",
-                now);
-            return false;
-        }
-
-        _nextChunk++;
         if (item.Kind == LinkItemKind.SnapshotChunk)
             return true;
-
-        _load!.Complete(new SpanReader(body).ReadInt64());
-        Install(now);
+        using SnapshotLoad load = _snapshots.Complete(body, out string summary);
+        _link.LoadedSnapshot = load.SnapshotId;
+        FinishLoad(ReplicaEvent.LoadEnded, summary, now);
         return false;
-    }
-
-    private void Install(Instant now)
-    {
-        using SnapshotLoad load = _load!;
-        _loadedSnapshot = load.SnapshotId;
-        _load = null;
-        FinishLoad(
-            ReplicaEvent.LoadEnded,
-            string.Create(CultureInfo.InvariantCulture, $"{load.Entries:N0} entries, {load.WireBytes:N0} bytes on the wire, {load.RawBytes:N0} raw"),
-            now);
     }
 
     /// <summary>Installs the loaded copy and acknowledges the mutations buffered during the load.</summary>
     private void FinishLoad(ReplicaEvent kind, string details, Instant now)
     {
-        ShardCopy loaded = _loading!;
-        _loading = null;
-        loaded.State = CopyState.Complete;
-        loaded.Observe(Copy.EpochSeen, Copy.RecordVersionSeen);
-        if (loaded != Copy)
-            PutInPlace(loaded, _loadingToken);
+        _copies.CompleteLoading();
         BeginToFollow(now);
-        EndRow();
-        _receivedAtMs = now.MonotonicMs;
-        _output.Report(kind, string.Create(CultureInfo.InvariantCulture, $"{details}; {loaded.Log.EndOffset - loaded.Applied:N0} mutations buffered during the load"));
-        if (_epoch != 0)
-            Advance(_committed, now);
+        _fault.ResetCount();
+        _link.ReceivedAtMs = now.MonotonicMs;
+        long buffered = Copy.Log.EndOffset - Copy.Applied;
+        _output.Report(kind, string.Create(CultureInfo.InvariantCulture, $"{details}; {buffered:N0} mutations buffered during the load"));
+        if (_link.Epoch != 0)
+            Advance(_link.Committed, now);
     }
 
     private void FailLoad(ReplicaEvent kind, string reason, Instant now)
     {
         if (kind is ReplicaEvent.LoadCorrupt or ReplicaEvent.LoadDamaged or ReplicaEvent.LoadIncompatible or ReplicaEvent.LoadOverLimit)
-            CountCorrupt(reason, now);
-        if (_load is null)
-            _output.Report(kind, $"{reason} (before anything was loaded)");
-        else if (kind is ReplicaEvent.LoadCorrupt or ReplicaEvent.LoadIncompatible or ReplicaEvent.LoadTruncated)
-            _failedSnapshot = _load.SnapshotId;
+            _fault.CountCorrupt(reason, now);
+        _snapshots.NoteFailure(kind, reason);
         DropLoad(reason, kind);
         DetachAndRetry(now);
     }
@@ -254,29 +230,14 @@ public sealed partial class ShardReplica
     /// </summary>
     private void DropLoad(string reason, ReplicaEvent kind = ReplicaEvent.LoadDropped)
     {
-        DropDelta(ReplicaEvent.DeltaDropped, reason);
-        if (_load is null)
-            return;
-        _output.Report(kind, $"{reason} (after {_load.WireBytes} bytes, {_load.Entries} entries)");
-        SnapshotLoad load = _load;
-        _load = null;
-        ShardCopy loading = _loading!;
-        _loading = null;
-        if (loading != Copy)
-        {
-            // A piece may still be loading. The last holder frees the copy.
-            load.Abandon();
-            return;
-        }
-
-        load.Dispose();
-        ReplaceWithEmpty(loading);
+        _deltas.Drop(ReplicaEvent.DeltaDropped, reason);
+        _snapshots.Drop(kind, reason);
     }
 
-    private void ReplaceWithEmpty(ShardCopy loading)
+    private void FailDelta(Exception failure, Instant now)
     {
-        ShardCopy empty = _output.MakeCopy(_entropy.NextGuid());
-        empty.Observe(loading.EpochSeen, loading.RecordVersionSeen);
-        PutInPlace(empty, empty.TakeOwnership());
+        ReplicaEvent kind = failure is DeltaException { IsMismatch: false } ? ReplicaEvent.DeltaDeclined : ReplicaEvent.DeltaFailed;
+        _deltas.FallBackToFullSync(kind, failure.Message);
+        DetachAndRetry(now);
     }
 }

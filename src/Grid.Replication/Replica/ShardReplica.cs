@@ -2,30 +2,9 @@ using Grid.Formats;
 using Grid.Formats.Links;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
-using Grid.Replication.Log;
 using Grid.Replication.Time;
 
 namespace Grid.Replication.Replica;
-
-/// <summary>The lifecycle phase of a replica.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ReplicaPhase
-{
-    /// <summary>The replica is waiting for its next attach attempt.</summary>
-    Detached,
-
-    /// <summary>The replica has sent an attach request and is waiting for its sync to start.</summary>
-    Attaching,
-
-    /// <summary>The replica is loading a snapshot and buffering the mutations after it.</summary>
-    Loading,
-
-    /// <summary>The replica follows the command stream.</summary>
-    Following,
-
-    /// <summary>The shard no longer needs this copy.</summary>
-    Dismissed,
-}
 
 /// <summary>
 /// A replica of one shard, as a deterministic state machine. Its inputs are stream items, responses and the current time, and its outputs
@@ -37,31 +16,25 @@ public enum ReplicaPhase
 /// be truncated but applied data cannot. After any gap, corrupt item or unexpected item, it reattaches from its own position.
 /// </para>
 /// <para>A snapshot is loaded into a new copy, which is used only after it is fully verified, so a failed load is never visible.</para>
+/// <para>This type owns the phase and its transitions. Its parts own the copies, the link, each kind of sync and the fault.</para>
 /// <para>Not thread-safe. The caller serializes all calls and holds the lock of <see cref="Copy"/> during each.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class ShardReplica : IDisposable
 {
-    private BacklogAge _backlogAge = new();
-    private ObsoleteBacklog _obsoleteBacklog = new();
-    private ReplicaOptions _options;
     private readonly IEntropy _entropy;
     private readonly IReplicaOutput _output;
+    private readonly ReplicaCopies _copies;
+    private readonly SnapshotReceiver _snapshots;
+    private readonly DeltaReceiver _deltas;
+    private readonly CorruptionFault _fault;
 
-    private long _ownerToken;
-    private long _attach;
-    private Guid _nextCopyId;
-    private long _nextSequence;
-    private long _epoch;
-    private long _committed;
-    private long _keptBytesMax;
-    private long _receivedAtMs;
-    private long _reportedAtMs;
+    private ReplicaOptions _options;
+    private IncomingLink _link;
     private long _attachAtMs;
     private int _failures;
     private long _followsSinceMs;
-    private LinkTraits _traits;
-    private bool _isRenegotiating;
+    private long _appliedAtMs;
     private long? _appendedAtTick;
     private bool _hasUpkeep;
 
@@ -74,29 +47,30 @@ public sealed partial class ShardReplica : IDisposable
     /// <param name="output">Receives the effects.</param>
     public ShardReplica(ShardCopy copy, long ownerToken, long lastAttach, ReplicaOptions options, IEntropy entropy, IReplicaOutput output)
     {
-        Copy = copy;
-        _ownerToken = ownerToken;
-        _attach = lastAttach;
         _options = options;
         _entropy = entropy;
         _output = output;
+        _copies = new ReplicaCopies(copy, ownerToken, entropy, output);
+        _link = new IncomingLink(lastAttach, _copies, output);
+        _snapshots = new SnapshotReceiver(_copies, output);
+        _deltas = new DeltaReceiver(_copies, output);
+        _fault = new CorruptionFault(output);
     }
 
     /// <summary>The silo's copy of the shard. A load replaces it.</summary>
-    public ShardCopy Copy { get; private set; }
+    public ShardCopy Copy => _copies.Current;
 
     /// <summary>The owner token for <see cref="Copy"/>. A load replaces it.</summary>
-    public long OwnerToken => _ownerToken;
+    public long OwnerToken => _copies.OwnerToken;
 
     /// <summary>The replica's phase.</summary>
     public ReplicaPhase Phase { get; private set; }
 
     /// <summary>The number of the latest attach.</summary>
-    public long AttachNumber => _attach;
+    public long AttachNumber => _link.Attach;
 
     /// <summary>The epoch of the current link, or 0 before its first item.</summary>
-    public long EpochFollowed => _epoch;
-
+    public long EpochFollowed => _link.Epoch;
 
     /// <summary>Whether the copy can serve reads, because it is complete and all of its applied data is committed.</summary>
     public bool MayServe => Copy.State == CopyState.Complete && Copy.CommittedSeen >= Copy.Applied;
@@ -112,7 +86,17 @@ public sealed partial class ShardReplica : IDisposable
         && Ticks.LeavesRest(_options.ReplicaTimeoutMs);
 
     /// <summary>The negotiated traits of the current link.</summary>
-    public LinkTraits Traits => _traits;
+    public LinkTraits Traits => _link.Traits;
+
+    /// <summary>
+    /// Whether three payloads in a row were corrupt. The replica then requests plaintext, and an operator should investigate. A successful
+    /// plaintext sync does not clear the fault, because it says nothing about the cause. The fault clears after
+    /// <see cref="ReplicaOptions.FaultedMs"/> of following without corruption, or when <see cref="ReplicaOptions.Capabilities"/> changes.
+    /// </summary>
+    public bool IsFaulted => _fault.IsActive;
+
+    /// <summary>The error in the latest corrupt payload. Empty unless <see cref="IsFaulted"/> is true.</summary>
+    public string Fault => _fault.Details;
 
     /// <summary>Handles a primary's request to attach now.</summary>
     /// <param name="endedAttach">The attach number of a link that the primary has closed, or 0 for none.</param>
@@ -121,15 +105,15 @@ public sealed partial class ShardReplica : IDisposable
     {
         if (!Owns())
             return;
-        if (Phase != ReplicaPhase.Detached && endedAttach == _attach && endedAttach != 0)
+        if (Phase != ReplicaPhase.Detached && endedAttach == _link.Attach && endedAttach != 0)
         {
-            _output.Report(ReplicaEvent.LinkEnded, $"the primary closed the link of attach {_attach}");
+            _output.Report(ReplicaEvent.LinkEnded, $"the primary closed the link of attach {_link.Attach}");
             DropLoad("the primary ended the link");
             DetachAndRetry(now);
             return;
         }
 
-        bool hasRecentItem = now.MonotonicMs - _receivedAtMs < _options.ReplicaTimeoutMs / 4;
+        bool hasRecentItem = now.MonotonicMs - _link.ReceivedAtMs < _options.ReplicaTimeoutMs / 4;
         if (Phase is ReplicaPhase.Following or ReplicaPhase.Loading or ReplicaPhase.Attaching && hasRecentItem)
             return;
         _attachAtMs = now.MonotonicMs;
@@ -147,12 +131,12 @@ public sealed partial class ShardReplica : IDisposable
             return;
         ReplicaCapabilities before = Capabilities;
         if (options.Capabilities != _options.Capabilities)
-            EndFault("its capabilities were changed");
+            _fault.Clear("its capabilities were changed");
         _options = options;
         if (Phase == ReplicaPhase.Attaching && Capabilities != before)
             SendAttach(now);
         else if (Phase == ReplicaPhase.Loading)
-            _isRenegotiating = true;
+            _link.IsRenegotiating = true;
         else
             RenegotiateIfNeeded(now);
     }
@@ -169,12 +153,12 @@ public sealed partial class ShardReplica : IDisposable
     /// <summary>Handles the response to an attach request. <paramref name="answer"/> is null if the call failed.</summary>
     public void OnAttachAnswered(long attach, AttachAnswer? answer, Instant now)
     {
-        if (!Owns() || attach != _attach || Phase != ReplicaPhase.Attaching)
+        if (!Owns() || attach != _link.Attach || Phase != ReplicaPhase.Attaching)
             return;
         switch (answer)
         {
             case AttachAnswer.Accepted:
-                _receivedAtMs = now.MonotonicMs;
+                _link.ReceivedAtMs = now.MonotonicMs;
                 break;
             case AttachAnswer.NotWanted:
                 Phase = ReplicaPhase.Dismissed;
@@ -184,6 +168,13 @@ public sealed partial class ShardReplica : IDisposable
                 DetachAndRetry(now);
                 break;
         }
+    }
+
+    /// <summary>Handles an advance of <see cref="Copies.ShardCopy.Persisted"/> or a failure of the copy's disk.</summary>
+    public void OnPersisted(Instant now)
+    {
+        if (Owns() && Phase == ReplicaPhase.Following && _link.HasDiskProgress)
+            _link.Acknowledge(Copy.Log.EndOffset, now);
     }
 
     /// <summary>Runs the timed work. Call this about every 50 ms, or every 250 ms while the replica is idle.</summary>
@@ -198,9 +189,9 @@ public sealed partial class ShardReplica : IDisposable
             return;
         }
 
-        if (_load is not null && now.MonotonicMs - _pieceAtMs >= _options.ReplicaTimeoutMs)
+        if (Load is not null && now.MonotonicMs - _snapshots.PieceAtMs >= _options.ReplicaTimeoutMs)
         {
-            FailLoad(ReplicaEvent.LoadStalled, $"no piece of the snapshot arrived for {now.MonotonicMs - _pieceAtMs} ms", now);
+            FailLoad(ReplicaEvent.LoadStalled, $"no piece of the snapshot arrived for {now.MonotonicMs - _snapshots.PieceAtMs} ms", now);
             return;
         }
 
@@ -208,10 +199,10 @@ public sealed partial class ShardReplica : IDisposable
             RunFollowerMaintenance(now);
 
         // Heartbeats may be queued behind snapshot pieces, so acknowledge progress without waiting for one.
-        bool isReportDue = now.MonotonicMs - _reportedAtMs >= Math.Min(_options.ReplicaTimeoutMs / 4, Ticks.MaxSilenceMs);
-        if (Phase == ReplicaPhase.Loading && _pieceAtMs > _reportedAtMs && isReportDue)
-            Acknowledge(-1, now);
-        if (now.MonotonicMs - _receivedAtMs >= _options.ReplicaTimeoutMs)
+        bool isReportDue = now.MonotonicMs - _link.ReportedAtMs >= Math.Min(_options.ReplicaTimeoutMs / 4, Ticks.MaxSilenceMs);
+        if (Phase == ReplicaPhase.Loading && _snapshots.PieceAtMs > _link.ReportedAtMs && isReportDue)
+            _link.Acknowledge(-1, now);
+        if (now.MonotonicMs - _link.ReceivedAtMs >= _options.ReplicaTimeoutMs)
         {
             DropLoad("the primary is not responding");
             DetachAndRetry(now);
@@ -222,7 +213,7 @@ public sealed partial class ShardReplica : IDisposable
     public void Dispose()
     {
         DropLoad("the replica is closed");
-        DropUnpacker();
+        _link.Dispose();
         Phase = ReplicaPhase.Dismissed;
     }
 
@@ -230,31 +221,27 @@ public sealed partial class ShardReplica : IDisposable
     private ReplicaCapabilities Capabilities =>
         IsFaulted ? _options.Capabilities & ~(ReplicaCapabilities.Lz4 | ReplicaCapabilities.Zstd) : _options.Capabilities;
 
-    private bool Owns() => Phase != ReplicaPhase.Dismissed && Copy.IsOwnedBy(_ownerToken);
+    private bool Owns() => Phase != ReplicaPhase.Dismissed && Copy.IsOwnedBy(_copies.OwnerToken);
 
     private void SendAttach(Instant now)
     {
         DropLoad("the replica is reattaching");
-        DropUnpacker();
+        _link.Dispose();
         Phase = ReplicaPhase.Attaching;
-        _traits = LinkTraits.None;
-        _isRenegotiating = false;
-        _attach++;
-        _nextSequence = 0;
-        _epoch = 0;
-        _committed = 0;
-        _loadedSnapshot = 0;
-        _persistUpTo = _reportedPersisted = 0;
-        _receivedAtMs = now.MonotonicMs;
-        _keptBytesMax = _options.KeptBytesMax;
-        _nextCopyId = _entropy.NextGuid();
-        _output.Report(ReplicaEvent.Attaching, $"attach {_attach} from {Copy.Position}, applied {Copy.Applied}");
+        _link = new IncomingLink(_link.Attach + 1, _copies, _output)
+        {
+            NextCopyId = _entropy.NextGuid(),
+            KeptBytesMax = _options.KeptBytesMax,
+            ReceivedAtMs = now.MonotonicMs,
+            ReportedAtMs = _link.ReportedAtMs,
+        };
+        _output.Report(ReplicaEvent.Attaching, $"attach {_link.Attach} from {Copy.Position}, applied {Copy.Applied}");
         _output.Attach(new AttachRequest
         {
             Shard = Copy.Shard,
             Copy = Copy.Name,
-            NextCopyId = _nextCopyId,
-            Attach = _attach,
+            NextCopyId = _link.NextCopyId,
+            Attach = _link.Attach,
             Capabilities = Capabilities,
             Complete = Copy.State == CopyState.Complete,
             LogEnd = Copy.Log.EndOffset,
@@ -262,9 +249,9 @@ public sealed partial class ShardReplica : IDisposable
             History = [.. Copy.History.Starts],
             Lineage = Copy.Lineage,
             EpochSeen = Copy.EpochSeen,
-            KeptBytesMax = _keptBytesMax,
-            FailedSnapshot = _failedSnapshot,
-            AcceptsDelta = AcceptsDelta,
+            KeptBytesMax = _link.KeptBytesMax,
+            FailedSnapshot = _snapshots.FailedSnapshot,
+            AcceptsDelta = _deltas.IsPossible(_options),
         });
     }
 
@@ -289,30 +276,23 @@ public sealed partial class ShardReplica : IDisposable
     /// </summary>
     private void RunFollowerMaintenance(Instant now)
     {
-        Copy.ApplyUpTo(_committed);
+        Copy.ApplyUpTo(_link.Committed);
         if (now.MonotonicMs - _followsSinceMs >= _options.ReplicaTimeoutMs)
         {
             _failures = 0;
-            EndRow();
-            EndOldFault(now);
+            _fault.ResetCount();
+            _link.IsRenegotiating |= _fault.TryExpire(_options.FaultedMs, now);
         }
 
-        if (_isRenegotiating && _traits != LinkTraits.None)
+        if (_link.IsRenegotiating && _link.Traits != LinkTraits.None)
         {
-            _isRenegotiating = false;
+            _link.IsRenegotiating = false;
             RenegotiateIfNeeded(now);
         }
 
         _appendedAtTick = Copy.Log.AppendedBytes;
-        long tooOld = _backlogAge.Note(now.MonotonicMs, Copy.Applied, _options.BacklogMsMax);
-        if (_options.BacklogMsMax > 0)
-            tooOld = Math.Max(tooOld, _obsoleteBacklog.Note(now.MonotonicMs, Copy.Log, Copy.Store, Copy.Applied));
-        if (tooOld + 1 >= Copy.Log.FirstOffset)
-            Copy.Log.Older = null;
-        if (tooOld >= Copy.Log.FirstOffset)
-            Copy.Log.DropBefore(tooOld + 1, bytesKept: 0);
-
-        _unpacker?.ShrinkIfIdle(now.MonotonicMs);
+        _copies.TrimBacklog(_options, now);
+        _link.Unpacker?.ShrinkIfIdle(now.MonotonicMs);
 
         // Writes also perform maintenance. This finishes it after the last write.
         _hasUpkeep = Copy.Store.Maintain(_options.UpkeepSteps);
@@ -322,38 +302,15 @@ public sealed partial class ShardReplica : IDisposable
     {
         Phase = ReplicaPhase.Following;
         _followsSinceMs = now.MonotonicMs;
-        _deltaAttempts = 0;
+        _deltas.ResetAttempts();
     }
 
     private void RenegotiateIfNeeded(Instant now)
     {
-        bool would = _traits.HasFlag(LinkTraits.OffersPacking) && Capabilities.HasFlag(ReplicaCapabilities.Lz4);
-        bool wouldZstd = would && _traits.HasFlag(LinkTraits.OffersZstd) && Capabilities.HasFlag(ReplicaCapabilities.Zstd);
-        bool fits = would == _traits.HasFlag(LinkTraits.PackedCommands) && wouldZstd == _traits.HasFlag(LinkTraits.ZstdCommands);
+        bool fits = _link.Fits(Capabilities, out bool wouldCompress);
         if (Phase != ReplicaPhase.Following || fits)
             return;
-        _output.Report(ReplicaEvent.SettingsChanged, $"the command stream changes to {(would ? "compressed" : "plain")}");
+        _output.Report(ReplicaEvent.SettingsChanged, $"the command stream changes to {(wouldCompress ? "compressed" : "plain")}");
         SendAttach(now);
-    }
-
-    /// <summary>Sends an acknowledgement. The offset is -1 while no complete copy is following.</summary>
-    private void Acknowledge(long offset, Instant now)
-    {
-        _reportedAtMs = now.MonotonicMs;
-        long persisted = offset < 0 ? -1 : Math.Min(Copy.Persisted, offset);
-        _reportedPersisted = persisted;
-        _output.Acknowledge(new Acknowledgement(
-            Copy.Shard,
-            offset < 0 ? _loading?.Name ?? Copy.Name : Copy.Name,
-            _epoch,
-            _attach,
-            offset,
-            offset < 0 ? 0 : Copy.Applied,
-            _loading?.Log.Bytes ?? 0,
-            now.MonotonicMs)
-        {
-            Persisted = persisted,
-            Memory = Copy.Store.Memory.Pressure,
-        });
     }
 }

@@ -94,7 +94,7 @@ internal sealed partial class Oracle
             Require(pinned <= options.SyncPinBytesMax + ChunkBytes + (4 * world.Plan.ValueBytesMax), $"12: {link.Silo} pins {pinned} bytes of log, at most {options.SyncPinBytesMax} may be");
         }
 
-        int maxSealedMs = options.SealedMs * (primary.FindsDemoted(primary.Silo.Name) ? ShardPrimary.DemotedSealFactor : 1);
+        int maxSealedMs = options.SealedMs * (primary.FindsDemoted(primary.Silo.Name) ? PlannedHandOver.DemotedSealFactor : 1);
         Require(!core.IsSealed || nowMs - _terms[core.Epoch].SealedAtMs < maxSealedMs, $"hand-over: epoch {core.Epoch} has been sealed for {nowMs - _terms[core.Epoch].SealedAtMs} ms, at most {maxSealedMs} are allowed");
         Require(core.BatchesKeptMost <= options.BatchesBehindHoleMax, $"12: {core.BatchesKeptMost} batches of one client wait behind a hole, at most {options.BatchesBehindHoleMax} may");
         long holeMs = core.OldestHoleMs(primary.Now);

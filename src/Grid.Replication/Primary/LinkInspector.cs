@@ -1,21 +1,22 @@
 using Grid.Replication.CommandStream;
+using Grid.Replication.Log;
 
 namespace Grid.Replication.Primary;
 
-/// <content>Reports status for operators.</content>
-public sealed partial class ShardPrimary
+/// <summary>Describes a primary's links for operators.</summary>
+internal readonly struct LinkInspector(MutationLog log, LinkTable links, LogRetention retention)
 {
     /// <summary>Returns the current status of each link.</summary>
-    public LinkView[] ViewLinks() => [.. _links.Select(View)];
+    public LinkView[] ViewLinks() => [.. links.Select(View)];
 
     /// <summary>Returns the largest number of mutations that an online replica lacks.</summary>
-    internal long FindMaxLag()
+    public long FindMaxLag()
     {
         long lag = 0;
-        foreach (PrimaryLink link in _links)
+        foreach (PrimaryLink link in links)
         {
             if (link.Phase == LinkPhase.Online)
-                lag = Math.Max(lag, LogEnd - LastHeld(link));
+                lag = Math.Max(lag, log.EndOffset - LastHeld(link));
         }
 
         return lag;
@@ -30,12 +31,12 @@ public sealed partial class ShardPrimary
         link.Packer?.WireBytes ?? 0,
         link.Packer?.IsBackingOff ?? false,
         link.Acknowledged,
-        LogEnd - LastHeld(link),
-        _copy.Log.BytesFrom(LastHeld(link) + 1),
-        link.Pins ? _copy.Log.BytesFrom(link.NextOffset) : 0,
-        _retention.BudgetOf(link.Silo),
+        log.EndOffset - LastHeld(link),
+        log.BytesFrom(LastHeld(link) + 1),
+        link.Pins ? log.BytesFrom(link.NextOffset) : 0,
+        retention.BudgetOf(link.Silo),
         link.KeptBytes,
-        _retention.Laggards.Contains(link.Silo))
+        retention.Laggards.Contains(link.Silo))
     {
         Codec = link.Packer?.Codec,
         IsShared = link.Handoff.Step == HandoffStep.Done,
@@ -43,5 +44,5 @@ public sealed partial class ShardPrimary
     };
 
     /// <summary>Returns the replica's acknowledged offset, clamped to the start of the log.</summary>
-    private long LastHeld(PrimaryLink link) => Math.Max(link.Acknowledged, _copy.Log.FirstOffset - 1);
+    private long LastHeld(PrimaryLink link) => Math.Max(link.Acknowledged, log.FirstOffset - 1);
 }

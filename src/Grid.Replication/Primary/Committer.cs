@@ -1,0 +1,43 @@
+using Grid.Replication.Primary.Execution;
+using Grid.Replication.Records;
+using Grid.Replication.Time;
+
+namespace Grid.Replication.Primary;
+
+/// <summary>Advances the term's committed offset, and releases everything that waits for it.</summary>
+internal sealed class Committer(PrimaryTerm term, LinkTable links, EntryWriter entries, WaitingReplies replies, Watchers watchers)
+{
+    private readonly ReplicaRecall _recall = new(term.InSync, links);
+
+    /// <summary>Called after each advance, while a handover waits for the last commit.</summary>
+    public Action<Instant>? Advanced { get; set; }
+
+    /// <summary>Advances the committed offset to the lowest offset in the required set, and releases the waiting replies.</summary>
+    public void Advance(Instant now)
+    {
+        long committed = term.InSync.HeldByAll(CommitLimit());
+        committed = Math.Min(committed, _recall.CommitLimit);
+        if (committed <= term.Committed)
+            return;
+        term.Committed = committed;
+        term.Copy.CommittedSeen = committed;
+        entries.ForgetTombstones();
+        replies.ReleaseCommitted(now);
+        replies.ReleaseLeased(now);
+        watchers.Answer(now);
+        Advanced?.Invoke(now);
+    }
+
+    /// <summary>Starts or ends the wait for a demoted replica.</summary>
+    public void Tick(Instant now)
+    {
+        if (_recall.Update(now))
+            Advance(now);
+    }
+
+    /// <summary>
+    /// Returns the highest offset that may be committed. While the record is <see cref="ShardRecord.Unwritten"/>, another silo could start
+    /// the shard empty, so the limit is the term's barrier.
+    /// </summary>
+    private long CommitLimit() => term.InSync.Record.Unwritten ? Math.Min(term.LogEnd, term.EpochStart) : term.LogEnd;
+}

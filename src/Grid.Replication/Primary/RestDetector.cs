@@ -1,0 +1,75 @@
+using Grid.Replication.Primary.Execution;
+using Grid.Replication.Time;
+
+namespace Grid.Replication.Primary;
+
+/// <summary>Detects an idle shard, which needs fewer ticks. This affects only latency, never correctness.</summary>
+internal sealed class RestDetector(
+    PrimaryTerm term, LinkTable links, BatchExecutor executor, WaitingReplies replies, ClientOrder clients, PlannedHandOver handOver)
+{
+    private long _logEndAtTick;
+    private long _appendedAtTick;
+
+    /// <summary>Whether the shard is idle, so that a tick is needed only every <see cref="Ticks.RestMs"/>. Check this after every event.</summary>
+    public bool Rests =>
+        term.LogEnd == _logEndAtTick
+        && term.Committed == term.LogEnd
+        && replies.Count == 0
+        && HasOnlyPlainWrites
+        && executor.Transactions.IsIdle
+        && AreAllLevel();
+
+    /// <summary>Whether nothing but ordinary replication is in progress, and the settings allow infrequent ticks.</summary>
+    private bool HasOnlyPlainWrites =>
+        !term.HasActivity
+        && !term.IsOver
+        && executor.Waiting.IsEmpty
+        && !handOver.IsPending
+        && !clients.HasHoles
+        && !executor.Stores.IsBusy
+        && term.Options.LeaseMs >= 4 * Ticks.RestMs
+        && Ticks.LeavesRest(term.Options.ReplicaTimeoutMs);
+
+    /// <summary>Returns whether the shard has only replicated a few writes since its last full tick, and no timed work is due.</summary>
+    public bool AllowsLightTick(long tickedAtMs, Instant now)
+    {
+        bool isTickDue = now.MonotonicMs - tickedAtMs >= Ticks.RestMs - (Ticks.EveryMs / 2)
+            || term.Copy.Log.AppendedBytes - _appendedAtTick >= Ticks.MaxRestingBytes
+            || term.InSync.IsLeaseDue(now);
+        return !isTickDue && HasOnlyPlainWrites && replies.AwaitOnlyCommits && AreAllInSync();
+    }
+
+    public void OnTick()
+    {
+        _logEndAtTick = term.LogEnd;
+        _appendedAtTick = term.Copy.Log.AppendedBytes;
+    }
+
+    public void OnLightTick() => _logEndAtTick = term.LogEnd;
+
+    /// <summary>Returns whether the shard has all its replicas, and no others.</summary>
+    private bool AreAllInSync()
+    {
+        int online = 0;
+        foreach (PrimaryLink link in links)
+        {
+            if (link.Phase != LinkPhase.Online)
+                return false;
+            online++;
+        }
+
+        return online == term.InSync.Required.Length && online == term.Options.Replicas;
+    }
+
+    /// <summary>Returns whether every linked replica is online and has been sent the committed offset.</summary>
+    private bool AreAllLevel()
+    {
+        foreach (PrimaryLink link in links)
+        {
+            if (link.Phase != LinkPhase.Online || link.CommittedSent < term.Committed)
+                return false;
+        }
+
+        return true;
+    }
+}
