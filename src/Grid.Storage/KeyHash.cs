@@ -1,5 +1,5 @@
+using System.IO.Hashing;
 using System.Runtime.CompilerServices;
-using Grid.Formats.Checksums;
 
 namespace Grid.Storage;
 
@@ -10,5 +10,5 @@ public static class KeyHash
 {
     /// <summary>Returns the hash of <paramref name="key"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static ulong Compute(ReadOnlySpan<byte> key) => Xxh3.Hash(key);
+    public static ulong Compute(ReadOnlySpan<byte> key) => XxHash3.HashToUInt64(key);
 }

@@ -12,6 +12,8 @@ if (args is [SessionCost.CommandName])
     SessionCost.Run();
 else if (args is [Lz4Encoders.CommandName])
     Lz4Encoders.Run();
+else if (args is [Checksums.CommandName])
+    Checksums.Run();
 else if (args is [PlannerCost.CommandName])
     PlannerCost.Run();
 else if (args is [IdleCalls.CommandName, .. string[] size])

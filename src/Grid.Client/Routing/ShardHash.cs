@@ -1,4 +1,4 @@
-using Grid.Formats.Checksums;
+using System.IO.Hashing;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Routing;
@@ -23,7 +23,7 @@ public static class ShardHash
     }
 
     /// <summary>Returns the hash of <paramref name="key"/>, or of its tag if it has one.</summary>
-    public static ulong Hash(ReadOnlySpan<byte> key) => Xxh3.Hash(TryGetTag(key, out ReadOnlySpan<byte> tag) ? tag : key);
+    public static ulong Hash(ReadOnlySpan<byte> key) => XxHash3.HashToUInt64(TryGetTag(key, out ReadOnlySpan<byte> tag) ? tag : key);
 
     /// <summary>Gets the tag of <paramref name="key"/> and returns whether it has one.</summary>
     public static bool TryGetTag(ReadOnlySpan<byte> key, out ReadOnlySpan<byte> tag) => HashTag.TryGet(key, out tag);

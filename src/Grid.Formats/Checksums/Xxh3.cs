@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -9,13 +8,11 @@ namespace Grid.Formats.Checksums;
 
 /// <summary>Computes the 64-bit XXH3 hash with seed 0, with the same results as <see cref="XxHash3"/>.</summary>
 /// <remarks>
-/// The library's code is not precompiled, so it runs unoptimized, at a fraction of its speed, for most of a first sync. The methods here
-/// are optimized from their first call. They cover the usual lengths of keys, and long input with AVX2. The library handles the rest.
+/// Use the library except for the bytes of a full sync. Its loop for long input is not precompiled, and is a hundred times slower until
+/// the JIT has recompiled it. The AVX2 loop here is optimized from its first call.
 /// </remarks>
 internal static class Xxh3
 {
-    private const int MinKeyBytes = 4;
-    private const int MaxKeyBytes = 128;
     private const int MaxShortBytes = 240;
     private const int StripeBytes = 64;
     private const int HalfStripeBytes = 32;
@@ -36,7 +33,6 @@ internal static class Xxh3
     private const ulong Prime64D = 0x85EB_CA77_C2B2_AE63;
     private const ulong Prime64E = 0x27D4_EB2F_1656_67C5;
     private const ulong AvalanchePrime = 0x1656_6791_9E37_79F9;
-    private const ulong WordPrime = 0x9FB2_1C65_1E98_DF25;
 
     /// <summary>The default secret of the xxHash specification.</summary>
     private static ReadOnlySpan<byte> Secret =>
@@ -56,40 +52,8 @@ internal static class Xxh3
     ];
 
     /// <summary>Returns the hash of <paramref name="input"/>.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static ulong Hash(ReadOnlySpan<byte> input) => input.Length is >= MinKeyBytes and <= MaxKeyBytes ? HashKey(input) : HashOther(input);
-
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private static ulong HashOther(ReadOnlySpan<byte> input) =>
+    public static ulong Hash(ReadOnlySpan<byte> input) =>
         input.Length > MaxShortBytes && Avx2.IsSupported ? HashLong(input) : XxHash3.HashToUInt64(input);
-
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static ulong HashKey(ReadOnlySpan<byte> input)
-    {
-        ref byte secret = ref MemoryMarshal.GetReference(Secret);
-        ref byte data = ref MemoryMarshal.GetReference(input);
-        int length = input.Length;
-        if (length <= 8)
-        {
-            ulong word = (((ulong)Read32(ref data, 0) << 32) + Read32(ref data, length - 4)) ^ Read64(ref secret, 8) ^ Read64(ref secret, 16);
-            word = (word ^ ulong.RotateLeft(word, 49) ^ ulong.RotateLeft(word, 24)) * WordPrime;
-            word = (word ^ ((word >> 35) + (ulong)length)) * WordPrime;
-            return word ^ (word >> 28);
-        }
-
-        if (length <= 16)
-        {
-            ulong low = Read64(ref data, 0) ^ Read64(ref secret, 24) ^ Read64(ref secret, 32);
-            ulong high = Read64(ref data, length - 8) ^ Read64(ref secret, 40) ^ Read64(ref secret, 48);
-            return Avalanche((ulong)length + BinaryPrimitives.ReverseEndianness(low) + high + Fold(low, high));
-        }
-
-        // Pairs of 16 bytes, from both ends until they meet.
-        ulong hash = (ulong)length * Prime64A;
-        for (int at = 0; 2 * at < length; at += 16)
-            hash += Mix(ref data, at, ref secret, 2 * at) + Mix(ref data, length - 16 - at, ref secret, (2 * at) + 16);
-        return Avalanche(hash);
-    }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static ulong HashLong(ReadOnlySpan<byte> input)
@@ -127,18 +91,6 @@ internal static class Xxh3
         hash = (hash ^ (hash >> 37)) * AvalanchePrime;
         return hash ^ (hash >> 32);
     }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong Mix(ref byte data, int at, ref byte secret, int key) =>
-        Fold(Read64(ref data, at) ^ Read64(ref secret, key), Read64(ref data, at + 8) ^ Read64(ref secret, key + 8));
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint Read32(ref byte start, int offset) =>
-        BinaryPrimitives.ReadUInt32LittleEndian(MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref start, offset), sizeof(uint)));
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong Read64(ref byte start, int offset) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(MemoryMarshal.CreateReadOnlySpan(ref Unsafe.Add(ref start, offset), sizeof(ulong)));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector256<ulong> Load(ref byte start, int offset) => Vector256.LoadUnsafe(ref start, (uint)offset).AsUInt64();

@@ -1,5 +1,5 @@
+using System.IO.Hashing;
 using System.Runtime.CompilerServices;
-using Grid.Formats.Checksums;
 using Grid.Formats.Collections;
 using static Grid.Formats.Collections.SortedSetLayout;
 
@@ -55,7 +55,7 @@ internal sealed unsafe class SharedMembers(NodeSlots slots)
         && MemberOf(item).Length is >= MinMemberBytes and <= MaxMemberBytes;
 
     /// <summary>Returns the key in the cell of a member item, as a little-endian number.</summary>
-    public static ushort HashedTagOf(ReadOnlySpan<byte> member) => (ushort)(MemberTag | ((byte)Xxh3.Hash(member) << 8));
+    public static ushort HashedTagOf(ReadOnlySpan<byte> member) => (ushort)(MemberTag | ((byte)XxHash3.HashToUInt64(member) << 8));
 
     /// <summary>Returns the bytes that precede the member in the key of a cell.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -1,7 +1,7 @@
+using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
-using Grid.Formats.Checksums;
 
 namespace Grid.Storage.Collections;
 
@@ -135,7 +135,7 @@ internal sealed class StreamDictionary
         return _length < oldLength;
     }
 
-    private static byte TagOf(ReadOnlySpan<byte> names) => Math.Max((byte)Xxh3.Hash(names), (byte)1);
+    private static byte TagOf(ReadOnlySpan<byte> names) => Math.Max((byte)XxHash3.HashToUInt64(names), (byte)1);
 
     /// <summary>Returns a bit for each list number that has a tag.</summary>
     private uint NumbersWith(byte tag) =>
