@@ -1,10 +1,13 @@
 using System.Globalization;
 using System.Net;
+using System.Reflection.Metadata;
+using System.Reflection.PortableExecutable;
 using System.Text.Json.Nodes;
 using System.Xml.Linq;
 using Grid.Cluster.Tests.Server;
 using Grid.Node.FullSync;
 using Grid.Testing;
+using Microsoft.AspNetCore.Http;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Deploy;
@@ -105,6 +108,32 @@ public sealed class DockerfileTests
         Assert.Equal(before, Directory.GetFiles(app, "*", SearchOption.AllDirectories));
     }
 
+    [Fact]
+    public async Task The_image_has_only_assemblies_that_the_server_references_and_lacks_none()
+    {
+        string app = await ImageApp.FolderAsync();
+        string runtime = Path.GetDirectoryName(typeof(object).Assembly.Location)!;
+        string aspNetCore = Path.GetDirectoryName(typeof(HttpContext).Assembly.Location)!;
+        HashSet<string> referenced = [];
+
+        // The AWS SDK loads its token service by name.
+        Queue<string> pending = new(["grid.dll", "AWSSDK.SecurityToken.dll"]);
+        while (pending.TryDequeue(out string? file))
+        {
+            if (!referenced.Add(file) || !File.Exists(Path.Combine(app, file)))
+                continue;
+            using PEReader assembly = new(File.OpenRead(Path.Combine(app, file)));
+            MetadataReader metadata = assembly.GetMetadataReader();
+            foreach (AssemblyReferenceHandle reference in metadata.AssemblyReferences)
+                pending.Enqueue($"{metadata.GetString(metadata.GetAssemblyReference(reference).Name)}.dll");
+        }
+
+        Assert.Empty(AssembliesIn(app).Except(referenced));
+        Assert.Empty(referenced.Except([.. AssembliesIn(app), .. AssembliesIn(runtime), .. AssembliesIn(aspNetCore)]));
+
+        static IEnumerable<string> AssembliesIn(string folder) => new DirectoryInfo(folder).GetFiles("*.dll").Select(static file => file.Name);
+    }
+
     /// <summary>Returns the number of methods that a silo has JIT-compiled, according to its metrics.</summary>
     private static async Task<long> CompiledAsync(int port)
     {
@@ -119,7 +148,7 @@ public sealed class DockerfileTests
     /// <summary>Returns whether an assembly is ReadyToRun, which its managed native header indicates.</summary>
     internal static bool IsReadyToRun(string file)
     {
-        using System.Reflection.PortableExecutable.PEReader reader = new(File.OpenRead(file));
+        using PEReader reader = new(File.OpenRead(file));
         return reader.PEHeaders.CorHeader!.ManagedNativeHeaderDirectory.Size > 0;
     }
 }
