@@ -21,7 +21,7 @@ internal sealed partial class ServiceTokens(IOptions<GridSecurityOptions> option
     private static readonly TimeSpan UnknownPause = TimeSpan.FromSeconds(10);
 
     private readonly SemaphoreSlim _one = new(1, 1);
-    private volatile IssuerKey[] _keys = [];
+    private volatile TokenValidator? _validator;
     private volatile Attempt? _last;
     private string _reported = "";
 
@@ -52,27 +52,25 @@ internal sealed partial class ServiceTokens(IOptions<GridSecurityOptions> option
         if (!IsOn)
             return new TokenVerdict("", $"this silo does not accept tokens ({Key})");
         await RenewAsync(RenewTime, cancellation).ConfigureAwait(false);
-        TokenVerdict verdict = Judge(token);
-        if (verdict.IsKeyUnknown)
-        {
-            await RenewAsync(UnknownPause, cancellation).ConfigureAwait(false);
-            verdict = Judge(token);
-        }
-
-        return _keys.Length == 0 ? null : verdict;
+        if (_validator is not { } validator)
+            return null;
+        TokenVerdict verdict = await validator.ValidateAsync(token).ConfigureAwait(false);
+        if (!verdict.IsKeyUnknown)
+            return verdict;
+        await RenewAsync(UnknownPause, cancellation).ConfigureAwait(false);
+        return _validator == validator ? verdict : await _validator.ValidateAsync(token).ConfigureAwait(false);
     }
 
     public void Dispose() => _one.Dispose();
 
-    private TokenVerdict Judge(string token) => ServiceToken.Judge(token, _keys, options.Value.TokenIssuer, options.Value.TokenAudience, time.GetUtcNow());
-
-    private bool IsDue(TimeSpan age) => _last is not { } last || time.GetElapsedTime(last.At) >= (_keys.Length == 0 ? UnknownPause : age);
+    private bool IsDue(TimeSpan age) =>
+        _last is not { } last || time.GetElapsedTime(last.At) >= (_validator is null ? UnknownPause : age);
 
     /// <summary>Reloads the keys unless a load was attempted recently.</summary>
     private async Task RenewAsync(TimeSpan age, CancellationToken cancellation)
     {
         // Do not wait for a reload that another client's unknown key may have triggered.
-        if (_keys.Length > 0 && !IsDue(age))
+        if (_validator is not null && !IsDue(age))
             return;
         await _one.WaitAsync(cancellation).ConfigureAwait(false);
         try
@@ -80,7 +78,8 @@ internal sealed partial class ServiceTokens(IOptions<GridSecurityOptions> option
             if (!IsDue(age))
                 return;
             _last = new Attempt(time.GetTimestamp());
-            _keys = IssuerKey.ReadSet(await ReadAsync().ConfigureAwait(false));
+            string keySet = await ReadAsync().ConfigureAwait(false);
+            _validator = new TokenValidator(keySet, options.Value.TokenIssuer, options.Value.TokenAudience, time);
             _reported = "";
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or HttpRequestException or InvalidDataException or OperationCanceledException && !cancellation.IsCancellationRequested)

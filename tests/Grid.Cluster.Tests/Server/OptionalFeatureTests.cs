@@ -3,11 +3,11 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Server;
 
-/// <summary>Checks which of the optional projects a silo process loads.</summary>
+/// <summary>Checks which of the optional projects and libraries a silo process loads.</summary>
 [Collection(FewProcesses.Name)]
 public sealed class OptionalFeatureTests
 {
-    private static readonly string[] Optional = ["Grid.Following.dll", "Grid.Regions.dll", "Grid.Resp.dll"];
+    private static readonly string[] Optional = ["Grid.Following.dll", "Grid.Regions.dll", "Grid.Resp.dll", "Microsoft.IdentityModel."];
 
     [Fact]
     public async Task A_silo_loads_a_feature_only_when_it_is_used()

@@ -29,6 +29,7 @@ using Grid.Tests.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Frames;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Serialization;
 using Xunit;
 
@@ -46,9 +47,10 @@ internal static partial class FuzzTargets
     private static readonly TargetRules Rules = FrameGuardTests.Rules();
     private static readonly KnownUser Reader = new(new UserRecord { Name = "reader", Grants = ["ks=read"] });
     private static readonly TestIssuer Issuer = new();
-    private static readonly IssuerKey[] Keys = IssuerKey.ReadSet(TestIssuer.KeySet(Issuer));
+    private static readonly TokenValidator Tokens = new(TestIssuer.KeySet(Issuer), TestIssuer.Name, TestIssuer.Audience, TimeProvider.System);
     private static readonly TestIssuer Curve = new(isCurve: true);
-    private static readonly IssuerKey[] CurveKeys = IssuerKey.ReadSet(TestIssuer.KeySet(Curve));
+    private static readonly TokenValidator CurveTokens =
+        new(TestIssuer.KeySet(Curve), TestIssuer.Name, TestIssuer.Audience, new FakeTimeProvider(DateTimeOffset.UnixEpoch));
 
     /// <summary>All targets, by name.</summary>
     public static IReadOnlyDictionary<string, FuzzTarget> All { get; } = new[] { Payloads(), BetweenSilos(), Texts(), RespPort() }.SelectMany(static targets => targets).ToDictionary();
@@ -80,9 +82,9 @@ internal static partial class FuzzTargets
         ["voters"] = new(VoterMessages, static input => Expect<MalformedException>(() => ReadVoter(input))),
         ["voters' frames"] = new([Frame(VoterMessages[0]), [.. Frame(VoterMessages[1]), .. Frame([])]], ReadVoterFrames),
         ["backups"] = new([File.ReadAllBytes(SiblingPath("../Commands/Backups/Format1/backup-000002.json"))], static input => Expect<BackupException>(() => ManifestText.Read(Encoding.UTF8.GetString(input), "backup-000002.json"))) { Inputs = 10_000 },
-        ["tokens"] = new([Encoding.ASCII.GetBytes(Issuer.Issue("shop"))], static input => ServiceToken.Judge(Encoding.UTF8.GetString(input), Keys, TestIssuer.Name, TestIssuer.Audience, DateTimeOffset.UtcNow)) { Inputs = 5_000 },
-        ["claims of tokens"] = new([Claims], static input => ServiceToken.Judge(Curve.Issue(input), CurveKeys, TestIssuer.Name, TestIssuer.Audience, DateTimeOffset.UnixEpoch)) { Inputs = 500 },
-        ["issuers' keys"] = new([Encoding.ASCII.GetBytes(TestIssuer.KeySet(Issuer, new TestIssuer(isCurve: true)))], static input => Expect<InvalidDataException>(() => IssuerKey.ReadSet(Encoding.UTF8.GetString(input)))) { Inputs = 2_000 },
+        ["tokens"] = new([Encoding.ASCII.GetBytes(Issuer.Issue("shop"))], static input => Tokens.ValidateAsync(Encoding.UTF8.GetString(input)).Wait()) { Inputs = 5_000 },
+        ["claims of tokens"] = new([Claims], static input => CurveTokens.ValidateAsync(Curve.Issue(input)).Wait()) { Inputs = 500 },
+        ["issuers' keys"] = new([Encoding.ASCII.GetBytes(TestIssuer.KeySet(Issuer, new TestIssuer(isCurve: true)))], static input => Expect<InvalidDataException>(() => IssuerKeys.Parse(Encoding.UTF8.GetString(input)))) { Inputs = 2_000 },
         ["settings"] = new(["127.0.0.1:30000,[::1]:30001;cluster=a;service=b"u8.ToArray(), "orders*=read,write"u8.ToArray(), "*=all"u8.ToArray()], ReadSettings),
     };
 

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using System.Text.Json.Nodes;
 using Grid.Client;
 using Grid.Security;
 using Grid.Testing;
@@ -72,6 +73,48 @@ public sealed class ServiceTokenTests : IDisposable
             Refused("not a signed JSON Web Token", nonsense);
     }
 
+    [Theory]
+    [InlineData(939, "it is not valid yet")]
+    [InlineData(940, null)]
+    [InlineData(2059, null)]
+    [InlineData(2060, "it has expired")]
+    public void The_lifetime_follows_the_silos_clock_with_a_minute_of_skew(long now, string? refusal)
+    {
+        string claims = $$"""{"iss":"{{TestIssuer.Name}}","aud":"grid","sub":"shop","nbf":1000,"exp":2000.0}""";
+        string token = _issuer.Issue(Encoding.UTF8.GetBytes(claims));
+        Assert.Equal(new TokenVerdict("shop", refusal), Judge(token, TestIssuer.KeySet(_issuer), DateTimeOffset.FromUnixTimeSeconds(now)));
+    }
+
+    [Fact]
+    public void Deviations_that_the_library_tolerates_by_default_are_rejected()
+    {
+        Refused("does not include 'grid'", _issuer.Issue(Subject, change: ("aud", "grid/")));
+        Refused("not a signed JSON Web Token", _issuer.Issue(Subject, change: ("sub", 7)));
+        Refused("not a signed JSON Web Token", _issuer.Issue(Subject, change: ("exp", "99999999999")));
+        Refused("not a signed JSON Web Token", _issuer.Issue(Subject, change: ("nbf", "1")));
+        Refused("does not match any", _issuer.Issue(Subject, head: new { alg = "RS256", kid = "another" }));
+    }
+
+    [Fact]
+    public void A_token_may_end_with_a_line_break() => Assert.Null(Judge($"{_issuer.Issue(Subject)}\r\n", _issuer).Refusal);
+
+    [Theory]
+    [InlineData("kid")]
+    [InlineData("key_ops")]
+    public void An_optional_field_of_a_key_may_be_null(string field) =>
+        Assert.Null(Judge(_issuer.Issue(Subject), KeySetWith(field, null), DateTimeOffset.UtcNow).Refusal);
+
+    [Theory]
+    [InlineData("use", "enc")]
+    [InlineData("kty", "oct")]
+    [InlineData("n", "AQABAQAB")]
+    [InlineData("e", "AQABAQAB")]
+    public void A_key_of_another_use_type_or_size_is_skipped(string field, string value)
+    {
+        InvalidDataException error = Assert.Throws<InvalidDataException>(() => IssuerKeys.Parse(KeySetWith(field, value)));
+        Assert.Contains("contains no key", error.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task New_keys_of_the_issuer_are_found()
     {
@@ -130,9 +173,19 @@ public sealed class ServiceTokenTests : IDisposable
         Assert.Contains(fault ?? "", ServiceTokens.Fault(new GridSecurityOptions { TokenKeys = keys, TokenIssuer = issuer }) ?? "", StringComparison.Ordinal);
 
     private static TokenVerdict Judge(string token, params TestIssuer[] issuers) =>
-        ServiceToken.Judge(token, IssuerKey.ReadSet(TestIssuer.KeySet(issuers)), TestIssuer.Name, TestIssuer.Audience, DateTimeOffset.UtcNow);
+        Judge(token, TestIssuer.KeySet(issuers), DateTimeOffset.UtcNow);
+
+    private static TokenVerdict Judge(string token, string keySet, DateTimeOffset now) =>
+        new TokenValidator(keySet, TestIssuer.Name, TestIssuer.Audience, new FakeTimeProvider(now)).ValidateAsync(token).Result;
 
     private void Refused(string why, string token) => Assert.Contains(why, Judge(token, _issuer).Refusal, StringComparison.Ordinal);
+
+    private string KeySetWith(string field, string? value)
+    {
+        JsonNode set = JsonNode.Parse(TestIssuer.KeySet(_issuer))!;
+        set["keys"]![0]![field] = value;
+        return set.ToJsonString();
+    }
 
     private ServiceTokens Make(string keys) =>
         new(Options.Create(new GridSecurityOptions { TokenKeys = keys, TokenIssuer = TestIssuer.Name }), _time, NullLogger<ServiceTokens>.Instance);
