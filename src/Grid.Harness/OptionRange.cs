@@ -8,12 +8,20 @@ namespace Grid.Harness;
 internal static class OptionRange
 {
     /// <summary>Rejects values outside an inclusive range, with an error that names the option.</summary>
-    public static void Limit<T>(this Option<T> option, T least, T most)
-        where T : IComparable<T> => option.Validators.Add(result => Check(result, () => result.GetValue(option), least, most));
+    public static Option<T> Limit<T>(this Option<T> option, T least, T most)
+        where T : IComparable<T>
+    {
+        option.Validators.Add(result => Check(result, () => result.GetValue(option), least, most));
+        return option;
+    }
 
     /// <summary>Rejects values outside an inclusive range for an option that has no default.</summary>
-    public static void Limit<T>(this Option<T?> option, T least, T most)
-        where T : struct, IComparable<T> => option.Validators.Add(result => Check(result, () => result.GetValue(option) ?? least, least, most));
+    public static Option<T?> Limit<T>(this Option<T?> option, T least, T most)
+        where T : struct, IComparable<T>
+    {
+        option.Validators.Add(result => Check(result, () => result.GetValue(option) ?? least, least, most));
+        return option;
+    }
 
     private static void Check<T>(OptionResult result, Func<T?> read, T least, T most)
         where T : IComparable<T>

@@ -43,7 +43,7 @@ internal sealed class BenchCluster(ServedSilos silos, HarnessClient client) : IA
     }
 
     /// <summary>Returns the CPU time of all silos.</summary>
-    public TimeSpan ReadCpuTime() => new(silos.Processes.Sum(static process => ProcessCpuTime.Of(process).Ticks));
+    public TimeSpan ReadCpuTime() => ProcessCpuTime.Of(silos.Processes);
 
     public async ValueTask DisposeAsync()
     {

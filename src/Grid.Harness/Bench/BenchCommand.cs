@@ -6,15 +6,16 @@ using Grid.Harness.Bench.Local;
 using Grid.Harness.Bench.Memory;
 using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Queries;
+using Grid.Harness.Bench.Reports;
 using Grid.Harness.Bench.Restart;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Bench.Steady;
 using Grid.Harness.Bench.Storage;
 using Grid.Harness.Bench.Streams;
 using Grid.Harness.Bench.Sync;
 using Grid.Harness.Bench.Transactions;
 using Grid.Server;
-using Grid.Server.Terminals;
-using Spectre.Console;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench;
 
@@ -28,51 +29,56 @@ internal static class BenchCommand
     public static Command Create(Connector connect)
     {
         LoadBenchOptions defaults = new();
-        Option<string> mix = new("--mix") { Description = "The percentage of each operation: get, set, cas, incr, del, mget, mset.", HelpName = "get=80,set=20", DefaultValueFactory = _ => "get=80,set=20" };
-        Option<int> keys = new("--keys") { Description = "The number of keys.", DefaultValueFactory = _ => defaults.Keys };
-        Option<string> size = new("--size") { Description = "The value size in bytes: a number, or MIN-MAX.", HelpName = "BYTES", DefaultValueFactory = _ => "100" };
-        Option<int> outstanding = new("--outstanding", "-c") { Description = "The number of calls in flight.", DefaultValueFactory = _ => defaults.Outstanding };
-        Option<int> many = new("--many") { Description = "The number of keys per mget or mset.", DefaultValueFactory = _ => defaults.ManyKeys };
-        Option<double> seconds = new("--seconds", "-t") { Description = "The duration of the measurement, in seconds.", DefaultValueFactory = _ => defaults.Duration.TotalSeconds };
-        Option<double> warmUp = new("--warm-up") { Description = "The duration of the warm-up, in seconds.", DefaultValueFactory = _ => defaults.WarmUp.TotalSeconds };
-        Option<bool> noPreload = new("--no-preload") { Description = "Do not write all keys before the warm-up." };
-        Option<Durability?> durability = new("--durability") { Description = "The durability of writes: Replicated (default), Persisted or Primary." };
-        Option<ReadMode?> readMode = new("--read-mode") { Description = "The read mode: Linearizable (default), Primary or Local. Local uses the near cache." };
-        Option<string> keyspace = new("--keyspace", "-k") { Description = "The keyspace to use.", DefaultValueFactory = _ => defaults.Keyspace };
-        Option<int> seed = new("--seed") { Description = "The random seed for keys, sizes and operations.", DefaultValueFactory = _ => defaults.Seed };
-        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Command bench = new("bench", "Generate load on a cluster and report throughput, latency and errors.") { mix, keys, size, outstanding, many, seconds, warmUp, noPreload, durability, readMode, keyspace, seed, json };
-        bench.Add(StorageBenchCommand.Create());
-        bench.Add(StreamsBenchCommand.Create());
-        bench.Add(SyncBenchCommand.Create());
-        bench.Add(RestartBenchCommand.Create());
-        bench.Add(LocalBenchCommand.Create());
-        bench.Add(PeersBenchCommand.Create());
-        bench.Add(MemoryBenchCommand.Create());
-        bench.Add(SteadyBenchCommand.Create());
-        bench.Add(QueriesBenchCommand.Create());
-        bench.Add(TransactionsBenchCommand.Create());
-        bench.Add(DatabaseBenchCommand.Create());
-        seconds.Limit(0.1, 86_400);
-        warmUp.Limit(0, 3600);
-        bench.SetAction(async (parsed, cancellation) =>
+        Command command = new("bench", "Generate load on a cluster and report throughput, latency and errors.");
+        Option<string> mix = command.AddOption(
+            "--mix", "get=80,set=20", "The percentage of each operation: get, set, cas, incr, del, mget, mset.")
+            .WithHelpName("get=80,set=20");
+        Option<int> keys = command.AddOption("--keys", defaults.Keys, "The number of keys.");
+        Option<string> size = command.AddOption("--size", "100", "The value size in bytes: a number, or MIN-MAX.").WithHelpName("BYTES");
+        Option<int> outstanding = command.AddOption("--outstanding", defaults.Outstanding, "The number of calls in flight.")
+            .WithAlias("-c");
+        Option<int> many = command.AddOption("--many", defaults.ManyKeys, "The number of keys per mget or mset.");
+        Option<double> seconds = command.AddOption(
+            "--seconds", defaults.Duration.TotalSeconds, "The duration of the measurement, in seconds.")
+            .WithAlias("-t").Limit(0.1, 86_400);
+        Option<double> warmUp = command.AddOption("--warm-up", defaults.WarmUp.TotalSeconds, "The duration of the warm-up, in seconds.")
+            .Limit(0, 3600);
+        Option<bool> noPreload = command.AddOption<bool>("--no-preload", "Do not write all keys before the warm-up.");
+        Option<Durability?> durability = command.AddOption<Durability?>(
+            "--durability", "The durability of writes: Replicated (default), Persisted or Primary.");
+        Option<ReadMode?> readMode = command.AddOption<ReadMode?>(
+            "--read-mode", "The read mode: Linearizable (default), Primary or Local. Local uses the near cache.");
+        Option<string> keyspace = command.AddOption("--keyspace", defaults.Keyspace, "The keyspace to use.").WithAlias("-k");
+        Option<int> seed = command.AddOption("--seed", defaults.Seed, "The random seed for keys, sizes and operations.");
+        command.Add(StorageBenchCommand.Create());
+        command.Add(StreamsBenchCommand.Create());
+        command.Add(SyncBenchCommand.Create());
+        command.Add(RestartBenchCommand.Create());
+        command.Add(LocalBenchCommand.Create());
+        command.Add(PeersBenchCommand.Create());
+        command.Add(MemoryBenchCommand.Create());
+        command.Add(SteadyBenchCommand.Create());
+        command.Add(QueriesBenchCommand.Create());
+        command.Add(TransactionsBenchCommand.Create());
+        command.Add(DatabaseBenchCommand.Create());
+        return command.Runs(async run =>
         {
-            (int least, int most) = ParseSize(parsed.GetValue(size)!);
+            (int least, int most) = ParseSize(run.Get(size));
             LoadBenchOptions options = new()
             {
-                Mix = ParseMix(parsed.GetValue(mix)!),
-                Keys = parsed.GetValue(keys),
+                Mix = ParseMix(run.Get(mix)),
+                Keys = run.Get(keys),
                 ValueBytesMin = least,
                 ValueBytesMax = most,
-                Outstanding = parsed.GetValue(outstanding),
-                ManyKeys = parsed.GetValue(many),
-                Duration = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
-                WarmUp = TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
-                Preload = !parsed.GetValue(noPreload),
-                Durability = parsed.GetValue(durability),
-                ReadMode = parsed.GetValue(readMode),
-                Keyspace = parsed.GetValue(keyspace)!,
-                Seed = parsed.GetValue(seed),
+                Outstanding = run.Get(outstanding),
+                ManyKeys = run.Get(many),
+                Duration = run.GetSeconds(seconds),
+                WarmUp = run.GetSeconds(warmUp),
+                Preload = !run.Get(noPreload),
+                Durability = run.Get(durability),
+                ReadMode = run.Get(readMode),
+                Keyspace = run.Get(keyspace),
+                Seed = run.Get(seed),
             };
             try
             {
@@ -83,14 +89,10 @@ internal static class BenchCommand
                 throw CommandException.Usage(outside);
             }
 
-            LoadResult result = await connect(parsed, grid => new LoadBench(grid, options, Report).RunAsync(cancellation), cancellation);
-            if (parsed.GetValue(json))
-                Terminal.WriteJson(result);
-            else
-                Show(result);
-            return result.Errors.Count == 0 ? ExitCode.Done : ExitCode.Failed;
+            LoadResult result = await connect(
+                run.Parsed, grid => new LoadBench(grid, options, Report).RunAsync(run.Cancellation), run.Cancellation);
+            return Describe(result);
         });
-        return bench;
     }
 
     /// <summary>Parses an operation mix such as <c>get=80,set=20</c>.</summary>
@@ -138,25 +140,24 @@ internal static class BenchCommand
         CultureInfo.InvariantCulture,
         $"{progress.Phase,-8} {progress.Done,4:P0} {progress.OperationsPerSecond,12:N0} operations/s{(progress.Errors > 0 ? $", {progress.Errors} errors" : "")}"));
 
-    private static void Show(LoadResult result)
+    private static BenchReport Describe(LoadResult result)
     {
-        Table table = new Table().Border(TableBorder.Simple).HideHeaders().AddColumn("").AddColumn(new TableColumn("").RightAligned());
-        void Row(string name, string value) => table.AddRow(Markup.Escape(name), Markup.Escape(value));
-        Row("operations/s", Amounts.Count(result.OperationsPerSecond));
-        Row("calls", Amounts.Count(result.Calls));
-        Row("p50", Microseconds(result.P50Us));
-        Row("p99", Microseconds(result.P99Us));
-        Row("p99.9", Microseconds(result.P999Us));
-        Row("max", Microseconds(result.MaxUs));
+        ReportTable table = new("", "");
+        table.AddRow("operations/s", Cell(result.OperationsPerSecond));
+        table.AddRow("calls", Cell(result.Calls));
+        table.AddRow("p50", Microseconds(result.P50Us));
+        table.AddRow("p99", Microseconds(result.P99Us));
+        table.AddRow("p99.9", Microseconds(result.P999Us));
+        table.AddRow("max", Microseconds(result.MaxUs));
         if (result.Misses > 0)
-            Row("keys not found", Amounts.Count(result.Misses));
+            table.AddRow("keys not found", Cell(result.Misses));
         if (result.ConditionsFailed > 0)
-            Row("conditions failed", Amounts.Count(result.ConditionsFailed));
+            table.AddRow("conditions failed", Cell(result.ConditionsFailed));
         if (result.PreloadSeconds > 0)
-            Row("preload", string.Create(CultureInfo.InvariantCulture, $"{result.PreloadSeconds:0.0} s"));
+            table.AddRow("preload", string.Create(CultureInfo.InvariantCulture, $"{result.PreloadSeconds:0.0} s"));
         foreach ((string error, long count) in result.Errors)
-            Row(error, Amounts.Count(count));
-        Terminal.Out.Write(table);
+            table.AddRow(error, Cell(count));
+        return new BenchReport(result, table) { Outcome = result.Errors.Count == 0 ? ExitCode.Done : ExitCode.Failed };
     }
 
     private static string Microseconds(double time) => string.Create(CultureInfo.InvariantCulture, $"{time:N1} us");

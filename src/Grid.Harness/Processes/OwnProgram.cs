@@ -31,7 +31,7 @@ internal static class OwnProgram
     }
 
     /// <summary>Runs in the child. Cancels the work on a signal, or when the parent exits for any reason.</summary>
-    public static async Task<int> RunInnerAsync(Func<CancellationToken, Task<int>> run, CancellationToken cancellation)
+    public static async Task<T> RunInnerAsync<T>(Func<CancellationToken, Task<T>> run, CancellationToken cancellation)
     {
         using CancellationTokenSource orphaned = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         CancelWhenOrphaned(orphaned);

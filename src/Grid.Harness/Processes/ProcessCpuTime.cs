@@ -24,6 +24,10 @@ internal static partial class ProcessCpuTime
             : throw new CommandException(ExitCode.Failed, $"process {process} exited during the measurement.");
     }
 
+    /// <summary>Returns the total CPU time of several processes.</summary>
+    /// <exception cref="CommandException">A process has exited.</exception>
+    public static TimeSpan Of(IEnumerable<int> processes) => new(processes.Sum(static process => Of(process).Ticks));
+
     /// <summary>Returns the CPU time of all child processes that have exited. It is zero on systems other than Linux.</summary>
     public static TimeSpan OfExitedChildren()
     {

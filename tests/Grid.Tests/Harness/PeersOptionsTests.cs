@@ -1,4 +1,5 @@
 using Grid.Harness.Bench.Peers;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
 using Xunit;
@@ -13,14 +14,14 @@ public sealed class PeersOptionsTests
     [InlineData("redis, grid", "grid,redis")]
     [InlineData("garnet", "garnet")]
     public void Names_choose_and_the_order_stays_that_of_the_table(string? names, string chosen) =>
-        Assert.Equal(chosen, string.Join(',', PeersOptions.Choose("--peers", names, Peer.All, static peer => peer.Name).Select(static peer => peer.Name)));
+        Assert.Equal(chosen, string.Join(',', BenchOptions.Choose("--peers", names, Peer.All, static peer => peer.Name).Select(static peer => peer.Name)));
 
     [Theory]
     [InlineData("get,putt", "--rows 'putt'")]
     [InlineData(",", "--rows ''")]
     public void An_unknown_name_is_reported_with_the_valid_names(string names, string reported)
     {
-        CommandException wrong = Assert.Throws<CommandException>(() => PeersOptions.Choose("--rows", names, PeersRow.All, static row => row.Name));
+        CommandException wrong = Assert.Throws<CommandException>(() => BenchOptions.Choose("--rows", names, PeersRow.All, static row => row.Name));
         Assert.Equal(ExitCode.Usage, wrong.ExitCode);
         Assert.StartsWith($"{reported} is invalid; expected a comma-separated list of get, set, ", wrong.Message);
     }

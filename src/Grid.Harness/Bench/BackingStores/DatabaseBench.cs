@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Grid.Client;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Databases;
 using Grid.Server;
 using Microsoft.EntityFrameworkCore;
@@ -71,19 +72,15 @@ internal sealed class DatabaseBench(DatabaseBenchOptions options, Action<string>
         await TuneAsync(direct, database, cancellation);
         foreach (Row row in rows)
             await MeasureAsync(row, row.Cluster == bare ? 2 * options.WarmUp : options.WarmUp, database, cancellation);
-        for (int round = 0; round < options.Rounds; round++)
+        DatabaseRow[][] rounds = await BenchRounds.InterleaveAsync(rows, options.Rounds, RoundOrder.Alternating, (row, round) =>
         {
-            progress($"round {round + 1} of {options.Rounds}");
+            progress($"round {round} of {options.Rounds}: {row.Name}");
+            return MeasureAsync(row, row.Flushed is null ? options.Duration : options.WriteDuration, database, cancellation);
+        });
+        DatabaseRow[] medians = [.. rows.Zip(rounds, (row, own) => Summarize(own, FindRounds(row.Baseline)))];
+        return new DatabaseReport(medians, ConcurrentMisses, await CountQueriesAsync(backed.Grid, database, cancellation));
 
-            // Alternating the order cancels the effect of a row on the next one.
-            foreach (Row row in round % 2 == 0 ? rows : Enumerable.Reverse(rows))
-            {
-                TimeSpan duration = row.Flushed is null ? options.Duration : options.WriteDuration;
-                row.Rounds.Add(await MeasureAsync(row, duration, database, cancellation));
-            }
-        }
-
-        return new DatabaseReport([.. rows.Select(Summarize)], ConcurrentMisses, await CountQueriesAsync(backed.Grid, database, cancellation));
+        DatabaseRow[]? FindRounds(Row? row) => row is null ? null : rounds[Array.IndexOf(rows, row)];
     }
 
     private static Task<BenchCluster> StartAsync(string folder, string[] arguments, CancellationToken cancellation)
@@ -125,23 +122,15 @@ internal sealed class DatabaseBench(DatabaseBenchOptions options, Action<string>
         return (await context.Database.SqlQuery<long>($"SELECT nextval('loads') - 1").ToListAsync(cancellation))[0];
     }
 
-    private static DatabaseRow Summarize(Row row) => new(
-        row.Name,
-        row.InFlight,
-        Median(row.Rounds.Select(static round => round.PerSecond)),
-        Median(row.Rounds.Select(static round => round.P50Us)),
-        Median(row.Rounds.Select(static round => round.SiloCpuUs)),
-        Median(row.Rounds.Select(static round => round.DatabaseCpuUs)))
+    private static DatabaseRow Summarize(DatabaseRow[] rounds, DatabaseRow[]? baseline) => rounds[0] with
     {
-        Baseline = row.Baseline?.Name,
-        Ratio = row.Baseline is null ? null : Median(row.Rounds.Zip(row.Baseline.Rounds, static (own, other) => own.PerSecond / other.PerSecond)),
+        PerSecond = rounds.Median(static round => round.PerSecond),
+        P50Us = rounds.Median(static round => round.P50Us),
+        SiloCpuUs = rounds.Median(static round => round.SiloCpuUs),
+        DatabaseCpuUs = rounds.Median(static round => round.DatabaseCpuUs),
+        Baseline = baseline?[0].Name,
+        Ratio = baseline is null ? null : rounds.Zip(baseline).Median(static pair => pair.First.PerSecond / pair.Second.PerSecond),
     };
-
-    private static double Median(IEnumerable<double> values)
-    {
-        double[] sorted = [.. values.Order()];
-        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
-    }
 
     /// <summary>Gives PostgreSQL the number of connections at which it is fastest. The first pass opens them and compiles the code.</summary>
     private async Task TuneAsync(Row row, HarnessDatabase database, CancellationToken cancellation)
@@ -194,7 +183,5 @@ internal sealed class DatabaseBench(DatabaseBenchOptions options, Action<string>
         public IKeyspace<long, Item>? Flushed { get; init; }
 
         public int InFlight { get; set; } = Outstanding;
-
-        public List<DatabaseRow> Rounds { get; } = [];
     }
 }

@@ -1,8 +1,7 @@
 using System.CommandLine;
-using System.Globalization;
-using Grid.Server;
-using Grid.Server.Terminals;
-using Spectre.Console;
+using Grid.Harness.Bench.Reports;
+using Grid.Harness.Bench.Running;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench.BackingStores;
 
@@ -14,55 +13,37 @@ internal static class DatabaseBenchCommand
 
     public static Command Create()
     {
-        Option<int> rounds = new("--rounds") { Description = "The number of rounds. Medians are reported.", DefaultValueFactory = _ => 8 };
-        Option<double> seconds = new("--seconds", "-t")
+        Command command = new("database", "Measure read-through, write-behind and write-through with EF Core and PostgreSQL.");
+        Option<int> rounds = command.AddOption("--rounds", 8, "The number of rounds. Medians are reported.").Limit(1, 100);
+        Option<double> seconds = command.AddOption(
+            "--seconds", 0.75, "The duration of a row's round, in seconds. Write-behind runs four times as long.")
+            .WithAlias("-t").Limit(0.1, 3600);
+        Option<double> warmUp = command.AddOption("--warm-up", 5.0, "The duration of each row's warm-up, in seconds.").Limit(0.1, 1800);
+        Option<bool> writes = command.AddOption<bool>("--writes", "Measure only the writes that reach the database.");
+        return command.Runs(async run =>
         {
-            Description = "The duration of a row's round, in seconds. Write-behind runs four times as long.",
-            DefaultValueFactory = _ => 0.75,
-        };
-        Option<double> warmUp = new("--warm-up") { Description = "The duration of each row's warm-up, in seconds.", DefaultValueFactory = _ => 5 };
-        Option<bool> writes = new("--writes") { Description = "Measure only the writes that reach the database." };
-        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Command command = new("database", "Measure read-through, write-behind and write-through with EF Core and PostgreSQL.")
-        {
-            rounds, seconds, warmUp, writes, json,
-        };
-        rounds.Limit(1, 100);
-        seconds.Limit(0.1, 3600);
-        warmUp.Limit(0.1, 1800);
-        command.SetAction((parsed, cancellation) => RunErrors.ReportedAsync(async () =>
-        {
-            TimeSpan duration = TimeSpan.FromSeconds(parsed.GetValue(seconds));
+            TimeSpan duration = run.GetSeconds(seconds);
             DatabaseBenchOptions options = new(
-                parsed.GetValue(rounds), duration, TimeSpan.FromSeconds(parsed.GetValue(warmUp)), WriteFactor * duration,
-                parsed.GetValue(writes));
-            DatabaseReport report = await PostgreSqlComparison.RunAsync(
-                folder => new DatabaseBench(options, Console.Error.WriteLine).RunAsync(folder, cancellation));
-            if (parsed.GetValue(json))
-                Terminal.WriteJson(report);
-            else
-                Show(report);
-            return ExitCode.Done;
-        }));
-        return command;
+                run.Get(rounds), duration, run.GetSeconds(warmUp), WriteFactor * duration, run.Get(writes));
+            using BenchFolder folder = BenchFolder.Create();
+            DatabaseReport report = await new DatabaseBench(options, run.Progress).RunAsync(folder.FullName, run.Cancellation);
+            return Describe(report);
+        });
     }
 
-    private static void Show(DatabaseReport report)
+    private static BenchReport Describe(DatabaseReport report)
     {
-        Table table = new Table().Border(TableBorder.Simple).AddColumn("call");
-        foreach (string column in (string[])["in flight", "calls/s", "p50, µs", "silo CPU, µs", "database CPU, µs", "ratio"])
-            table.AddColumn(new TableColumn(column).RightAligned());
-        table.AddColumn("to");
+        ReportTable table = new("call", "in flight", "calls/s", "p50, µs", "silo CPU, µs", "database CPU, µs", "ratio", "to");
         foreach (DatabaseRow row in report.Rows)
         {
             table.AddRow(
-                row.Name, Text(row.Outstanding), Text(row.PerSecond), Text(row.P50Us), Text(row.SiloCpuUs, "N1"),
-                Text(row.DatabaseCpuUs, "N1"), Text(row.Ratio, "0.000"), row.Baseline ?? "");
+                row.Name, Cell(row.Outstanding), Cell(row.PerSecond), Cell(row.P50Us), Cell(row.SiloCpuUs, "N1"),
+                Cell(row.DatabaseCpuUs, "N1"), Cell(row.Ratio, "0.000"), row.Baseline ?? "");
         }
 
-        Terminal.Out.Write(table);
-        Console.WriteLine($"Queries for {Text(report.ConcurrentMisses)} concurrent misses of one key: {Text(report.Queries)}.");
+        return new BenchReport(report, table)
+        {
+            Notes = [$"Queries for {Cell(report.ConcurrentMisses)} concurrent misses of one key: {Cell(report.Queries)}."],
+        };
     }
-
-    private static string Text(double? value, string format = "N0") => value?.ToString(format, CultureInfo.InvariantCulture) ?? "";
 }

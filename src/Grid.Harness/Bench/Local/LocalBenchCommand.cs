@@ -1,7 +1,7 @@
 using System.CommandLine;
-using System.Globalization;
-using Grid.Server;
-using Grid.Server.Terminals;
+using Grid.Harness.Bench.Reports;
+using Grid.Harness.Bench.Running;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench.Local;
 
@@ -11,40 +11,37 @@ internal static class LocalBenchCommand
     public static Command Create()
     {
         LocalBenchOptions defaults = new();
-        Option<int> keys = new("--keys") { Description = "The number of keys.", DefaultValueFactory = _ => defaults.Keys };
-        Option<int> size = new("--size") { Description = "The value size in bytes.", DefaultValueFactory = _ => defaults.ValueBytes };
-        Option<int> threads = new("--threads") { Description = "The number of reading threads.", DefaultValueFactory = _ => defaults.Threads };
-        Option<double> seconds = new("--seconds", "-t") { Description = "The duration for each kind of read, in seconds.", DefaultValueFactory = _ => defaults.Duration.TotalSeconds };
-        Option<int> port = new("--port") { Description = "The first silo's loopback port. The second silo uses the next port.", DefaultValueFactory = _ => defaults.Port };
-        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Command local = new("local", "Measure local reads inside a silo, using two in-process silos.") { keys, size, threads, seconds, port, json };
-        keys.Limit(1000, 100_000_000);
-        size.Limit(0, 1 << 20);
-        threads.Limit(1, 256);
-        port.Limit(1, 65_534);
-        seconds.Limit(0.1, 3600);
-        local.SetAction(async (parsed, cancellation) =>
+        Command command = new("local", "Measure local reads inside a silo, using two in-process silos.");
+        Option<int> keys = command.AddOption("--keys", defaults.Keys, "The number of keys.").Limit(1000, 100_000_000);
+        Option<int> size = command.AddOption("--size", defaults.ValueBytes, "The value size in bytes.").Limit(0, 1 << 20);
+        Option<int> threads = command.AddOption("--threads", defaults.Threads, "The number of reading threads.").Limit(1, 256);
+        Option<double> seconds = command.AddOption(
+            "--seconds", defaults.Duration.TotalSeconds, "The duration for each kind of read, in seconds.")
+            .WithAlias("-t").Limit(0.1, 3600);
+        Option<int> port = command.AddOption(
+            "--port", defaults.Port, "The first silo's loopback port. The second silo uses the next port.")
+            .Limit(1, 65_534);
+        return command.Runs(async run =>
         {
             IReadOnlyList<LocalBenchResult> results = await LocalBench.RunAsync(
                 new LocalBenchOptions
                 {
-                    Keys = parsed.GetValue(keys),
-                    ValueBytes = parsed.GetValue(size),
-                    Threads = parsed.GetValue(threads),
-                    Duration = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
-                    Port = parsed.GetValue(port),
+                    Keys = run.Get(keys),
+                    ValueBytes = run.Get(size),
+                    Threads = run.Get(threads),
+                    Duration = run.GetSeconds(seconds),
+                    Port = run.Get(port),
                 },
-                cancellation);
-            if (parsed.GetValue(json))
-            {
-                Terminal.WriteJson(results);
-                return ExitCode.Done;
-            }
-
-            foreach (LocalBenchResult result in results)
-                Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{result.Kind,-18} {result.ReadsPerSecond,14:N0} reads/s {result.AllocatedBytesPerRead,8:N0} B/read, {result.LocalShare:P2} local"));
-            return ExitCode.Done;
+                run.Cancellation);
+            return Describe(results);
         });
-        return local;
+    }
+
+    private static BenchReport Describe(IReadOnlyList<LocalBenchResult> results)
+    {
+        ReportTable table = new("call", "reads/s", "allocated B/read", "local");
+        foreach (LocalBenchResult result in results)
+            table.AddRow(result.Kind, Cell(result.ReadsPerSecond), Cell(result.AllocatedBytesPerRead), Cell(result.LocalShare, "P2"));
+        return new BenchReport(results, table);
     }
 }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using Grid.Harness.Bench.Peers;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Bench.Sync;
 using Grid.Server;
 using Grid.Server.Terminals;
@@ -74,12 +75,12 @@ internal sealed class MemoryBench(MemoryOptions options, Action<string> progress
     {
         MemoryData data = peer.Name == Peer.Ours ? row with { Scale = GridScale } : row;
         string what = $"{data.Type.Name} of {Amounts.Count(data.Size)}: {peer.Name}";
-        string folder = Directory.CreateTempSubdirectory("grid-bench-").FullName;
+        using BenchFolder folder = BenchFolder.CreatePrivate();
         IPeerServer? server = null;
         try
         {
             PeersSetup setup = PeersSetup.Resp with { ExpectedKeys = data.Keys, CompactsHeap = true };
-            await RunAloneAsync(async () => server = await peer.StartAsync(setup, folder, cancellation), cancellation);
+            await RunAloneAsync(async () => server = await peer.StartAsync(setup, folder.FullName, cancellation), cancellation);
             _versions[peer.Name] = server!.Version;
             using RedisConnection connection = await RedisConnection.OpenAsync(server.RespPort, cancellation);
             if (!await HasTypeAsync(connection, data.Type, cancellation))
@@ -99,7 +100,6 @@ internal sealed class MemoryBench(MemoryOptions options, Action<string> progress
         {
             if (server is not null)
                 await server.DisposeAsync();
-            Directory.Delete(folder, recursive: true);
         }
     }
 

@@ -46,5 +46,5 @@ internal sealed class ApplicationDriver : ILoadDriver, IAsyncDisposable
         return JsonSerializer.Deserialize<LoadResult>(await response)!;
     }
 
-    private TimeSpan CpuTime() => _applications.Aggregate(TimeSpan.Zero, static (sum, application) => sum + ProcessCpuTime.Of(application.Id));
+    private TimeSpan CpuTime() => ProcessCpuTime.Of(_applications.Select(static application => application.Id));
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Grid.Harness.Bench.Collections;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
 using StackExchange.Redis;
@@ -12,7 +13,7 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
     /// <summary>The length of a .NET server's JIT warm-up, in multiples of <see cref="PeersOptions.WarmUp"/>: per row, and at least in total.</summary>
     private const int JitWarmUpsPerRow = 2, MinJitWarmUps = 10;
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("grid-bench-").FullName;
+    private readonly BenchFolder _folder = BenchFolder.CreatePrivate();
     private IPeerServer? _server;
 
     /// <summary>The processes that this runner started for a <see cref="_server"/> that only has clients.</summary>
@@ -30,7 +31,7 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
     /// <summary>Starts the server and writes all keys. A .NET server then runs every row's operations, so that they get compiled.</summary>
     public Task StartAsync(PeersSetup setup, IReadOnlyList<PeersRow> rows, CancellationToken cancellation) => GuardAsync(async () =>
     {
-        _server = await peer.StartAsync(setup, _folder, cancellation);
+        _server = await peer.StartAsync(setup, _folder.FullName, cancellation);
         if (peer.IsCalledThroughResp)
         {
             _host = _server;
@@ -65,7 +66,7 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
             await _server.DisposeAsync();
         if (_host is not null)
             await _host.DisposeAsync();
-        Directory.Delete(_folder, recursive: true);
+        _folder.Dispose();
     }
 
     private async Task<PeersMeasurement> MeasureLoadAsync(PeersRow row, LoadMix mix, TimeSpan duration, CancellationToken cancellation)
@@ -107,7 +108,7 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
         return new PeersMeasurement(row.Name, peer.Name, perSecond / Server.Processes.Count, null, null, null, 0);
     }
 
-    private TimeSpan ServerCpuTime() => Server.Processes.Aggregate(TimeSpan.Zero, static (sum, process) => sum + ProcessCpuTime.Of(process));
+    private TimeSpan ServerCpuTime() => ProcessCpuTime.Of(Server.Processes);
 
     private async Task<T> GuardAsync<T>(Func<Task<T>> work)
     {
@@ -118,11 +119,6 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
         catch (Exception failure) when (failure is RedisException or OrleansException or TimeoutException)
         {
             throw new CommandException(ExitCode.Failed, $"{peer.Name} stopped responding: {failure.Message}", failure);
-        }
-        catch (InvalidOperationException failure)
-        {
-            // A child process that generates the load has failed. The message contains its output.
-            throw new CommandException(ExitCode.Failed, failure.Message, failure);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
 using Grid.Server.Terminals;
@@ -10,11 +11,12 @@ namespace Grid.Harness.Bench.Peers;
 /// <param name="Missing">The programs that are not installed.</param>
 internal sealed record PeerSelection(IReadOnlyList<Peer> Installed, IReadOnlyList<string> Missing)
 {
-    public static Option<string?> CreateOption(IReadOnlyList<Peer> all) => new("--peers")
+    public static Option<string?> AddOption(Command command, IReadOnlyList<Peer> all)
     {
-        Description = $"The servers to measure: {string.Join(", ", all.Select(static peer => peer.Name))}. Default: all that are installed.",
-        HelpName = "NAME,...",
-    };
+        string names = string.Join(", ", all.Select(static peer => peer.Name));
+        return command.AddOption<string?>("--peers", $"The servers to measure: {names}. Default: all that are installed.")
+            .WithHelpName("NAME,...");
+    }
 
     /// <summary>Selects servers, and prints a note about the missing ones.</summary>
     /// <param name="names">The option's value, or null for all servers.</param>
@@ -22,7 +24,7 @@ internal sealed record PeerSelection(IReadOnlyList<Peer> Installed, IReadOnlyLis
     /// <exception cref="CommandException">A name is unknown, or names a server that is not installed.</exception>
     public static PeerSelection Choose(string? names, IReadOnlyList<Peer> all)
     {
-        IReadOnlyList<Peer> wanted = PeersOptions.Choose("--peers", names, all, static peer => peer.Name);
+        IReadOnlyList<Peer> wanted = BenchOptions.Choose("--peers", names, all, static peer => peer.Name);
         IEnumerable<string> programs = wanted.Select(static peer => peer.Program).OfType<string>().Distinct();
         string[] missing = [.. programs.Where(static program => InstalledProgram.Find(program) is null)];
         if (missing.Length > 0)

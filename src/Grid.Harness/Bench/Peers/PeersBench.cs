@@ -1,3 +1,5 @@
+using Grid.Harness.Bench.Running;
+
 namespace Grid.Harness.Bench.Peers;
 
 /// <summary>
@@ -48,15 +50,14 @@ internal sealed class PeersBench(PeersOptions options, Action<string> progress)
     {
         foreach (PeerRunner runner in runners)
             await runner.WarmUpAsync(row, options.WarmUp, cancellation);
-        for (int round = 0; round < options.Rounds; round++)
+        PeersMeasurement[][] rounds = await BenchRounds.InterleaveAsync(runners, options.Rounds, RoundOrder.Rotating, MeasureAsync);
+        _measured.AddRange(rounds.SelectMany(static own => own));
+
+        async Task<PeersMeasurement> MeasureAsync(PeerRunner runner, int round)
         {
-            // Rotate the order so that drift in the machine's speed favors no server.
-            for (int i = 0; i < runners.Count; i++)
-            {
-                PeersMeasurement measured = await runners[(i + round) % runners.Count].MeasureAsync(row, options.Duration, cancellation);
-                _measured.Add(measured);
-                progress($"round {round + 1} of {options.Rounds}: {row.What}: {measured.Server} {PeersTable.Text(measured.Value, row.Unit)}");
-            }
+            PeersMeasurement measured = await runner.MeasureAsync(row, options.Duration, cancellation);
+            progress($"round {round} of {options.Rounds}: {row.What}: {measured.Server} {PeersTable.Text(measured.Value, row.Unit)}");
+            return measured;
         }
     }
 }

@@ -1,5 +1,3 @@
-using Grid.Server;
-
 namespace Grid.Harness.Bench.Peers;
 
 /// <summary>The options of <c>grid bench peers</c>.</summary>
@@ -34,23 +32,5 @@ internal sealed record PeersOptions
         return rows.Any(static row => row.Setup.IsProduction)
             ? new() { Rows = rows, Duration = TimeSpan.FromSeconds(1), WarmUp = TimeSpan.FromSeconds(0.8), Keys = 200_000 }
             : new() { Rows = rows, Duration = TimeSpan.FromSeconds(0.6), WarmUp = TimeSpan.FromSeconds(0.4), Keys = 100_000 };
-    }
-
-    /// <summary>Returns the items that a list of names selects.</summary>
-    /// <param name="option">The option's name, for the error message.</param>
-    /// <param name="names">Comma-separated names, or null for all items.</param>
-    /// <param name="all">The available items. Their order is preserved.</param>
-    /// <param name="nameOf">Returns an item's name.</param>
-    /// <exception cref="CommandException">A name is unknown, or the list is empty.</exception>
-    public static IReadOnlyList<T> Choose<T>(string option, string? names, IReadOnlyList<T> all, Func<T, string> nameOf)
-    {
-        if (names is null)
-            return all;
-        string[] wanted = names.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        string[] known = [.. all.Select(nameOf)];
-        if (wanted.Length == 0 || wanted.Except(known).Any())
-            throw new CommandException(ExitCode.Usage,
-                $"{option} '{string.Join(',', wanted.Except(known))}' is invalid; expected a comma-separated list of {string.Join(", ", known)}.");
-        return [.. all.Where(one => wanted.Contains(nameOf(one)))];
     }
 }

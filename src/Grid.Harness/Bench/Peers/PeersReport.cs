@@ -1,3 +1,4 @@
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 
 namespace Grid.Harness.Bench.Peers;
@@ -81,20 +82,13 @@ internal sealed record PeersRowReport(
 
     private static PeersServerReport Summarize(IGrouping<string, PeersMeasurement> rounds) => new(
         rounds.Key,
-        Median(rounds.Select(static round => (double?)round.Value)) ?? 0,
-        Median(rounds.Select(static round => round.P99Us)),
-        Median(rounds.Select(static round => round.ServersUs)),
-        Median(rounds.Select(static round => round.ClientUs)),
+        rounds.Median(static round => round.Value),
+        rounds.Median(static round => round.P99Us),
+        rounds.Median(static round => round.ServersUs),
+        rounds.Median(static round => round.ClientUs),
         rounds.Sum(static round => round.Failed),
         [.. rounds.Select(static round => round.Value)])
     {
-        P50Us = Median(rounds.Select(static round => round.P50Us)),
+        P50Us = rounds.Median(static round => round.P50Us),
     };
-
-    /// <summary>Returns the median, or null if the values are null.</summary>
-    private static double? Median(IEnumerable<double?> values)
-    {
-        double?[] sorted = [.. values.Order()];
-        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
-    }
 }

@@ -1,4 +1,5 @@
 using Grid.Harness.Bench.Collections;
+using Grid.Harness.Bench.Running;
 
 namespace Grid.Harness.Bench.Peers;
 
@@ -127,7 +128,7 @@ internal sealed record PeersRow(
             return Default;
         IEnumerable<string> expanded = names.Split(',', StringSplitOptions.TrimEntries)
             .SelectMany(static name => All.Where(row => row.Group == name).Select(static row => row.Name).DefaultIfEmpty(name));
-        return PeersOptions.Choose("--rows", string.Join(',', expanded), All, static row => row.Name);
+        return BenchOptions.Choose("--rows", string.Join(',', expanded), All, static row => row.Name);
     }
 
     private static PeersRow InProduction(string call, LoadMix mix, int clients, int outstanding) => new(

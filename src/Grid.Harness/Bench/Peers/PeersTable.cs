@@ -1,31 +1,26 @@
-using System.Globalization;
-using Grid.Server.Terminals;
-using Spectre.Console;
+using Grid.Harness.Bench.Reports;
+using Grid.Server;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench.Peers;
 
-/// <summary>Prints a <see cref="PeersReport"/> as a table.</summary>
+/// <summary>Formats a <see cref="PeersReport"/> as a table.</summary>
 internal static class PeersTable
 {
     private static readonly string[] Numbers =
         ["median", "range", "p99", "server CPU/op", "client CPU/op", "total CPU/op", "grid / best peer", "range"];
 
-    public static void Show(PeersReport report)
+    public static BenchReport Describe(PeersReport report)
     {
-        Table table = new Table().Border(TableBorder.Simple).AddColumn("clients x calls in flight").AddColumn("server");
-        foreach (string name in Numbers)
-            table.AddColumn(new TableColumn(name).RightAligned());
+        ReportTable table = new(["clients x calls in flight", "server", .. Numbers]) { LabelColumns = 2 };
         foreach (string[] line in report.Rows.SelectMany(Lines))
             table.AddRow(line);
-        Terminal.Out.Write(table);
-        ProductionTable.Show(report);
-        Console.WriteLine(string.Join(", ", report.Versions.Select(static version => $"{version.Key} {version.Value}")));
-        Console.WriteLine($"{report.Cpu}, {report.Cores} logical cores shared by servers and clients");
-        foreach (PeersRowReport row in report.Rows)
+        string machine = $"{report.Cpu}, {report.Cores} logical cores shared by servers and clients";
+        return new BenchReport(report, [table, .. ProductionTable.Of(report)])
         {
-            foreach (PeersServerReport server in row.Servers.Where(static server => server.Failed > 0))
-                Console.WriteLine($"{row.What}: {Amounts.Count(server.Failed)} calls to {server.Server} failed or missed an existing key.");
-        }
+            Notes = [BenchReport.ListVersions(report.Versions), machine, .. report.Rows.SelectMany(Failures)],
+            Outcome = report.Failed == 0 ? ExitCode.Done : ExitCode.Failed,
+        };
     }
 
     /// <summary>Returns the cells of a row, with one line per server.</summary>
@@ -50,10 +45,14 @@ internal static class PeersTable
     /// <summary>Formats a figure with its unit. Returns an empty string for null.</summary>
     public static string Text(double? value, string unit) => value is { } known ? $"{Number(known)} {unit}" : "";
 
+    private static IEnumerable<string> Failures(PeersRowReport row) => row.Servers
+        .Where(static server => server.Failed > 0)
+        .Select(server => $"{row.What}: {Cell(server.Failed)} calls to {server.Server} failed or missed an existing key.");
+
     private static string Range(IReadOnlyList<double> rounds, Func<double, string> format) =>
         rounds.Count < 2 ? "" : $"{format(rounds.Min())}-{format(rounds.Max())}";
 
-    public static string Number(double value) => value.ToString(value switch { < 1 => "0.00", < 1000 => "0.0", _ => "N0" }, CultureInfo.InvariantCulture);
+    public static string Number(double value) => Cell(value, value switch { < 1 => "0.00", < 1000 => "0.0", _ => "N0" });
 
-    public static string Ratio(double value) => value.ToString("0.00", CultureInfo.InvariantCulture);
+    public static string Ratio(double value) => Cell(value, "0.00");
 }

@@ -1,5 +1,4 @@
-using Grid.Server.Terminals;
-using Spectre.Console;
+using Grid.Harness.Bench.Reports;
 
 namespace Grid.Harness.Bench.Peers;
 
@@ -17,13 +16,12 @@ internal static class ProductionTable
         (Peer.OursThroughResp, "valkey-wait"),
     ];
 
-    /// <summary>Prints the tables, unless the report has nothing for them.</summary>
-    public static void Show(PeersReport report)
+    /// <summary>Returns the tables, unless the report has nothing for them.</summary>
+    public static IEnumerable<ReportTable> Of(PeersReport report)
     {
         PeersRowReport[] rows =
             [.. report.Rows.Where(static row => PeersRow.All.Any(known => known.Name == row.Row && known.Setup.IsProduction))];
-        Show(Figures(rows));
-        Show(Ratios(rows));
+        return new[] { Figures(rows), Ratios(rows) }.Where(static lines => lines[0].Length > 1).Select(ToTable);
     }
 
     /// <summary>Returns the heading and the lines with each server's throughput and median latency.</summary>
@@ -48,16 +46,12 @@ internal static class ProductionTable
         ];
     }
 
-    private static void Show(string[][] lines)
+    private static ReportTable ToTable(string[][] lines)
     {
-        if (lines[0].Length == 1)
-            return;
-        Table table = new Table().Border(TableBorder.Simple).AddColumn(lines[0][0]);
-        foreach (string name in lines[0][1..])
-            table.AddColumn(new TableColumn(name).RightAligned());
+        ReportTable table = new(lines[0]);
         foreach (string[] line in lines[1..])
             table.AddRow(line);
-        Terminal.Out.Write(table);
+        return table;
     }
 
     private static PeersServerReport? Find(PeersRowReport row, string name) => row.Servers.FirstOrDefault(server => server.Server == name);

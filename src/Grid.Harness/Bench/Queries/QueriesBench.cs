@@ -1,7 +1,8 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
+using Grid.Harness.Bench.Running;
 using Grid.Server;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench.Queries;
 
@@ -71,35 +72,32 @@ internal sealed class QueriesBench(QueriesOptions options, Action<string> progre
 
     private async Task<QueryMeasurement[]> MeasureAsync(QueryWorkload workload, IOrderStore[] stores, CancellationToken cancellation)
     {
-        List<QueryMeasurement>[] rounds = [.. stores.Select(static _ => new List<QueryMeasurement>())];
-        for (int round = 1; round <= options.Rounds; round++)
+        QueryMeasurement[][] rounds = await BenchRounds.InterleaveAsync(stores, options.Rounds, RoundOrder.Fixed, async (store, round) =>
         {
-            foreach ((IOrderStore store, List<QueryMeasurement> own) in stores.Zip(rounds))
-            {
-                own.Add(await RunRoundAsync(workload, store, options.Duration, round, cancellation));
-                progress(string.Create(CultureInfo.InvariantCulture, $"{workload.Name}, {store.Name}: {own[^1].QueriesPerSecond:N1} queries/s"));
-            }
-        }
-
-        return [.. rounds.Select(static own => own.OrderBy(static round => round.QueriesPerSecond).ElementAt((own.Count - 1) / 2))];
+            QueryMeasurement measured = await RunRoundAsync(workload, store, options.Duration, round, cancellation);
+            progress($"{workload.Name}, {store.Name}: {Cell(measured.QueriesPerSecond, "N1")} queries/s");
+            return measured;
+        });
+        return [.. rounds.Select(static own => own.MedianBy(static round => round.QueriesPerSecond))];
     }
 
     private async Task<QueryMeasurement> RunRoundAsync(
         QueryWorkload workload, IOrderStore store, TimeSpan duration, int round, CancellationToken cancellation)
     {
-        (TimeSpan? server, TimeSpan client, long began) = (store.ReadCpuTime(), Environment.CpuUsage.TotalTime, Stopwatch.GetTimestamp());
+        CpuMeter meter = new(store.ReadCpuTime);
         int callers = workload.IsScan ? 1 : options.Outstanding;
         long queries = (await Task.WhenAll(Enumerable.Range(round * callers, callers).Select(CallAsync))).Sum();
+        CpuSample cost = meter.Read();
         return new QueryMeasurement(
-            queries / Stopwatch.GetElapsedTime(began).TotalSeconds,
-            (Environment.CpuUsage.TotalTime - client).TotalMicroseconds / queries,
-            (store.ReadCpuTime() - server)?.TotalMicroseconds / queries);
+            queries / cost.Elapsed.TotalSeconds,
+            cost.Client.TotalMicroseconds / queries,
+            cost.Servers?.TotalMicroseconds / queries);
 
         async Task<long> CallAsync(int seed)
         {
             Random random = new(seed);
             long count = 0;
-            for (; count == 0 || Stopwatch.GetElapsedTime(began) < duration; count++)
+            for (; count == 0 || meter.Elapsed < duration; count++)
                 await workload.RunAsync(store, options.Orders, random, cancellation);
             return count;
         }

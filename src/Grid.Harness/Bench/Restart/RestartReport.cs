@@ -1,3 +1,5 @@
+using Grid.Harness.Bench.Running;
+
 namespace Grid.Harness.Bench.Restart;
 
 /// <summary>The duration of one restart, in seconds since the process started.</summary>
@@ -13,13 +15,8 @@ internal readonly record struct RestartTimes(double First, double All);
 internal sealed record RestartedServer(string Server, double LoadSeconds, long DiskBytes, IReadOnlyList<RestartTimes> Rounds)
 {
     /// <summary>The medians of all rounds.</summary>
-    public RestartTimes Median => new(Middle(Rounds.Select(static round => round.First)), Middle(Rounds.Select(static round => round.All)));
-
-    private static double Middle(IEnumerable<double> values)
-    {
-        double[] sorted = [.. values.Order()];
-        return sorted[(sorted.Length - 1) / 2];
-    }
+    public RestartTimes Median =>
+        new(Rounds.MedianBy(static round => round.First).First, Rounds.MedianBy(static round => round.All).All);
 }
 
 /// <summary>The result of one step of a rolling restart.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Grid.Harness.Bench.Peers;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
 using StackExchange.Redis;
@@ -28,18 +29,14 @@ internal sealed class SteadyBench(SteadyOptions options, Action<string> progress
     {
         foreach (Peer peer in options.Peers)
         {
-            string folder = Directory.CreateTempSubdirectory("grid-bench-").FullName;
+            using BenchFolder folder = BenchFolder.CreatePrivate();
             try
             {
-                await RunPeerAsync(peer, folder, cancellation);
+                await RunPeerAsync(peer, folder.FullName, cancellation);
             }
             catch (Exception failure) when (failure is RedisException or OrleansException or TimeoutException)
             {
                 throw new CommandException(ExitCode.Failed, $"{peer.Name} stopped responding: {failure.Message}", failure);
-            }
-            finally
-            {
-                Directory.Delete(folder, recursive: true);
             }
         }
 
@@ -70,20 +67,18 @@ internal sealed class SteadyBench(SteadyOptions options, Action<string> progress
     private async Task<SteadyRow> MeasureAsync(Target target, int rate, LoadBenchOptions workload, CancellationToken cancellation)
     {
         OpenLoad load = new(target.Store, workload, _values);
-        TimeSpan serverBefore = target.ReadCpuTime();
-        TimeSpan clientBefore = Environment.CpuUsage.TotalTime;
-        TimeSpan began = target.Clock.Elapsed;
+        CpuMeter meter = new(() => ProcessCpuTime.Of(target.Processes));
         await load.RunAsync(rate, cancellation);
-        TimeSpan elapsed = target.Clock.Elapsed - began;
+        CpuSample cost = meter.Read();
         if (load.Error is { } error)
             progress($"{target.Name}: {load.Failed} calls failed: {error}");
         LatencyHistogram latencies = load.Calls.Latencies;
         return new SteadyRow
         {
-            ClientCores = (Environment.CpuUsage.TotalTime - clientBefore) / elapsed,
-            ServerCores = (target.ReadCpuTime() - serverBefore) / elapsed,
+            ClientCores = cost.Client / cost.Elapsed,
+            ServerCores = cost.Servers!.Value / cost.Elapsed,
             Server = target.Name,
-            AtSeconds = (began + elapsed).TotalSeconds,
+            AtSeconds = target.Clock.Elapsed.TotalSeconds,
             CallsPerSecond = rate,
             MaxValueBytes = workload.ValueBytesMax,
             Calls = latencies.Count,
@@ -104,8 +99,5 @@ internal sealed class SteadyBench(SteadyOptions options, Action<string> progress
     }
 
     /// <summary>A running server, its clients, and the time since its warm-up.</summary>
-    private sealed record Target(string Name, IReadOnlyList<int> Processes, ILoadStore Store, Stopwatch Clock)
-    {
-        public TimeSpan ReadCpuTime() => new(Processes.Sum(static process => ProcessCpuTime.Of(process).Ticks));
-    }
+    private sealed record Target(string Name, IReadOnlyList<int> Processes, ILoadStore Store, Stopwatch Clock);
 }

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using System.Globalization;
-using Grid.Server;
-using Grid.Server.Terminals;
+using Grid.Harness.Bench.Reports;
+using Grid.Harness.Bench.Running;
 using Grid.Silo;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench.Storage;
 
@@ -12,44 +12,38 @@ internal static class StorageBenchCommand
     public static Command Create()
     {
         StorageBenchOptions defaults = new();
-        Option<int> entries = new("--entries") { Description = "The number of entries.", DefaultValueFactory = _ => defaults.Entries };
-        Option<int> keyBytes = new("--key-bytes") { Description = "The key size in bytes, at least 8.", DefaultValueFactory = _ => defaults.KeyBytes };
-        Option<int> valueBytes = new("--value-bytes") { Description = "The value size in bytes.", DefaultValueFactory = _ => defaults.ValueBytes };
-        Option<bool> ttl = new("--ttl") { Description = "Give every entry a time to live." };
-        Option<int> operations = new("--operations") { Description = "The number of random operations per measurement.", DefaultValueFactory = _ => defaults.Operations };
-        Option<int> rounds = new("--rounds") { Description = "The number of rounds. The median and the best are reported.", DefaultValueFactory = _ => defaults.Rounds };
-        Option<int> shards = new("--shards") { Description = "The number of stores to spread the entries over.", DefaultValueFactory = _ => defaults.Shards };
-        Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Command storage = new("storage", "Measure the storage engine without a cluster: bytes per entry, throughput and worst-case latency.") { entries, keyBytes, valueBytes, ttl, operations, rounds, shards, json };
-        entries.Limit(1, 2_000_000_000);
-        keyBytes.Limit(8, 1024);
-        valueBytes.Limit(1, 1 << 20);
-        operations.Limit(1, 2_000_000_000);
-        rounds.Limit(1, 1000);
-        shards.Limit(1, GridOptions.ShardCountMax);
-        storage.SetAction((parsed, cancellation) =>
+        Command command = new(
+            "storage", "Measure the storage engine without a cluster: bytes per entry, throughput and worst-case latency.");
+        Option<int> entries = command.AddOption("--entries", defaults.Entries, "The number of entries.").Limit(1, 2_000_000_000);
+        Option<int> keyBytes = command.AddOption("--key-bytes", defaults.KeyBytes, "The key size in bytes, at least 8.").Limit(8, 1024);
+        Option<int> valueBytes = command.AddOption("--value-bytes", defaults.ValueBytes, "The value size in bytes.").Limit(1, 1 << 20);
+        Option<bool> ttl = command.AddOption<bool>("--ttl", "Give every entry a time to live.");
+        Option<int> operations = command.AddOption("--operations", defaults.Operations, "The number of random operations per measurement.")
+            .Limit(1, 2_000_000_000);
+        Option<int> rounds = command.AddOption("--rounds", defaults.Rounds, "The number of rounds. The median and the best are reported.")
+            .Limit(1, 1000);
+        Option<int> shards = command.AddOption("--shards", defaults.Shards, "The number of stores to spread the entries over.")
+            .Limit(1, GridOptions.ShardCountMax);
+        return command.Runs(run =>
         {
             List<StorageBenchResult> results = [];
+            LiveTable table = new(run.LiveOutput, ("", -64), ("median", 14), ("best", 14), ("unit", -4));
             new StorageBench(new StorageBenchOptions
             {
-                Entries = parsed.GetValue(entries),
-                KeyBytes = parsed.GetValue(keyBytes),
-                ValueBytes = parsed.GetValue(valueBytes),
-                Ttl = parsed.GetValue(ttl),
-                Operations = parsed.GetValue(operations),
-                Rounds = parsed.GetValue(rounds),
-                Shards = parsed.GetValue(shards),
+                Entries = run.Get(entries),
+                KeyBytes = run.Get(keyBytes),
+                ValueBytes = run.Get(valueBytes),
+                Ttl = run.Get(ttl),
+                Operations = run.Get(operations),
+                Rounds = run.Get(rounds),
+                Shards = run.Get(shards),
             }).Run(result =>
             {
-                cancellation.ThrowIfCancellationRequested();
+                run.Cancellation.ThrowIfCancellationRequested();
                 results.Add(result);
-                if (!parsed.GetValue(json))
-                    Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{result.Name,-48} {result.Median,16:N2} {result.Unit,-8} best {result.Best,16:N2}"));
+                table.AddRow(result.Name, Cell(result.Median, "N2"), Cell(result.Best, "N2"), result.Unit);
             });
-            if (parsed.GetValue(json))
-                Terminal.WriteJson(results);
-            return Task.FromResult(ExitCode.Done);
+            return Task.FromResult(new BenchReport(results));
         });
-        return storage;
     }
 }

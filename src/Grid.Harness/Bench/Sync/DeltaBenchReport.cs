@@ -1,6 +1,7 @@
 using System.Globalization;
-using Grid.Server.Terminals;
-using Spectre.Console;
+using Grid.Harness.Bench.Reports;
+using Grid.Harness.Bench.Running;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench.Sync;
 
@@ -20,15 +21,12 @@ internal sealed record DeltaRound(double Seconds, double ResumedSeconds, long Wi
 internal sealed record DeltaBenchReport(double ChangedPercent, int Shards, IReadOnlyList<DeltaRound> Rounds)
 {
     /// <summary>The round with the median duration.</summary>
-    public DeltaRound Median => Rounds.OrderBy(static round => round.Seconds).ElementAt((Rounds.Count - 1) / 2);
+    public DeltaRound Median => Rounds.MedianBy(static round => round.Seconds);
 
-    /// <summary>Prints the first and the median round beside the full syncs of the new silo and of the median later round.</summary>
-    public void Show(SyncRound firstFull, SyncRound medianFull)
+    /// <summary>Lists the first and the median round beside the full syncs of the new silo and of the median later round.</summary>
+    public ReportTable ToTable(SyncRound firstFull, SyncRound medianFull)
     {
-        Table table = new Table().Border(TableBorder.Simple)
-            .AddColumn(string.Create(CultureInfo.InvariantCulture, $"a silo returns after {ChangedPercent}% of the records changed"))
-            .AddColumn(new TableColumn("first").RightAligned())
-            .AddColumn(new TableColumn("median").RightAligned());
+        ReportTable table = new($"a silo returns after {Cell(ChangedPercent, "G")}% of the records changed", "first", "median");
         Row("delta sync, seconds", "0.00", static (round, _) => round.Seconds);
         Row("  delta / full sync", "0.00", static (round, full) => round.Seconds / full.Seconds);
         Row("  from the end of the pause", "0.00", static (round, _) => round.ResumedSeconds);
@@ -39,11 +37,9 @@ internal sealed record DeltaBenchReport(double ChangedPercent, int Shards, IRead
         Row("write latency: p99 during, ms", "0.00", static (round, _) => round.During.P99Ms);
         Row("  max during", "0.0", static (round, _) => round.During.MaxMs);
         Row("  failed", "N0", static (round, _) => round.During.Failed);
-        Terminal.Out.Write(table);
+        return table;
 
-        void Row(string name, string format, Func<DeltaRound, SyncRound, double> value) => table.AddRow(
-            name,
-            value(Rounds[0], firstFull).ToString(format, CultureInfo.InvariantCulture),
-            value(Median, medianFull).ToString(format, CultureInfo.InvariantCulture));
+        void Row(string name, string format, Func<DeltaRound, SyncRound, double> value) =>
+            table.AddRow(name, Cell(value(Rounds[0], firstFull), format), Cell(value(Median, medianFull), format));
     }
 }

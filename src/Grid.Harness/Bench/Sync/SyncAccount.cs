@@ -1,6 +1,6 @@
 using System.Globalization;
-using Grid.Server.Terminals;
-using Spectre.Console;
+using Grid.Harness.Bench.Reports;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench.Sync;
 
@@ -77,21 +77,18 @@ internal sealed record SyncAccount(SyncCost Fixed, SyncCost PerShard, SyncCost P
             ((ofLarge * small.Entries) - (ofSmall * large.Entries)) * inverse);
     }
 
-    /// <summary>Prints the account as a table.</summary>
-    public void Show()
+    public ReportTable ToTable()
     {
-        Table table = new Table().Border(TableBorder.Simple).AddColumn("first sync of a new silo, seconds");
-        foreach (string column in (string[])["duration", "primary CPU", "replica CPU", "JIT of both"])
-            table.AddColumn(new TableColumn(column).RightAligned());
+        ReportTable table = new("first sync of a new silo, seconds", "duration", "primary CPU", "replica CPU", "JIT of both");
         Row("fixed", Fixed);
         Row($"for {Shards} shards", PerShard * Shards);
         Row("for a million entries", PerEntry * 1e6);
         Row("for a GB", PerByte * 1e9);
-        Terminal.Out.Write(table);
+        return table;
 
         void Row(string name, SyncCost cost) =>
             table.AddRow(name, Text(cost.Seconds), Text(cost.PrimaryCpuSeconds), Text(cost.ReplicaCpuSeconds), Text(cost.JitSeconds));
 
-        static string Text(double seconds) => seconds.ToString("0.00", CultureInfo.InvariantCulture);
+        static string Text(double seconds) => Cell(seconds, "0.00");
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
 
@@ -24,24 +25,19 @@ internal static class SyncBenchRedis
     /// <summary>Loads the data and measures the sync of one replica.</summary>
     public static async Task<SyncRound> RunAsync(SyncBenchOptions options, int primaryPort, int replicaPort, Action<string> progress, CancellationToken cancellation)
     {
-        string folder = Directory.CreateTempSubdirectory("grid-bench-").FullName;
+        using BenchFolder folder = BenchFolder.CreatePrivate();
         IPEndPoint primary = new(options.Address, primaryPort);
         IPEndPoint replica = new(options.ReplicaAddress, replicaPort);
-        try
-        {
-            await using RedisServer primaryServer = await RedisServer.StartAsync(primary, folder, [], TextWriter.Null, Settings, cancellation);
-            using RedisConnection connection = await RedisConnection.OpenAsync(primary, cancellation);
-            long began = Stopwatch.GetTimestamp();
-            await DataSetLoad.IntoAsync(connection, options.Data, options.Records, cancellation);
-            progress($"redis-server: {options.Records:N0} records loaded in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
-            await using RedisServer replicaServer = await RedisServer.StartAsync(replica, folder, options.ReplicaWithin, TextWriter.Null, Settings, cancellation);
-            using RedisConnection replicaConnection = await RedisConnection.OpenAsync(replica, cancellation);
-            return await SyncAsync(connection, replicaConnection, primary, options, cancellation);
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
+        await using RedisServer primaryServer =
+            await RedisServer.StartAsync(primary, folder.FullName, [], TextWriter.Null, Settings, cancellation);
+        using RedisConnection connection = await RedisConnection.OpenAsync(primary, cancellation);
+        long began = Stopwatch.GetTimestamp();
+        await DataSetLoad.IntoAsync(connection, options.Data, options.Records, cancellation);
+        progress($"redis-server: {options.Records:N0} records loaded in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
+        await using RedisServer replicaServer =
+            await RedisServer.StartAsync(replica, folder.FullName, options.ReplicaWithin, TextWriter.Null, Settings, cancellation);
+        using RedisConnection replicaConnection = await RedisConnection.OpenAsync(replica, cancellation);
+        return await SyncAsync(connection, replicaConnection, primary, options, cancellation);
     }
 
     private static async Task<SyncRound> SyncAsync(RedisConnection primary, RedisConnection replica, IPEndPoint primaryAt, SyncBenchOptions options, CancellationToken cancellation)

@@ -1,3 +1,5 @@
+using Grid.Harness.Bench.Running;
+
 namespace Grid.Harness.Bench.Sync;
 
 /// <summary>The result of one full sync.</summary>
@@ -48,7 +50,7 @@ internal sealed record SyncBenchReport(
     public double? JoinedRatio => Redis is null ? null : Joined.Seconds / Redis.Seconds;
 
     /// <summary>The round with the median duration.</summary>
-    public SyncRound Median => Grid.OrderBy(static round => round.Seconds).ElementAt((Grid.Count - 1) / 2);
+    public SyncRound Median => Grid.MedianBy(static round => round.Seconds);
 
     /// <summary>Grid's median duration divided by that of redis-server, or null if redis-server was skipped.</summary>
     public double? Ratio => Redis is null ? null : Median.Seconds / Redis.Seconds;

@@ -1,28 +1,22 @@
-using System.Globalization;
-using Grid.Server.Terminals;
-using Spectre.Console;
+using Grid.Harness.Bench.Reports;
+using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench.Sync;
 
-/// <summary>Prints a <see cref="SyncBenchReport"/> as a table. The sync of the newly joined silo comes first, because users meet it most.</summary>
+/// <summary>Formats a <see cref="SyncBenchReport"/>. The sync of the newly joined silo comes first, because users meet it most.</summary>
 internal static class SyncBenchTable
 {
-    public static void Show(SyncBenchReport report)
+    public static ReportTable Of(SyncBenchReport report)
     {
         double dataBytes = report.DataBytes;
         string cohort = report.Replicas > 1 ? $", {report.Replicas} replicas" : "";
-        Table table = new Table().Border(TableBorder.Simple)
-            .AddColumn(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{report.Data}: {report.Records:N0} records, {dataBytes / 1e6:N0} MB, {report.Compression}, {report.Link}{cohort}"))
-            .AddColumn(new TableColumn("grid, new silo").RightAligned())
-            .AddColumn(new TableColumn("grid, later").RightAligned())
-            .AddColumn(new TableColumn("redis-server").RightAligned());
+        string data = $"{report.Data}: {Cell(report.Records)} records, {Cell(dataBytes / 1e6)} MB";
+        ReportTable table = new($"{data}, {report.Compression}, {report.Link}{cohort}", "grid, new silo", "grid, later", "redis-server");
         Row("full sync, seconds", "0.00", static round => round.Seconds);
-        table.AddRow("  all later rounds", "", string.Join(' ', report.Grid.Select(static round => Text(round.Seconds, "0.00"))), "");
+        table.AddRow("  all later rounds", "", string.Join(' ', report.Grid.Select(static round => Cell(round.Seconds, "0.00"))), "");
         if (report.Redis is not null)
-            table.AddRow("  grid / redis-server", Text(report.JoinedRatio, "0.00"), Text(report.Ratio, "0.00"), "");
-        table.AddRow("  from process start", Text(report.Joined.StartupSeconds + report.Joined.Seconds, "0.00"), "", "");
+            table.AddRow("  grid / redis-server", Cell(report.JoinedRatio, "0.00"), Cell(report.Ratio, "0.00"), "");
+        table.AddRow("  from process start", Cell(report.Joined.StartupSeconds + report.Joined.Seconds, "0.00"), "", "");
         Row("  MB of data per second", "N0", round => dataBytes / 1e6 / round.Seconds);
         Row("snapshot size, MB", "N0", static round => round.Primary?.RawBytes / 1e6);
         Row("  on the wire, MB", "N0", static round => round.Primary?.WireBytes / 1e6);
@@ -44,14 +38,15 @@ internal static class SyncBenchTable
         Row("replica: CPU time, seconds", "0.00", static round => round.Replica?.CpuMs / 1e3);
         Row("  JIT compilation, seconds", "0.00", static round => round.Replica?.CompilingMs / 1e3);
         Row("  GC pauses, ms", "0.0", static round => round.Replica?.GcPauseMs);
-        table.AddRow("copies equal", "", report.CopiesEqual ? "yes" : "[red]NO[/]", "");
-        Terminal.Out.Write(table);
+        table.AddRow("copies equal", "", report.CopiesEqual ? "yes" : "NO", "");
+        return table;
 
         void Row(string name, string format, Func<SyncRound, double?> value) => table.AddRow(
-            name, Text(value(report.Joined), format), Text(value(report.Median), format), Text(report.Redis is { } redis ? value(redis) : null, format));
+            name,
+            Cell(value(report.Joined), format),
+            Cell(value(report.Median), format),
+            Cell(report.Redis is { } redis ? value(redis) : null, format));
     }
 
     private static double? Mebibytes(double? bytes) => bytes / (1 << 20);
-
-    private static string Text(double? value, string format) => value?.ToString(format, CultureInfo.InvariantCulture) ?? "";
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Grid.Harness.Bench.Running;
 
 namespace Grid.Harness.Bench.Transactions;
 
@@ -21,16 +22,17 @@ internal sealed class Contender(string name, IBank bank, AccountPicker pick, Fun
     public async Task<TransferMeasurement> RunAsync(TimeSpan duration, CancellationToken cancellation)
     {
         LatencyHistogram latencies = new();
-        (TimeSpan? server, TimeSpan client, long began) = (bank.ReadCpuTime(), Environment.CpuUsage.TotalTime, Stopwatch.GetTimestamp());
+        CpuMeter meter = new(bank.ReadCpuTime);
         await Task.WhenAll(Enumerable.Range(0, Outstanding).Select(_ => CallAsync(new Random(_seed++))));
+        CpuSample cost = meter.Read();
         return new TransferMeasurement(
             name,
             Outstanding,
-            latencies.Count / Stopwatch.GetElapsedTime(began).TotalSeconds,
+            latencies.Count / cost.Elapsed.TotalSeconds,
             latencies.Percentile(50) / (double)TimeSpan.TicksPerMicrosecond,
             latencies.Percentile(99) / (double)TimeSpan.TicksPerMicrosecond,
-            (Environment.CpuUsage.TotalTime - client).TotalMicroseconds / latencies.Count,
-            (bank.ReadCpuTime() - server)?.TotalMicroseconds / latencies.Count);
+            cost.Client.TotalMicroseconds / latencies.Count,
+            cost.Servers?.TotalMicroseconds / latencies.Count);
 
         async Task CallAsync(Random random)
         {
@@ -48,7 +50,7 @@ internal sealed class Contender(string name, IBank bank, AccountPicker pick, Fun
                         (expected[from], expected[to]) = (expected[from] - 1, expected[to] + 1);
                 }
             }
-            while (Stopwatch.GetElapsedTime(began, now) < duration);
+            while (Stopwatch.GetElapsedTime(meter.Began, now) < duration);
         }
     }
 }

@@ -85,7 +85,7 @@ internal sealed class OrleansBank(int accounts) : IBank
         return balances;
     }
 
-    public TimeSpan? ReadCpuTime() => new TimeSpan(_silos.Sum(static silo => ProcessCpuTime.Of(silo.Id).Ticks));
+    public TimeSpan? ReadCpuTime() => ProcessCpuTime.Of(_silos.Select(static silo => silo.Id));
 
     public async ValueTask DisposeAsync()
     {

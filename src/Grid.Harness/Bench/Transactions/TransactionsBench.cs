@@ -1,4 +1,5 @@
 using System.Globalization;
+using Grid.Harness.Bench.Running;
 using Grid.Server;
 
 namespace Grid.Harness.Bench.Transactions;
@@ -114,17 +115,13 @@ internal sealed class TransactionsBench(TransactionsOptions options, Action<stri
             }
         }
 
-        List<TransferMeasurement>[] rounds = [.. contenders.Select(static _ => new List<TransferMeasurement>())];
-        for (int round = 0; round < options.Rounds; round++)
+        TransferMeasurement[][] rounds = await BenchRounds.InterleaveAsync(contenders, options.Rounds, RoundOrder.Fixed, async (one, _) =>
         {
-            foreach ((Contender contender, List<TransferMeasurement> own) in contenders.Zip(rounds))
-            {
-                own.Add(await contender.RunAsync(options.Duration, cancellation));
-                progress(string.Create(CultureInfo.InvariantCulture, $"{workload.Name}, {own[^1].Name}: {own[^1].PerSecond:N0}/s"));
-            }
-        }
-
-        TransferMeasurement[] medians = [.. rounds.Select(static own => own.OrderBy(static one => one.PerSecond).ElementAt((own.Count - 1) / 2))];
+            TransferMeasurement measured = await one.RunAsync(options.Duration, cancellation);
+            progress(string.Create(CultureInfo.InvariantCulture, $"{workload.Name}, {measured.Name}: {measured.PerSecond:N0}/s"));
+            return measured;
+        });
+        TransferMeasurement[] medians = [.. rounds.Select(static own => own.MedianBy(static round => round.PerSecond))];
         IEnumerable<TransferMeasurement> others = medians.Skip(1).Select(other => other with
         {
             Ratio = medians[0].PerSecond / other.PerSecond,
