@@ -5,6 +5,7 @@ using Grid.Formats.Operations;
 using Grid.Formats.Snapshots;
 using Grid.Node.Copies;
 using Grid.Node.Time;
+using Grid.Replication.Copies;
 using Grid.Security;
 using Grid.Silo.Shards;
 using Grid.Silo.Snapshots;
@@ -21,8 +22,6 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
     public const string Type = "grid-backup-log";
 
     private const int MaxLoadWaitMs = 250;
-
-    private static readonly TimeSpan LoadPollPeriod = TimeSpan.FromMilliseconds(2);
 
     private SnapshotCodec? _codec;
 
@@ -50,7 +49,7 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
     {
         IEnumerable<LogHead?> found = gaps?.Select(gap => LogHead.Find(host.Find(gap.Shard), gap.BacklogStart!)) ?? host.All.Select(HeadOf);
         LogHead[] heads = [.. found.OfType<LogHead>().Where(head => head.Copy.Shard < cursors.Length)];
-        await LoadAsync(heads, cursors);
+        await ArchiveWait.UntilLoadedAsync(() => FindLoading(heads, cursors), time, MaxLoadWaitMs);
         using LogTail tail = new(codec);
         BackupLogReply reply = tail.Read(heads, cursors);
 
@@ -65,22 +64,8 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
         };
     }
 
-    /// <summary>Waits briefly for mutations that are in files, without holding a copy's lock.</summary>
-    private async Task LoadAsync(LogHead[] heads, BackupCursor?[] cursors)
-    {
-        for (long endMs = time.NowMs + MaxLoadWaitMs; time.NowMs < endMs; await Task.Delay(LoadPollPeriod, time))
-        {
-            heads = Array.FindAll(heads, head => LogTail.IsLoading(head, cursors[head.Copy.Shard]));
-            if (heads.Length == 0)
-                return;
-        }
-
-        foreach (LogHead late in heads)
-        {
-            lock (late.Copy.Gate)
-                late.Copy.Log.Archive?.DropIfStalled(time.NowMs);
-        }
-    }
+    private static ShardCopy[] FindLoading(LogHead[] heads, BackupCursor?[] cursors) =>
+        [.. heads.Where(head => LogTail.IsLoading(head, cursors[head.Copy.Shard])).Select(static head => head.Copy)];
 
     private LogHead? HeadOf(HostedCopy hosted) => hosted.Use(copy =>
     {

@@ -3,7 +3,6 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Snapshots;
 using Grid.Node.FullSync;
-using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 
@@ -14,8 +13,6 @@ internal sealed class MutationPieces(CopyReading reading, MutationFileHead head,
     : IDisposable
 {
     private const int StepBytes = 256 << 10;
-
-    private static readonly TimeSpan LoadPollPeriod = TimeSpan.FromMilliseconds(2);
 
     private readonly MutationFileWriter _writer = new(codec);
     private readonly PooledBuffer _step = PooledBuffer.Rent(StepBytes);
@@ -50,17 +47,20 @@ internal sealed class MutationPieces(CopyReading reading, MutationFileHead head,
     /// <summary>Takes the next mutations, and waits for archived ones until they are loaded or the archive drops them.</summary>
     private async ValueTask<(long Epoch, int Count)> TakeAsync()
     {
-        while (true)
+        (long Epoch, int Count)? taken = null;
+        await ArchiveWait.UntilLoadedAsync(() => reading.Use(TakeOrRequest), time);
+        return taken!.Value;
+
+        // The mutations are taken under the same lock that finds them loaded, because they can be evicted again.
+        ShardCopy[] TakeOrRequest(ShardCopy copy)
         {
-            if (reading.Use(Take) is { } taken)
-                return taken;
-            await Task.Delay(LoadPollPeriod);
+            taken = Take(copy);
+            return taken is null ? [copy] : [];
         }
     }
 
     private (long Epoch, int Count)? Take(ShardCopy copy)
     {
-        copy.Log.Archive?.DropIfStalled(time.NowMs);
         if (!copy.Log.Holds(_next))
             throw new InvalidOperationException($"The log of shard {copy.Shard} on silo {copy.Name.Silo} no longer has the mutations from offset {_next}. Start again with a full backup.");
         if (!copy.Log.TryLoad(_next))

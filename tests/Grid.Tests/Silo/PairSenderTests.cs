@@ -226,12 +226,4 @@ public sealed class PairSenderTests : IDisposable
 
         public IAsyncStream<T> GetStream<T>(StreamId streamId) => null!;
     }
-
-    /// <summary>A clock that the test advances, whose retry delays still pass by themselves.</summary>
-    private sealed class RealTimers(TimeProvider clock) : TimeProvider
-    {
-        public override long TimestampFrequency => clock.TimestampFrequency;
-
-        public override long GetTimestamp() => clock.GetTimestamp();
-    }
 }
