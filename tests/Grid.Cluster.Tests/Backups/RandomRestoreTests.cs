@@ -139,12 +139,15 @@ public sealed class RandomRestoreTests(ITestOutputHelper output)
     {
         ImmutableList<TimeRange> ranges = (await CatalogAsync(directory)).Timeline.Ranges;
         RestorePoints points = await RestorePoints.ReadAsync(directory, "store", Token);
+        int seed = int.TryParse(Environment.GetEnvironmentVariable("GRID_SEED"), out int given) ? given : 1;
+        output.WriteLine($"Choosing the times with GRID_SEED={seed}.");
+        Random random = new(seed);
         List<TimeSpan> lags = [];
         DateTimeOffset time = default;
         int refused = 0;
         while (lags.Count < Restores)
         {
-            time = ranges[0].From.AddMilliseconds(Random.Shared.Next((int)(ranges[^1].To - ranges[0].From).TotalMilliseconds));
+            time = ranges[0].From.AddMilliseconds(random.Next((int)(ranges[^1].To - ranges[0].From).TotalMilliseconds));
             if (ranges.Any(range => range.Contains(time)))
             {
                 await RestoreAsync(cluster, directory, points.Select(number: null, time).Backup, time, $"-{lags.Count}");

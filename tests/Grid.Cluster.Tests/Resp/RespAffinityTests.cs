@@ -26,6 +26,9 @@ public sealed class RespAffinityTests
                 options.RespPort = Ports.Free(1)[0];
                 options.Rebalance = true;
                 options.RebalanceDelayMs = 200;
+
+                // On a starved machine, the busy silo responds latest, and a demotion would take its primaries away.
+                options.DemoteSlowSilos = false;
             },
             services: static services => services.AddSingleton<ITrafficMeter>(static silo => new TimelessMeter(silo)));
         await cluster.UntilHealthyAsync(copies: 3);

@@ -129,7 +129,7 @@ public sealed class CallGroupTests : IDisposable
     [Fact]
     public void Generated_pipelines_get_the_same_replies_as_single_commands()
     {
-        using RespRig reference = new();
+        using RespRig reference = new(scriptTime: new VirtualTime());
         reference.Format.Adopt(FormatLevels.Extended);
         RespRig.Client expected = reference.Connect();
         Random random = new(1);

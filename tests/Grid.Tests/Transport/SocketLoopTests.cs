@@ -107,7 +107,7 @@ public sealed class SocketLoopTests : IAsyncLifetime
         {
             TaskCompletionSource<int> thread = new(TaskCreationOptions.RunContinuationsAsynchronously);
             _loops.TryPost(lane, () => thread.SetResult(Environment.CurrentManagedThreadId));
-            return thread.Task;
+            return thread.Task.WaitAsync(_deadline.Token);
         }
     }
 

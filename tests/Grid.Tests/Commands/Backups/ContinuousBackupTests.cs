@@ -98,10 +98,15 @@ public sealed class ContinuousBackupTests : IAsyncDisposable
     [InlineData(BackupNames.DataPrefix)]
     public async Task Deleted_files_cause_a_new_backup(string prefix)
     {
-        CancellationToken token = TestContext.Current.CancellationToken;
         Writer writer = Start();
         await AssertCurrentAsync(writer);
-        await _store.DeleteAsync(await _store.ListAsync(prefix, token), token);
+
+        // The writer waits, because a backup during the deletion could reuse a file that is deleted next.
+        TaskCompletionSource deleted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _store.BeforeCall = () => deleted.Task;
+        foreach (string name in _store.Files.Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal)))
+            _store.Files.TryRemove(name, out _);
+        deleted.SetResult();
         await UntilNotedAsync("backup 2 is complete");
         await AssertCurrentAsync(writer);
     }
@@ -117,7 +122,9 @@ public sealed class ContinuousBackupTests : IAsyncDisposable
         await writer.StopAsync();
 
         DateTimeOffset oldest = (await BackupTesting.CatalogAsync(_store)).Timeline.Ranges[0].From;
-        Assert.True(oldest <= DateTimeOffset.UtcNow - _settings.Backup.Retain);
+
+        // The times of the log are rounded up to milliseconds.
+        Assert.True(oldest.AddMilliseconds(-1) <= DateTimeOffset.UtcNow - _settings.Backup.Retain);
         Assert.Equal(["all/a=1"], await BackupTesting.RestoreAsync(_store, number: null, oldest));
     }
 
