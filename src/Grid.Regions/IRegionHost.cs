@@ -10,4 +10,7 @@ internal interface IRegionHost
 
     /// <summary>Returns a keyspace's settings and indexes, as a follower compares them with its own.</summary>
     KeyspaceFacts FactsOf(RoutedKeyspace keyspace);
+
+    /// <inheritdoc cref="IRegionGrain.TakeCutAsync"/>
+    Task<ulong[]> TakeCutAsync();
 }

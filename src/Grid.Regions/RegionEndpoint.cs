@@ -1,6 +1,3 @@
-using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
-using Grid.Formats.Mutations;
 using Grid.Node.Settings;
 using Grid.Silo.Contracts;
 
@@ -26,35 +23,7 @@ internal sealed class RegionEndpoint(
         switches.Freezes,
         [.. keyspaces.Select(host.FactsOf)]);
 
-    public async Task<ulong[]> TakeCutAsync()
-    {
-        // Marks exist at every format level in this release, and all silos have it if every shard has a head.
-        OperatorCutSource source = new(grains.GetGrain<IGridOperatorGrain>(0), Formats.Operations.FormatLevels.Extended);
-        CutPoint point = new(source, Shards, new CutSettings(), time);
-        bool pauses = (await point.GetMarksAsync(default))!.Any(static mark => mark.Decided > 0 || mark.InFlight > 0);
-        try
-        {
-            if (pauses)
-                await source.SetPausedAsync(true);
-            await point.SetAsync(default);
-            IReadOnlyList<ShardMark> marks = (await point.GetMarksAsync(default))!;
-            point.Confirm(marks);
-
-            // A transaction that is in flight now could have a prepare record before the cut, and its decision after it.
-            return marks.Any(static mark => mark.InFlight > 0)
-                ? throw new InvalidOperationException("A transaction began while the cut was taken.")
-                : [.. marks.Select(mark => EntryVersion.Pack(mark.Epoch, point.OffsetOf(mark.Shard)))];
-        }
-        catch (CutException changed)
-        {
-            throw new InvalidOperationException(changed.Message);
-        }
-        finally
-        {
-            if (pauses)
-                await source.SetPausedAsync(false);
-        }
-    }
+    public Task<ulong[]> TakeCutAsync() => host.TakeCutAsync();
 
     public Task StreamShardsAsync(RoutedKeyspace[] keyspaces, CursorCall[] cursors)
     {

@@ -7,6 +7,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Security.Users;
 
 namespace Grid.Security;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
-using Grid.Client.Security;
+using Grid.Security.Users;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Security;

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Grid.Client.Security;
+using Grid.Security.Users;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Security;

@@ -1,5 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Security.Users;
 using Grid.Silo.Contracts;
 
 namespace Grid.Security;

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Grid.Client.Security;
+using Grid.Security.Users;
 
 namespace Grid.Security;
 

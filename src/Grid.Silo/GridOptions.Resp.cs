@@ -1,6 +1,6 @@
 using System.Net;
-using Grid.Client.Cuts;
 using Grid.Node.Settings;
+using Grid.Silo.Cuts;
 using Grid.Storage;
 
 namespace Grid.Silo;

@@ -1,5 +1,4 @@
 using System.Text;
-using Grid.Client.Serialization;
 
 namespace Grid.Admin.Data;
 

@@ -1,11 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
-using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Commands;
 

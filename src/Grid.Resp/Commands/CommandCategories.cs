@@ -1,6 +1,6 @@
-using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Commands;
 

@@ -1,7 +1,7 @@
 using Grid.Client;
-using Grid.Client.Contracts.Operator;
 using Grid.Commands.Databases;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Commands;
 

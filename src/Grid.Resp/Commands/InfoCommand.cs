@@ -4,13 +4,13 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text;
 using Grid.Client;
-using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 using static System.FormattableString;
 
 namespace Grid.Resp.Commands;

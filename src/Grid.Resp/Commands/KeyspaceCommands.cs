@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using System.Text;
-using Grid.Client.Contracts.Operator;
 using Grid.Commands.Databases;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Commands;
 

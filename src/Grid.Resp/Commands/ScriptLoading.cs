@@ -1,4 +1,3 @@
-using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
@@ -7,6 +6,7 @@ using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
 using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Commands;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
@@ -9,6 +8,7 @@ using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
 using Grid.Resp.Scripting.Runtime;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Commands;
 

@@ -1,9 +1,9 @@
-using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Commands;
 

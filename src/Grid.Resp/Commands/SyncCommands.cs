@@ -1,11 +1,12 @@
 using System.Security.Cryptography;
 using System.Text;
-using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Rdb;
+using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Commands;
 

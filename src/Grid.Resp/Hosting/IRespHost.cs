@@ -1,6 +1,7 @@
 using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Node.Settings;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Hosting;
 

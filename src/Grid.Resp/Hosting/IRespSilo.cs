@@ -42,6 +42,10 @@ internal interface IRespSilo
 
     /// <summary>Creates a router whose calls to this silo's primaries run on a queue.</summary>
     ShardRouter CreateRouter(IWorkQueue work);
+
+    /// <summary>Writes the databases as one RDB file, in which no transaction is partly applied.</summary>
+    /// <exception cref="Client.GridUnavailableException">The shards could not be read.</exception>
+    Task ExportAsync(SnapshotContents contents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellation);
 }
 
 /// <summary>Keeps <see cref="IRespCluster.Topology"/> current.</summary>

@@ -1,12 +1,9 @@
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Client.Pipelines;
 using Grid.Client.Serialization;
 using Grid.Formats.Operations;
-using Grid.Formats.Rdb;
-using Grid.Formats.Snapshots;
 using Grid.Node.Settings;
 using Grid.Resp.Data;
 using Grid.Resp.Hosting;
@@ -26,7 +23,6 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
     private readonly RespCalls _calls;
     private readonly IGrainFactory _grains;
     private readonly IRespSilo _silo;
-    private readonly IRespHost _host;
     private readonly Task _configured;
     private readonly Lock _lock = new();
     private Task<int> _counting = Task.FromResult(0);
@@ -42,7 +38,6 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         ILogger logger)
     {
         _silo = silo;
-        _host = host;
         _grains = grains;
         _configured = silo.RoutingApplied;
         IsPersisted = host.Settings.RespPersistedWrites || application.Durability == Durability.Persisted;
@@ -92,35 +87,9 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         string keyspace, KeyWait wait, Func<WaitTicket, ValueTask<GridValue<byte[]>>> attempt, CancellationToken cancellation) =>
         _calls.WaitAsync(keyspace, wait, attempt, cancellation);
 
-    public async Task ExportAsync(
-        SnapshotContents contents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellation)
-    {
-        IGridOperatorGrain grid = _grains.GetGrain<IGridOperatorGrain>(0);
-        IRespSettings options = _host.Settings;
-        int shards = contents.HasKeys ? _dispatcher.ShardCount : 0;
-        ConsistentCut<ExportRead> cut = new(
-            contents.HasKeys ? new OperatorCutSource(grid) : null,
-            shards,
-            async (shard, token) => new ExportRead(await grid.OpenExportAsync(shard).WaitAsync(token).ConfigureAwait(false)),
-            new CutSettings { MaxRuns = 1 },
-            _dispatcher.Clock.Time);
-        ExportSettings settings = new(
-            SnapshotCodec.None,
-            ListpackDialect.Original,
-            options.RespKeyspaces.ToHashSet(StringComparer.Ordinal),
-            new DatabaseNumbers(options.RespKeyspaces, options.RespDatabases),
-            new Dictionary<string, byte[]>())
-        { FieldExpiry = contents.FieldExpiry, Functions = contents.Functions };
-        try
-        {
-            RdbExport export = new(cut, shards, settings, _dispatcher.Clock.Time);
-            await cut.RunAsync(() => export.RunAsync(write.Invoke, static _ => { }, cancellation), cancellation).ConfigureAwait(false);
-        }
-        catch (Exception failure) when (failure is CutException || CutPoint.IsTransient(failure))
-        {
-            throw new GridUnavailableException($"The snapshot failed: {failure.Message}", failure);
-        }
-    }
+    public Task ExportAsync(
+        SnapshotContents contents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellation) =>
+        _silo.ExportAsync(contents, write, cancellation);
 
     public Task<int> CountReplicasAsync(long wanted)
     {

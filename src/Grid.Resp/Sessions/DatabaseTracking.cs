@@ -1,6 +1,6 @@
 using System.IO.Hashing;
-using Grid.Client.Contracts.Operator;
-using Grid.Client.Feeds;
+using Grid.Resp.Tracking;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Sessions;
 

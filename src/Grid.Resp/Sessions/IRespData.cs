@@ -1,7 +1,7 @@
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Formats.Operations;
-using Grid.Formats.Rdb;
+using Grid.Resp.Hosting;
 
 namespace Grid.Resp.Sessions;
 
@@ -39,9 +39,3 @@ internal interface IRespData
     /// <summary>Returns a number of replicas that have every acknowledged write. It may be less exact once it reaches the wanted number.</summary>
     Task<int> CountReplicasAsync(long wanted);
 }
-
-/// <summary>The contents of an RDB file for a Redis client.</summary>
-/// <param name="HasKeys">Whether it has the keys of all databases.</param>
-/// <param name="Functions">The code of its function libraries.</param>
-/// <param name="FieldExpiry">The encoding of hashes with expiring fields.</param>
-internal sealed record SnapshotContents(bool HasKeys, IReadOnlyList<byte[]> Functions, FieldExpiryEncoding FieldExpiry);

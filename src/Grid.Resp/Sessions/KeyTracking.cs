@@ -1,10 +1,10 @@
 using Grid.Client;
 using Grid.Client.Commands;
-using Grid.Client.Contracts.Operator;
-using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
+using Grid.Resp.Tracking;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Sessions;
 

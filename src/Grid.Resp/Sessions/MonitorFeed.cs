@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Grid.Client.Contracts.Operator;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Sessions;
 

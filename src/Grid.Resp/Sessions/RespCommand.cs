@@ -1,7 +1,7 @@
-using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Formats.Commands;
 using Grid.Resp.Protocol;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Sessions;
 

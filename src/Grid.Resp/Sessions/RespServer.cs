@@ -1,5 +1,4 @@
 using System.Text;
-using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Commands.Transactions;
@@ -7,6 +6,7 @@ using Grid.Formats.Commands;
 using Grid.Node.Settings;
 using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
+using Grid.Security.Users;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Resp.Sessions;

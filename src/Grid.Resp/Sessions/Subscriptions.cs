@@ -1,10 +1,9 @@
 using System.Text;
-using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Sessions;
 

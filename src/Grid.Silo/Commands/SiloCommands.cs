@@ -1,8 +1,8 @@
 using System.Text;
-using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Silo.Metadata;
 
 namespace Grid.Silo.Commands;

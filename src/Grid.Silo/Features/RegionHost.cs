@@ -1,13 +1,18 @@
+using Grid.Client.Contracts.Operator;
+using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Regions;
 using Grid.Silo.Contracts;
+using Grid.Silo.Cuts;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
 
 namespace Grid.Silo.Features;
 
-/// <summary>Provides the cluster's silos and the definitions of its keyspaces to the links between clusters.</summary>
-internal sealed class RegionHost(SiloMembership membership, GridSettings settings, ClusterKeyspaces definitions) : IRegionHost
+/// <summary>Provides the cluster's silos, its cuts and the definitions of its keyspaces to the links between clusters.</summary>
+internal sealed class RegionHost(
+    SiloMembership membership, GridSettings settings, ClusterKeyspaces definitions, IGrainFactory grains, TimeProvider time) : IRegionHost
 {
     public IReadOnlyList<string> ReachableSilos => membership.Current.Reachable;
 
@@ -27,5 +32,35 @@ internal sealed class RegionHost(SiloMembership membership, GridSettings setting
             UniqueIndexes = [.. unique.Select(static index => index.Name)],
             PrefixRules = settings.Current.Routing.RulesOf(keyspace.Name)?.Text,
         };
+    }
+
+    public async Task<ulong[]> TakeCutAsync()
+    {
+        // Marks exist at every format level in this release, and all silos have it if every shard has a head.
+        OperatorCutSource source = new(grains.GetGrain<IGridOperatorGrain>(0), FormatLevels.Extended);
+        CutPoint point = new(source, settings.Current.ShardCount, new CutSettings(), time);
+        bool pauses = (await point.GetMarksAsync(default))!.Any(static mark => mark.Decided > 0 || mark.InFlight > 0);
+        try
+        {
+            if (pauses)
+                await source.SetPausedAsync(true);
+            await point.SetAsync(default);
+            IReadOnlyList<ShardMark> marks = (await point.GetMarksAsync(default))!;
+            point.Confirm(marks);
+
+            // A transaction that is in flight now could have a prepare record before the cut, and its decision after it.
+            return marks.Any(static mark => mark.InFlight > 0)
+                ? throw new InvalidOperationException("A transaction began while the cut was taken.")
+                : [.. marks.Select(mark => EntryVersion.Pack(mark.Epoch, point.OffsetOf(mark.Shard)))];
+        }
+        catch (CutException changed)
+        {
+            throw new InvalidOperationException(changed.Message);
+        }
+        finally
+        {
+            if (pauses)
+                await source.SetPausedAsync(false);
+        }
     }
 }

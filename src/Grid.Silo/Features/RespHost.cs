@@ -3,6 +3,7 @@ using Grid.Client.Topics;
 using Grid.Node.Settings;
 using Grid.Resp.Hosting;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Silo.Metadata;
 using Grid.Silo.Topics;
 

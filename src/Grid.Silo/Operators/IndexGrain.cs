@@ -5,6 +5,7 @@ using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
 using Orleans.Concurrency;

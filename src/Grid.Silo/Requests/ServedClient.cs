@@ -1,10 +1,10 @@
 using System.Net;
-using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Node.Requests;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Transport;
 using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;

@@ -1,7 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts;
-using Grid.Client.Security;
 using Grid.Security;
+using Grid.Security.Users;
 using Orleans.Concurrency;
 using Orleans.Placement;
 

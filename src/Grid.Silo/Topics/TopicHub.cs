@@ -1,8 +1,8 @@
 using Grid.Client;
-using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Formats;
 using Grid.Formats.Commands;
+using Grid.Security.Users;
 
 namespace Grid.Silo.Topics;
 

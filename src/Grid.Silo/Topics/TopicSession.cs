@@ -1,9 +1,8 @@
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts;
-using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Client.Topics;
+using Grid.Security.Users;
 
 namespace Grid.Silo.Topics;
 

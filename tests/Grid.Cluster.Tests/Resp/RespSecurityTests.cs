@@ -4,6 +4,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
+using Grid.Security.Users;
 using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,4 +1,4 @@
-using Grid.Client.Security;
+using Grid.Security.Users;
 
 namespace Grid.Cluster.Tests.Security;
 

@@ -7,6 +7,7 @@ using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Resp;
 using Grid.Cluster.Tests.Server;
+using Grid.Security.Users;
 using Grid.Silo;
 using Grid.Silo.Resources;
 using Grid.Testing;

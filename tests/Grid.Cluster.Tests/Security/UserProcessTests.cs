@@ -2,9 +2,9 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
-using Grid.Client.Security;
 using Grid.Cluster.Tests.Deploy;
 using Grid.Cluster.Tests.Server;
+using Grid.Security.Users;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Security;

@@ -10,6 +10,7 @@ using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Operations;
+using Grid.Security.Users;
 using Grid.Silo.Contracts;
 using Grid.Silo.Operators;
 using Grid.Silo.Telemetry;

@@ -1,6 +1,6 @@
 using System.Text;
+using Grid.Admin.Data;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Serialization;
 using Grid.Harness.Bench;
 using Grid.Server;
 using Grid.Server.Clusters;

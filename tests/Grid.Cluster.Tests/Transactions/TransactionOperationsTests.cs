@@ -1,7 +1,6 @@
 using System.Globalization;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Client.Routing;
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
@@ -16,6 +15,7 @@ using Grid.Replication.Transactions;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Backups;
 using Grid.Server.Commands.Backups.Stores;
+using Grid.Silo.Cuts;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 using Xunit;

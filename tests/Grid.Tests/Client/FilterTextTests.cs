@@ -1,5 +1,5 @@
 using System.Text;
-using Grid.Client.Queries;
+using Grid.Admin.Data;
 using Grid.Formats.Queries;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Grid.Client.Serialization;
+using Grid.Admin.Data;
 using Grid.Server.Commands.Entries;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;

@@ -1,3 +1,4 @@
+using Grid.Admin;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Tests.Client;

@@ -1,5 +1,5 @@
 using System.Text;
-using Grid.Client.Feeds;
+using Grid.Resp.Tracking;
 
 namespace Grid.Tests.Resp;
 

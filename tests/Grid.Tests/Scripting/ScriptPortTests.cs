@@ -1,11 +1,11 @@
 using System.Net.Sockets;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Commands;
 using Grid.Resp.Commands;
 using Grid.Resp.Scripting;
 using Grid.Resp.Scripting.Runtime;
 using Grid.Resp.Sessions;
+using Grid.Security.Users;
 using Grid.Silo;
 using Grid.Tests.Engine;
 using Grid.Tests.Engine.Differential;

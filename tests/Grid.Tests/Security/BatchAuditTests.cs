@@ -3,6 +3,7 @@ using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Silo.Events;
 using Grid.Tests.Engine;
 using Microsoft.Extensions.Logging.Abstractions;

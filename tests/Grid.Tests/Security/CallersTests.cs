@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Security;
+using Grid.Security.Users;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 

@@ -1,9 +1,9 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Security;
+using Grid.Security.Users;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 

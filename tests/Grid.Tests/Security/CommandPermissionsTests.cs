@@ -1,10 +1,10 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Silo.Commands;
 using Grid.Silo.Metadata;
 using Grid.Tests.Engine;

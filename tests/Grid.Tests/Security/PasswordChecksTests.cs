@@ -2,6 +2,7 @@ using System.Net;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Testing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

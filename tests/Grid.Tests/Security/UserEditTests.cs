@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Security;
+using Grid.Security.Users;
 using Grid.Silo.Security.Users;
 using Xunit;
 

@@ -1,10 +1,10 @@
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
+using Grid.Security.Users;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Users;
 using Grid.Tests.Replication.Rigs;

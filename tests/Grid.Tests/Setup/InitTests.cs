@@ -1,5 +1,5 @@
 using System.Net;
-using Grid.Client.Security;
+using Grid.Security.Users;
 using Grid.Server;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Init;

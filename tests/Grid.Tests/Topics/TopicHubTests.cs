@@ -1,8 +1,7 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
+using Grid.Security.Users;
 using Grid.Silo.Topics;
 using Xunit;
-
 using static Grid.Tests.Topics.RecordingSubscriber;
 
 namespace Grid.Tests.Topics;

@@ -39,16 +39,17 @@ internal interface IUserGrain : IGrainWithIntegerKey
 }
 
 /// <summary>A stored user. This type is persisted, so its field ids and their meanings must never change.</summary>
+/// <remarks>Metadata stores keep this type's name and assembly in their JSON, so it cannot move.</remarks>
 [GenerateSerializer, Alias("Grid.UserRecord")]
 internal sealed class UserRecord
 {
     /// <summary>The name used in a login or in the user's certificate.</summary>
     [Id(0)] public string Name { get; set; } = "";
 
-    /// <summary>The hash from <see cref="Security.PasswordHash"/>, or empty if the user has no password.</summary>
+    /// <summary>The hash from Grid.Security's <c>PasswordHash</c>, or empty if the user has no password.</summary>
     [Id(1)] public string Password { get; set; } = "";
 
-    /// <summary>The user's permissions, in the format of <see cref="Security.UserGrant"/>.</summary>
+    /// <summary>The user's permissions, in the format of Grid.Security's <c>UserGrant</c>.</summary>
     [Id(2)] public List<string> Grants { get; set; } = [];
 
     /// <summary>The hash of the previous password while a rotation is in progress, and otherwise null.</summary>

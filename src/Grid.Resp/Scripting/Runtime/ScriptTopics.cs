@@ -1,8 +1,7 @@
-using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Commands.Transactions;
 using Grid.Resp.Hosting;
+using Grid.Security.Users;
 
 namespace Grid.Resp.Scripting.Runtime;
 

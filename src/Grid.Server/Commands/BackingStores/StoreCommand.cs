@@ -1,7 +1,7 @@
 using System.CommandLine;
+using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Serialization;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
 using Grid.Server.Terminals;

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Backups.Continuous;
 using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
+using Grid.Silo.Cuts;
 using Microsoft.Extensions.Hosting;
 
 namespace Grid.Server.Commands.Backups;

@@ -1,5 +1,5 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Backups;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Formats.Snapshots;
 using Grid.Server.Commands.Transfer;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Backups;
 

@@ -1,7 +1,7 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Transfer;
+using Grid.Silo.Cuts;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;

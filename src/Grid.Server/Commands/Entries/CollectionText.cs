@@ -1,5 +1,5 @@
 using System.Text;
-using Grid.Client.Serialization;
+using Grid.Admin.Data;
 using Grid.Commands.Keys;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Grid.Client.Serialization;
+using Grid.Admin.Data;
 
 namespace Grid.Server.Commands.Entries;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Grid.Admin.Data;
 using Grid.Client;
-using Grid.Client.Serialization;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
 using Grid.Server.Terminals;

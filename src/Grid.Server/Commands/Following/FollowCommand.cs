@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using Grid.Admin;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Grid.Client.Hosting;
-using Grid.Client.Security;
+using Grid.Security.Users;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Configuration;
 using Grid.Silo;

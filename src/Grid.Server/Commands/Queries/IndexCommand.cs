@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Queries;
 using Grid.Formats.Queries;

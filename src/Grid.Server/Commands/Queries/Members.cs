@@ -1,3 +1,4 @@
+using Grid.Admin.Data;
 using Grid.Client.Queries;
 using Grid.Formats.Queries;
 using Grid.Server.Terminals;

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Queries;
 using Grid.Formats.Queries;

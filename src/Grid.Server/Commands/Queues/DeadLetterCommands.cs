@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Runtime.CompilerServices;
+using Grid.Admin.Data;
 using Grid.Admin.Queues;
 using Grid.Client;
-using Grid.Client.Serialization;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Queues;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 

@@ -1,13 +1,13 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
 using Grid.Server.Commands.Transfer.Rows;
 using Grid.Server.Terminals;
 using Grid.Silo;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 

@@ -2,10 +2,10 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Queries;
 using Grid.Server.Terminals;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Grid.Client.Cuts;
+using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
 

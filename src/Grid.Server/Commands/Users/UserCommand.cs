@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
+using Grid.Security.Users;
 using Grid.Server.Clusters;
 using Grid.Server.Terminals;
 using Microsoft.Extensions.DependencyInjection;

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
+using Grid.Security.Users;
 using Grid.Silo.Users;
 using Microsoft.Extensions.Options;
 

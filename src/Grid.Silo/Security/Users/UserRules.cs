@@ -1,5 +1,5 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Security;
+using Grid.Security.Users;
 using Grid.Silo.Users;
 
 namespace Grid.Silo.Security.Users;

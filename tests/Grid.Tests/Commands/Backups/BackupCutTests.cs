@@ -1,7 +1,7 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Server.Commands.Backups;
+using Grid.Silo.Cuts;
 using Grid.Tests.Simulation;
 using Xunit;
 

@@ -48,7 +48,7 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
 
     public int Shards { get; }
 
-    public Grid.Client.Cuts.ICutSource? Cut => null;
+    public Grid.Silo.Cuts.ICutSource? Cut => null;
 
     /// <summary>The epoch of new mutations.</summary>
     public long Epoch { get; set; } = 1;

@@ -1,7 +1,7 @@
 using System.Reflection;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Formats.Operations;
+using Grid.Silo.Cuts;
 using Xunit;
 
 namespace Grid.Tests.Commands.Backups;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Formats.Mutations;
 using Grid.Server.Commands.Backups;
+using Grid.Silo.Cuts;
 
 namespace Grid.Tests.Commands.Backups;
 

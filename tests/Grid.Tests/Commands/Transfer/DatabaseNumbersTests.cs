@@ -1,4 +1,4 @@
-using Grid.Client.Cuts;
+using Grid.Silo.Cuts;
 using Xunit;
 
 namespace Grid.Tests.Commands.Transfer;

@@ -7,6 +7,7 @@ using Grid.Client.Routes;
 using Grid.Formats.Operations;
 using Grid.Resp.Commands;
 using Grid.Resp.Data;
+using Grid.Resp.Hosting;
 using Grid.Resp.Sessions;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -4,6 +4,7 @@ using Grid.Client.Topics;
 using Grid.Formats.Operations;
 using Grid.Node.Settings;
 using Grid.Resp.Hosting;
+using Grid.Security.Users;
 using Grid.Storage;
 
 namespace Grid.Tests.Simulation.Port;

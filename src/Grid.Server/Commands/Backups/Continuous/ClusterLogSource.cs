@@ -1,10 +1,10 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Client.Cuts;
 using Grid.Formats;
 using Grid.Formats.Snapshots;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Transfer;
+using Grid.Silo.Cuts;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
 

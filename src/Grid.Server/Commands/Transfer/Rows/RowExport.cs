@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Unicode;
+using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Serialization;
 using Grid.Formats.Collections;

@@ -1,4 +1,4 @@
-namespace Grid.Client.Contracts.Operator;
+namespace Grid.Security.Users;
 
 /// <summary>A user's permissions. Read, write, delete and scan apply to keyspaces, and the others apply to the cluster.</summary>
 [Flags]

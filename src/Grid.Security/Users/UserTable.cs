@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 
-namespace Grid.Client.Security;
+namespace Grid.Security.Users;
 
 /// <summary>A snapshot of the cluster's users. If there are no users, every client has all permissions.</summary>
 /// <remarks>Immutable.</remarks>

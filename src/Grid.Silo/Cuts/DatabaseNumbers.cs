@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Grid.Client.Cuts;
+namespace Grid.Silo.Cuts;
 
 /// <summary>
 /// Assigns database numbers for an export. A keyspace keeps the number under which Redis clients reach it. Any other keyspace gets the

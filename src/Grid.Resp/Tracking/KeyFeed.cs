@@ -1,7 +1,8 @@
+using Grid.Client.Feeds;
 using Grid.Client.Pipelines;
 using Grid.Formats.Operations;
 
-namespace Grid.Client.Feeds;
+namespace Grid.Resp.Tracking;
 
 /// <summary>Implements <see cref="IKeyFeed"/> with a <see cref="KeyFeedShard"/> for every shard.</summary>
 internal sealed class KeyFeed : IKeyFeed

@@ -1,7 +1,6 @@
 using System.Text;
-using Grid.Client.Contracts.Operator;
 
-namespace Grid.Client.Security;
+namespace Grid.Security.Users;
 
 /// <summary>
 /// Permissions on one keyspace or on a name prefix, written as <c>orders*=read,write</c>. Cluster permissions can be granted only on

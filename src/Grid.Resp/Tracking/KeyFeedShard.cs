@@ -1,11 +1,12 @@
 using System.Diagnostics;
+using Grid.Client.Feeds;
 using Grid.Client.Routes;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 
-namespace Grid.Client.Feeds;
+namespace Grid.Resp.Tracking;
 
 /// <summary>One shard of a <see cref="KeyFeed"/>. Thread-safe.</summary>
 /// <remarks>

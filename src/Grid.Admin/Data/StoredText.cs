@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
 
-namespace Grid.Client.Serialization;
+namespace Grid.Admin.Data;
 
 /// <summary>Converts stored values to and from text without knowing their type, for the command line and the admin page.</summary>
 internal static class StoredText

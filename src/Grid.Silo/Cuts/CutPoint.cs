@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
 
-namespace Grid.Client.Cuts;
+namespace Grid.Silo.Cuts;
 
 /// <summary>The limits of a cut.</summary>
 internal sealed record CutSettings

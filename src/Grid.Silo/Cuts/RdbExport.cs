@@ -8,7 +8,7 @@ using Grid.Formats.Operations;
 using Grid.Formats.Rdb;
 using Grid.Formats.Snapshots;
 
-namespace Grid.Client.Cuts;
+namespace Grid.Silo.Cuts;
 
 /// <summary>The result of an export.</summary>
 internal sealed record ExportReport

@@ -1,7 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 
-namespace Grid.Client.Cuts;
+namespace Grid.Silo.Cuts;
 
 /// <summary>The cluster, as a <see cref="ConsistentCut{TRead}"/> sees it.</summary>
 internal interface ICutSource

@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
 
-namespace Grid.Client.Cuts;
+namespace Grid.Silo.Cuts;
 
 /// <summary>The export of one shard, as part of a cut.</summary>
 internal sealed class ExportRead(IExportGrain grain) : IShardRead

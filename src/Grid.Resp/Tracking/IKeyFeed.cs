@@ -1,4 +1,4 @@
-namespace Grid.Client.Feeds;
+namespace Grid.Resp.Tracking;
 
 /// <summary>Reports the keys of one keyspace that change, and can prove that no report is outstanding. Thread-safe.</summary>
 internal interface IKeyFeed : IDisposable

@@ -1,9 +1,10 @@
 using System.Text;
 using System.Text.Json;
+using Grid.Client.Queries;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
 
-namespace Grid.Client.Queries;
+namespace Grid.Admin.Data;
 
 /// <summary>Finds the type of a member that a person named without one, from a sample of the entries that have it.</summary>
 internal static class MemberTypes

@@ -1,4 +1,7 @@
-namespace Grid.Client.Contracts.Operator;
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+
+namespace Grid.Admin;
 
 /// <summary>Sends an operator's requests that change a link. Without a definite reply, it checks their effect.</summary>
 /// <remarks>Every method throws <see cref="TimeoutException"/> if it cannot find out, with a message that says so.</remarks>

@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
 
-namespace Grid.Client.Cuts;
+namespace Grid.Silo.Cuts;
 
 /// <summary>
 /// Gives a consumer, such as a backup, one read of each shard, so that every transaction is in the reads completely or not at all.

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Grid.Client.Queries.Linq;
 using Grid.Formats.Queries;
 
-namespace Grid.Client.Queries;
+namespace Grid.Admin.Data;
 
 /// <summary>Parses the filters that people type, such as <c>customer = 'ada' and total &gt; 100</c>. The literal gives a member its type.</summary>
 internal sealed partial class FilterText

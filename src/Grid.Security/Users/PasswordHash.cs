@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 
-namespace Grid.Client.Security;
+namespace Grid.Security.Users;
 
 /// <summary>
 /// Hashes passwords with PBKDF2 and SHA-512. The salt and iteration count are stored with the hash, so that a later version can raise the

@@ -1,10 +1,11 @@
 using System.Text;
-using Grid.Client.Contracts.Operator;
+using Grid.Client;
+using Grid.Client.Security;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 
-namespace Grid.Client.Security;
+namespace Grid.Security.Users;
 
 /// <summary>
 /// Defines the permissions that each operation requires, and marks unauthorized operations in a batch so that the shard rejects them in
