@@ -22,19 +22,16 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
     private const long NotHeld = long.MinValue;
 
     private readonly TimeProvider _time = time ?? TimeProvider.System;
-    private readonly Lock _lock = new();
     private readonly List<IThreadPoolWorkItem> _sending = [];
-    private List<IThreadPoolWorkItem> _waiting = [];
-    private List<IThreadPoolWorkItem> _running = [];
+    private RoundQueue<List<IThreadPoolWorkItem>> _rounds = new();
     private int _delays;
     private int _holds;
 
     /// <summary>The time when a hold first postponed the pending work.</summary>
     private long _heldSince = NotHeld;
-    private bool _isScheduled;
     private bool _isRunning;
 
-    private bool HasWork => _waiting.Count + _sending.Count > 0;
+    private bool HasWork => _rounds.Waiting.Count + _sending.Count > 0;
 
     private bool IsOverdue => Volatile.Read(ref _heldSince) is not NotHeld and var since && _time.GetElapsedTime(since) >= MaxHold;
 
@@ -43,9 +40,9 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
     /// <param name="isSending">Whether other work runs first, even if it is added later.</param>
     public void Add(IThreadPoolWorkItem work, bool isSending = false)
     {
-        lock (_lock)
+        lock (_rounds.Lock)
         {
-            (isSending ? _sending : _waiting).Add(work);
+            (isSending ? _sending : _rounds.Waiting).Add(work);
             if (!TrySchedule())
                 return;
         }
@@ -58,14 +55,14 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
     /// <summary>Postpones the work until <see cref="Release"/>. The holder must call <see cref="ScheduleIfOverdue"/> in the meantime.</summary>
     public void Hold()
     {
-        lock (_lock)
+        lock (_rounds.Lock)
             _holds++;
     }
 
     /// <summary>Ends a <see cref="Hold"/>.</summary>
     public void Release()
     {
-        lock (_lock)
+        lock (_rounds.Lock)
         {
             _holds--;
             if (!TrySchedule())
@@ -80,7 +77,7 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
     {
         if (!IsOverdue)
             return;
-        lock (_lock)
+        lock (_rounds.Lock)
         {
             if (!TrySchedule())
                 return;
@@ -96,13 +93,7 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
 
     void IFlushable.Flush() => queue.QueueNext(this);
 
-    private bool TrySchedule()
-    {
-        if (_isScheduled || !HasWork || IsHeld())
-            return false;
-        _isScheduled = true;
-        return true;
-    }
+    private bool TrySchedule() => !_rounds.IsScheduled && HasWork && !IsHeld() && _rounds.TrySchedule();
 
     /// <summary>Returns whether the pending work must wait, and starts to measure that time.</summary>
     private bool IsHeld()
@@ -116,12 +107,12 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
 
     private void Run(bool ignoresHolds)
     {
-        lock (_lock)
+        lock (_rounds.Lock)
         {
             if (_isRunning)
                 return;
             _isRunning = true;
-            _isScheduled = true;
+            _ = _rounds.TrySchedule();
         }
 
         bool hasMore = true;
@@ -138,9 +129,9 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
         {
             if (!TakeRound(ignoresHolds))
                 return false;
-            foreach (IThreadPoolWorkItem work in _running)
+            foreach (IThreadPoolWorkItem work in _rounds.Running)
                 work.Execute();
-            _running.Clear();
+            _rounds.Running.Clear();
         }
 
         return true;
@@ -149,21 +140,20 @@ public sealed class ShortWork(IWorkQueue queue, TimeProvider? time = null) : ITh
     /// <returns>False if no work is left or it must wait. This item is then no longer scheduled.</returns>
     private bool TakeRound(bool ignoresHolds)
     {
-        lock (_lock)
+        lock (_rounds.Lock)
         {
             if (!HasWork)
                 Volatile.Write(ref _heldSince, NotHeld);
-            if (!HasWork || (!ignoresHolds && IsHeld()))
+            if (!_rounds.ContinueIf(HasWork && (ignoresHolds || !IsHeld())))
             {
-                _isScheduled = false;
                 _isRunning = false;
                 return false;
             }
 
-            (_waiting, _running) = (_running, _waiting);
-            if (_sending.Count > 0 && (_running.Count == 0 || ++_delays == MaxDelays))
+            _rounds.Advance();
+            if (_sending.Count > 0 && (_rounds.Running.Count == 0 || ++_delays == MaxDelays))
             {
-                _running.AddRange(_sending);
+                _rounds.Running.AddRange(_sending);
                 _sending.Clear();
                 _delays = 0;
             }

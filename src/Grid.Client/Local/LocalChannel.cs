@@ -24,7 +24,7 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
         [.. Enumerable.Range(1, lanes - 1).Select(lane => new LocalChannel(shards, work, lanes: 1, tryPost) { Lane = lane })];
 
     private readonly LocalReplies _replies = new(work, waitsForScope: tryPost is not null);
-    private RoundQueue<LocalBatch> _batches = new();
+    private RoundQueue<List<LocalBatch>> _batches = new();
 
     // Used only by the thread that runs the work item.
     private readonly List<(IReplyReceiver Receiver, PooledBuffer Reply)> _answered = [];

@@ -9,7 +9,7 @@ namespace Grid.Client.Local;
 /// <param name="waitsForScope">Whether the delivery waits for the <see cref="FlushScope"/> of the thread that adds replies.</param>
 internal sealed class LocalReplies(IWorkQueue work, bool waitsForScope) : ILocalReplies, IThreadPoolWorkItem, IFlushable
 {
-    private RoundQueue<(IReplyReceiver Receiver, PooledBuffer Reply)> _replies = new();
+    private RoundQueue<List<(IReplyReceiver Receiver, PooledBuffer Reply)>> _replies = new();
 
     /// <summary>Passes a reply to its receiver on the calling thread, and releases it.</summary>
     public static void Deliver(IReplyReceiver receiver, PooledBuffer reply, ref IContinuations? continuations)

@@ -14,23 +14,19 @@ internal sealed class MessageQueue(MessageBatch.Receiver receiver, IWorkQueue wo
     /// <summary>How often one thread delivers the messages that the previous ones have caused, before it returns to its own work.</summary>
     private const int MaxRounds = 8;
 
-    private readonly Lock _lock = new();
-    private MessageBatch _waiting = new();
-    private MessageBatch _delivering = new();
-    private bool _isFlushDue;
+    private RoundQueue<MessageBatch> _rounds = new();
 
     bool IFlushable.FeedsOthers => true;
 
     public void Add(int shard, ReadOnlySpan<byte> message)
     {
-        lock (_lock)
+        lock (_rounds.Lock)
         {
-            if (_waiting.Bytes > MaxWaitingBytes)
+            if (_rounds.Waiting.Bytes > MaxWaitingBytes)
                 return;
-            _waiting.Add(shard, message);
-            if (_isFlushDue)
+            _rounds.Waiting.Add(shard, message);
+            if (!_rounds.TrySchedule())
                 return;
-            _isFlushDue = true;
         }
 
         if (!FlushScope.TryDefer(this))
@@ -42,15 +38,14 @@ internal sealed class MessageQueue(MessageBatch.Receiver receiver, IWorkQueue wo
         using FlushScope scope = FlushScope.Begin();
         for (int round = 0; round < MaxRounds; round++)
         {
-            lock (_lock)
+            lock (_rounds.Lock)
             {
-                (_waiting, _delivering) = (_delivering, _waiting);
-                _isFlushDue = !_delivering.IsEmpty;
-                if (!_isFlushDue)
+                if (!_rounds.ContinueIf(!_rounds.Waiting.IsEmpty))
                     return;
+                _rounds.Advance();
             }
 
-            _delivering.Drain(receiver);
+            _rounds.Running.Drain(receiver);
         }
 
         work.Queue(this);
