@@ -69,7 +69,7 @@ internal static class ImportCommand
         });
         import.SetAction(async (parsed, cancellation) =>
         {
-            FileFormat format = formats.FormatOf(parsed, parsed.GetValue(file)!);
+            FileFormat format = formats.InputFormatOf(parsed, parsed.GetValue(file)!);
             FormatOption.Reject(parsed, format, format == FileFormat.Rdb ? rows.All : [map, baseOnly, listSkipped]);
             await (format == FileFormat.Rdb ? ImportEntriesAsync(parsed, cancellation) : ImportRowsAsync(parsed, format, cancellation));
             return ExitCode.Done;

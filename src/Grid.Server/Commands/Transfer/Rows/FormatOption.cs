@@ -1,4 +1,8 @@
 using System.CommandLine;
+using System.Text;
+using System.Text.RegularExpressions;
+using Grid.Node.Files;
+using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Transfer.Rows;
 
@@ -12,8 +16,10 @@ internal enum FileFormat
 }
 
 /// <summary>The <c>--format</c> option of <c>grid import</c> and <c>grid export</c>.</summary>
-internal sealed class FormatOption : Option<FileFormat?>
+internal sealed partial class FormatOption : Option<FileFormat?>
 {
+    private const int SignatureBytes = 16;
+
     public FormatOption()
         : base("--format")
     {
@@ -39,4 +45,35 @@ internal sealed class FormatOption : Option<FileFormat?>
         ".JSONL" or ".NDJSON" => FileFormat.Jsonl,
         _ => FileFormat.Rdb,
     };
+
+    /// <summary>Returns the format of a file to import. Its content overrides its extension, because an RDB export can have any name.</summary>
+    /// <exception cref="CommandException">The file cannot be read.</exception>
+    public FileFormat InputFormatOf(ParseResult parsed, string path)
+    {
+        FileFormat named = FormatOf(parsed, path);
+        bool isRowsByExtension = named != FileFormat.Rdb && parsed.GetValue(this) is null;
+        return isRowsByExtension && HasRdbSignature(GivenPath.Full(path, "FILE")) ? FileFormat.Rdb : named;
+    }
+
+    private static bool HasRdbSignature(string path)
+    {
+        try
+        {
+            // A pipe can be read only once.
+            if (FileStatus.Of(path).Kind != FileKind.Regular)
+                return false;
+            using FileStream file = ImportSource.OpenFile(path);
+            Span<byte> start = stackalloc byte[SignatureBytes];
+            int length = file.ReadAtLeast(start, start.Length, throwOnEndOfStream: false);
+            return RdbSignature().IsMatch(Encoding.Latin1.GetString(start[..length]));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(ExitCode.Usage, $"{path} cannot be read: {failure.Message}", failure);
+        }
+    }
+
+    /// <summary>Matches an RDB header with its first opcode, a VCS envelope, or the first command of an append-only file.</summary>
+    [GeneratedRegex(@"^((REDIS[0-9]{4}|VALKEY[0-9]{3})[\xF5-\xFF]|VCS\x01|\*[0-9]+\r\n\$[0-9])")]
+    private static partial Regex RdbSignature();
 }
