@@ -28,7 +28,7 @@ public static class GridHostExtensions
         builder.UseOrleans(static silo =>
         {
             TestHosts.AddTo(silo.Services);
-            HostedSilo.AddTo(silo);
+            HostedSilo.AddToApplication(silo);
         });
         if (configure is not null)
             builder.Services.Configure(configure);

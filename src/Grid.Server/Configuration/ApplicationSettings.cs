@@ -42,39 +42,22 @@ internal static class ApplicationSettings
         ServerConfiguration configuration, out List<string> errors, out List<SettingWarning> warnings, bool startsSilo)
     {
         SettingsReader reader = new(configuration);
-        HostSettings host = new(configuration.Root, reader: reader);
+        HostSettings host = new EmbeddedSettings(configuration.Root, reader).Read();
         errors = [.. reader.Errors, .. new GridOptionsValidator().Validate(null, host.Grid).Failures ?? []];
         List<string> unknown = [.. reader.Warnings, .. FindServerKeys(configuration.Root)];
         GridSecurityOptions security = ReadSecurity(configuration, errors, unknown);
         errors = [.. errors.Distinct()];
         warnings = [.. unknown.Select(static text => new SettingWarning(SettingWarningKind.General, text))];
 
-        EndpointOptions endpoints = new();
-        ClusterOptions cluster = new();
-        if (errors.Count == 0)
-        {
-            host.ApplyTo(endpoints, clustersItself: false);
-            host.ApplyTo(cluster);
-        }
-
-        ClusteringProvider provider = ProviderOf(configuration.Root);
-        string seedsKey = $"ConnectionStrings:{ConnectionText.NameIn(configuration.Root)}";
-        ProductionRequirements requirements = new()
-        {
-            Grid = host.Grid,
-            Security = security,
-            Seeds = provider == ClusteringProvider.Embedded ? host.Silos : null,
-            SeedsKey = seedsKey,
-            Address = endpoints.AdvertisedIPAddress,
-            UsesDevelopmentClustering = provider == ClusteringProvider.Development,
-            HasAnyPort = host.HasAnyPort,
-        };
-        if (startsSilo && requirements.Check() is { } missing)
+        ClusteringSettings clustering = new() { Provider = ProviderOf(configuration.Root), Silos = string.Join(',', host.Seeds) };
+        if (startsSilo && ServerSettings.CheckProfile(host, security, clustering) is { } missing)
             errors.Add(missing);
         if (errors.Count > 0)
             return null;
         if (host.Grid.DataDirectory.Length > 0)
             host.Grid.DataDirectory = Path.Combine(configuration.Folder!, host.Grid.DataDirectory);
+        ClusterOptions cluster = new();
+        host.ApplyTo(cluster);
         ServerSettings settings = new()
         {
             Silo = new SiloSettings
@@ -87,17 +70,15 @@ internal static class ApplicationSettings
                 HttpPort = 0,
                 StopGraceSeconds = host.Silo.StopGraceSeconds,
             },
-            Clustering = new ClusteringSettings { Provider = provider, Silos = string.Join(',', host.Silos) },
-            SilosKey = seedsKey,
-            Gateways = ConnectionText.Parse(configuration.Root[seedsKey], forSilo: true, out _).Gateways,
+            Clustering = clustering,
+            Gateways = ConnectionText.Parse(configuration.Root[host.SeedsKey], forSilo: true, out _).Gateways,
             Telemetry = new TelemetrySettings(),
             Admin = new AdminSettings(),
             Security = security,
-            Grid = host.Grid,
-            Address = endpoints.AdvertisedIPAddress!,
+            Host = host,
             HttpAddress = IPAddress.Loopback,
             HttpPort = 0,
-            FirstSilo = host.FirstSilo ?? new IPEndPoint(endpoints.AdvertisedIPAddress!, host.Silo.SiloPort),
+            FirstSilo = new IPEndPoint(host.Address!, host.Silo.SiloPort),
             Configuration = configuration,
         };
         warnings.AddRange(ServerSettings.CheckStopGrace(settings.Silo, settings.Grid));

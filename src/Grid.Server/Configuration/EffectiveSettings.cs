@@ -78,7 +78,7 @@ internal static class EffectiveSettings
         }
     }
 
-    private static IEnumerable<Setting> OfApplication() => SettingsSection.Of(SiloFactsSettings.Section, new SiloFactsSettings(), "").Settings
+    private static IEnumerable<Setting> OfApplication() => SettingsSection.Of(SiloSection.Section, new EmbeddedSiloSection(), "").Settings
         .Concat(SettingsCatalog.All.Where(static setting =>
             setting.Property.DeclaringType == typeof(GridOptions) || setting.Property.DeclaringType == typeof(GridSecurityOptions)));
 }

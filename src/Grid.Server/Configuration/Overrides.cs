@@ -1,3 +1,5 @@
+using Grid.Silo.Hosting;
+
 namespace Grid.Server.Configuration;
 
 /// <summary>
@@ -36,7 +38,7 @@ internal static class Overrides
     }
 
     /// <summary>Returns an override for the cluster ID, or no overrides if <paramref name="id"/> is null.</summary>
-    public static Dictionary<string, string?> ForCluster(string? id) => id is null ? [] : new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase) { [$"{SiloSettings.Section}:{nameof(SiloSettings.ClusterId)}"] = id };
+    public static Dictionary<string, string?> ForCluster(string? id) => id is null ? [] : new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase) { [$"{SiloSection.Section}:{nameof(SiloSettings.ClusterId)}"] = id };
 
     private static bool TrySplit(string text, out string key, out string value)
     {

@@ -1,7 +1,9 @@
 using Grid.Client.Security;
 using Grid.Server.Terminals;
+using Grid.Silo.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Configuration.EnvironmentVariables;
+using Microsoft.Extensions.Logging;
 
 namespace Grid.Server.Configuration;
 
@@ -18,25 +20,15 @@ internal sealed class ServerConfiguration
     public const string EnvironmentPrefix = "GRID__";
 
     /// <summary>The default log levels.</summary>
-    public static IReadOnlyDictionary<string, string?> Defaults { get; } = new Dictionary<string, string?>
-    {
-        ["Logging:LogLevel:Default"] = "Information",
-        ["Logging:LogLevel:Orleans"] = "Warning",
-        ["Logging:LogLevel:Microsoft"] = "Warning",
-
-        // Polly duplicates the Orleans message about a call to an unreachable silo.
-        ["Logging:LogLevel:Polly"] = "None",
-
-        // Orleans logs noise under this Grid category, and its watchdog reports the machine's uptime as a delay at startup.
-        ["Logging:LogLevel:Grid.Silo.Services.GridSiloService"] = "Warning",
-        ["Logging:LogLevel:Orleans.Runtime.Watchdog"] = "Error",
-
-        // Orleans warns about every lifecycle stage that takes over a second, which is normal for a drain.
-        ["Logging:LogLevel:Orleans.Runtime.SiloLifecycleSubject"] = "Error",
+    public static IReadOnlyDictionary<string, string?> Defaults { get; } = ToSettings(
+    [
+        ("Default", LogLevel.Information),
+        ("Microsoft", LogLevel.Warning),
+        .. HostedSilo.LogLevels,
 
         // The command reports startup failures itself.
-        ["Logging:LogLevel:Microsoft.Extensions.Hosting.Internal.Host"] = "Critical",
-    };
+        ("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.Critical),
+    ]);
 
     private readonly IReadOnlyDictionary<string, string?> _overrides;
 
@@ -134,6 +126,9 @@ internal sealed class ServerConfiguration
     /// <summary>Returns a key's value in the file, or null if the file omits it.</summary>
     public string? ValueInFile(string key) =>
         Root.Providers.OfType<FileSource>().Select(file => file.TryGet(key, out string? value) ? value : null).FirstOrDefault();
+
+    private static Dictionary<string, string?> ToSettings(IEnumerable<(string Category, LogLevel Level)> rules) =>
+        rules.ToDictionary(static rule => $"Logging:LogLevel:{rule.Category}", static string? (rule) => rule.Level.ToString());
 
     /// <summary>
     /// Finds the default file. Also matches a directory, which is rejected later: mounting a missing file into a container creates one.

@@ -15,17 +15,17 @@ namespace Grid.Server.Configuration;
 /// <summary>The validated server settings.</summary>
 internal sealed class ServerSettings
 {
-    /// <summary>The time allowed for shutdown in addition to the drain.</summary>
-    public static readonly TimeSpan ShutdownTimeAfterDrain = TimeSpan.FromSeconds(30);
-
     public const string ProviderKey = $"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Provider)}";
 
     private const string ServerSilosKey = $"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Silos)}";
     private const string ConnectionStrings = "ConnectionStrings";
-    private const string HttpPortKey = $"{SiloSettings.Section}:{nameof(SiloSettings.HttpPort)}";
+    private const string HttpPortKey = $"{SiloSection.Section}:{nameof(SiloSettings.HttpPort)}";
 
     private static readonly string[] Passwords =
         [$"{GridSecurityOptions.Section}:{nameof(GridSecurityOptions.Password)}", $"{GridSecurityOptions.Section}:{nameof(GridSecurityOptions.UserPassword)}"];
+
+    /// <summary>The settings that every host of a silo has.</summary>
+    public required HostSettings Host { get; init; }
 
     public required SiloSettings Silo { get; init; }
 
@@ -37,7 +37,7 @@ internal sealed class ServerSettings
 
     public required GridSecurityOptions Security { get; init; }
 
-    public required IPAddress Address { get; init; }
+    public IPAddress Address => Host.Address!;
 
     /// <summary>The address of the HTTP listener.</summary>
     public required IPAddress HttpAddress { get; init; }
@@ -53,9 +53,6 @@ internal sealed class ServerSettings
 
     /// <summary>The configured seed silos, for the Embedded provider.</summary>
     public IReadOnlyList<string> Silos => SilosOf(Clustering);
-
-    /// <summary>The setting that lists <see cref="Silos"/>, for messages.</summary>
-    public string SilosKey { get; init; } = ServerSilosKey;
 
     /// <summary>The gateways in the connection string, to which commands connect by default.</summary>
     public IReadOnlyList<HostPort> Gateways { get; init; } = [];
@@ -74,7 +71,7 @@ internal sealed class ServerSettings
 
     public required ServerConfiguration Configuration { get; init; }
 
-    public string Name => Silo.Name.Length > 0 ? Silo.Name : $"{(IPAddress.IsLoopback(Address) ? "silo" : Environment.MachineName)}-{Silo.SiloPort}";
+    public string Name => Silo.NameAt(Address, Silo.SiloPort);
 
     /// <summary>A warning if other machines can reach the silo without encryption; otherwise null.</summary>
     public string? Exposure => Security.Exposure("Silo:Address", Address)
@@ -91,21 +88,8 @@ internal sealed class ServerSettings
 
     public bool IsFirst => FirstSilo.Equals(new IPEndPoint(Address, Silo.SiloPort));
 
-    /// <summary>Applies the <c>Grid</c> section. Ranges are validated when the silo starts.</summary>
-    public void ApplyTo(GridOptions options)
-    {
-        new SettingsReader(Configuration).Read(GridConstants.ConfigurationSection, options);
-        options.ResumesWithoutMetadata = ResumesWithoutMetadata;
-    }
-
-    /// <summary>The maximum time from SIGTERM to exit.</summary>
-    public TimeSpan StopTimeMax => StopTime(Grid);
-
     /// <summary>The <c>Grid</c> section.</summary>
-    public required GridOptions Grid { get; init; }
-
-    /// <summary>Returns the maximum time from SIGTERM to exit for the given options.</summary>
-    public static TimeSpan StopTime(GridOptions grid) => ShutdownTimeAfterDrain + TimeSpan.FromMilliseconds(grid.DrainMs);
+    public GridOptions Grid => Host.Grid;
 
     /// <summary>Reads and validates all settings.</summary>
     /// <exception cref="CommandException">The configuration is invalid. The message has one line per invalid key.</exception>
@@ -124,7 +108,7 @@ internal sealed class ServerSettings
         if (configuration.IsApplication)
             return ApplicationSettings.TryRead(configuration, out errors, out warnings, startsSilo);
         SettingsReader reader = new(configuration);
-        SiloSettings silo = reader.Read(SiloSettings.Section, new SiloSettings());
+        SiloSettings silo = reader.Read(SiloSection.Section, new SiloSettings());
         ClusteringSettings clustering = reader.Read(ClusteringSettings.Section, new ClusteringSettings());
         AdminSettings admin = reader.Read(AdminSettings.Section, new AdminSettings());
         TelemetrySettings telemetry = reader.Read(TelemetrySettings.Section, new TelemetrySettings());
@@ -153,7 +137,16 @@ internal sealed class ServerSettings
             silo.HttpPort = 0;
         CheckPorts(errors, silo, grid);
         errors.AddRange(RespSettingRules.Check(grid));
-        IPAddress? address = CheckAddress(errors, silo, SeedsOf(clustering));
+        IPAddress? address = silo.ResolveAddress(SeedsOf(clustering), errors);
+        HostSettings host = new(configuration.Root, reader)
+        {
+            Silo = silo,
+            Grid = grid,
+            Address = address,
+            Seeds = [.. SeedsOf(clustering)],
+            SeedsKey = clustering.FirstSilo.Length > 0 ? "Clustering:FirstSilo (--first), which overrides Clustering:Silos" : ServerSilosKey,
+            OverridesOptions = true,
+        };
 
         // A port that is not configured explicitly must not expose the admin page to other machines.
         IPAddress? http = silo.HttpAddress.Length > 0 ? OwnHostName.ResolveAmong(silo.HttpAddress, SeedsOf(clustering))
@@ -190,7 +183,7 @@ internal sealed class ServerSettings
         CheckSecurity(errors, reader.Warnings, security, configuration);
         warnings = [.. reader.Warnings.Select(static text => new SettingWarning(SettingWarningKind.General, text))];
         warnings.AddRange(CheckStopGrace(silo, grid));
-        if (startsSilo && RequirementsOf(grid, security, clustering, address).Check() is { } missing)
+        if (startsSilo && CheckProfile(host, security, clustering) is { } missing)
             errors.Add(missing);
         if (errors.Count > 0)
             return null;
@@ -201,8 +194,7 @@ internal sealed class ServerSettings
             Telemetry = telemetry,
             Admin = admin,
             Security = security,
-            Grid = grid,
-            Address = address!,
+            Host = host,
             HttpAddress = http!,
             HttpPort = httpPort,
             FirstSilo = first!,
@@ -229,14 +221,22 @@ internal sealed class ServerSettings
         _ => PostgreSqlStore.CanParse(connection) ? ClusteringProvider.PostgreSql : ClusteringProvider.Redis,
     };
 
+    /// <summary>Returns a message that lists the settings that the profile requires in addition, or null.</summary>
+    internal static string? CheckProfile(HostSettings host, GridSecurityOptions security, ClusteringSettings clustering)
+    {
+        bool usesEmbeddedStore = clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Embedded);
+        return host.RequirementsWith(security, usesEmbeddedStore, clustering.Provider == ClusteringProvider.Development).Check();
+    }
+
     /// <summary>Returns a warning if the silo may be killed before it has stopped.</summary>
     internal static IEnumerable<SettingWarning> CheckStopGrace(SiloSettings silo, GridOptions grid)
     {
-        if (silo.StopGraceSeconds > 0 && StopTime(grid).TotalSeconds > silo.StopGraceSeconds)
+        double stopSeconds = HostSettings.StopTime(grid).TotalSeconds;
+        if (silo.StopGraceSeconds > 0 && stopSeconds > silo.StopGraceSeconds)
             yield return new SettingWarning(SettingWarningKind.StopGrace,
-                $"Silo:StopGraceSeconds is {silo.StopGraceSeconds}, but the silo may take {StopTime(grid).TotalSeconds:0} s to " +
-                $"stop (Grid:DrainMs plus {ShutdownTimeAfterDrain.TotalSeconds:0} s) and could be killed before it has handed over its shards. " +
-                $"Increase the grace period or lower Grid:DrainMs.");
+                $"Silo:StopGraceSeconds is {silo.StopGraceSeconds}, but the silo may take {stopSeconds:0} s to " +
+                $"stop (Grid:DrainMs plus {HostSettings.ShutdownTimeAfterDrain.TotalSeconds:0} s) and could be killed before it has " +
+                $"handed over its shards. Increase the grace period or lower Grid:DrainMs.");
     }
 
     private static string[] SilosOf(ClusteringSettings clustering) => (clustering.FirstSilo.Length > 0 ? clustering.FirstSilo : clustering.Silos)
@@ -257,46 +257,18 @@ internal sealed class ServerSettings
         return connection.Gateways;
     }
 
-    private static ProductionRequirements RequirementsOf(
-        GridOptions grid, GridSecurityOptions security, ClusteringSettings clustering, IPAddress? address)
-    {
-        bool isEmbedded = clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Embedded);
-        return new ProductionRequirements
-        {
-            Grid = grid,
-            Security = security,
-            Seeds = isEmbedded ? [.. SeedsOf(clustering)] : null,
-            SeedsKey = clustering.FirstSilo.Length > 0 ? "Clustering:FirstSilo (--first), which overrides Clustering:Silos" : ServerSilosKey,
-            Address = address,
-            UsesDevelopmentClustering = clustering.Provider == ClusteringProvider.Development,
-        };
-    }
-
     private static void CheckPorts(List<string> errors, SiloSettings silo, GridOptions grid)
     {
         errors.AddRange(grid.RespEndpoints
             .Where(resp => resp.Endpoint.Port == silo.SiloPort || resp.Endpoint.Port == silo.GatewayPort || resp.Endpoint.Port == silo.HttpPort)
             .Select(static resp => $"{resp.Setting} is {resp.Endpoint.Port}, the same as another port of the silo; they must differ."));
-        if (silo.SiloPort == silo.GatewayPort)
-            errors.Add($"Silo:SiloPort and Silo:GatewayPort are both {silo.SiloPort}; they must differ.");
+        silo.CheckPorts(errors);
         if (silo.HttpPort != 0 && (silo.HttpPort == silo.SiloPort || silo.HttpPort == silo.GatewayPort))
             errors.Add($"Silo:HttpPort is {silo.HttpPort}, the same as another port of the silo; they must differ.");
     }
 
     private static IEnumerable<HostPort> SeedsOf(ClusteringSettings clustering) =>
         SilosOf(clustering).Select(static seed => HostPort.Parse(seed, ConnectionText.SiloPort)).OfType<HostPort>();
-
-    private static IPAddress? CheckAddress(List<string> errors, SiloSettings silo, IEnumerable<HostPort> seeds)
-    {
-        IPAddress? address = OwnHostName.ResolveAmong(silo.Address, seeds);
-        if (address is null)
-            errors.Add($"Silo:Address is '{silo.Address}', which is not an IP address or a known host name. Set it to the address that " +
-                $"other silos and clients use to reach this silo.");
-        else if (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
-            errors.Add($"Silo:Address is {address}, which other machines cannot connect to. Set it to the address that they use to reach " +
-                $"this machine.");
-        return address;
-    }
 
     /// <summary>Locates the certificate files and validates the <c>Security</c> section.</summary>
     internal static void CheckSecurity(

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Reflection;
 using Grid.Client;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 
 namespace Grid.Server.Configuration;
 
@@ -14,7 +15,7 @@ internal static class SettingsCatalog
 
     public static IReadOnlyList<SettingsSection> Sections { get; } =
     [
-        SettingsSection.Of(SiloSettings.Section, new SiloSettings(), "The silo's identity, addresses and zone. Read at startup."),
+        SettingsSection.Of(SiloSection.Section, new SiloSettings(), "The silo's identity, addresses and zone. Read at startup."),
         SettingsSection.Of(GridSecurityOptions.Section, new GridSecurityOptions(),
             "Encryption for connections between silos, client connections and the HTTP port. The grid command uses the same keys. Read at " +
             "startup; the referenced files are reloaded when they change."),
@@ -48,7 +49,15 @@ internal sealed record SettingsSection(string Name, string About, IReadOnlyList<
         where T : class
     {
         bool readOnce = typeof(T) != typeof(GridOptions) && typeof(T) != typeof(KeyspaceLimits);
-        return new SettingsSection(name, about, [.. typeof(T).GetProperties().Where(property => property.CanWrite).Select(property => Setting.Of(name, property, defaults, readOnce))]);
+
+        // Reflection lists inherited properties last, but they come first in the documentation.
+        IEnumerable<Setting> settings =
+            from property in typeof(T).GetProperties()
+            where property.CanWrite
+            let declaration = property.SetMethod!.GetBaseDefinition()
+            orderby declaration.DeclaringType == typeof(T), declaration.MetadataToken
+            select Setting.Of(name, property, defaults, readOnce);
+        return new SettingsSection(name, about, [.. settings]);
     }
 }
 

@@ -1,13 +1,12 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Consensus;
 using Grid.Server.Configuration;
 using Grid.Server.Terminals;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -21,11 +20,11 @@ namespace Grid.Server.Serving;
 /// </remarks>
 internal sealed class DefaultClustering(ServerSettings settings)
 {
-    private const string SiloPortKey = $"{SiloSettings.Section}:{nameof(SiloSettings.SiloPort)}";
+    private const string SiloPortKey = $"{SiloSection.Section}:{nameof(SiloSettings.SiloPort)}";
     private const string SilosKey = $"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Silos)}";
 
     private static readonly string[] ClusterKeys =
-        [$"{SiloSettings.Section}:{nameof(SiloSettings.ClusterId)}", $"{SiloSettings.Section}:{nameof(SiloSettings.ServiceId)}"];
+        [$"{SiloSection.Section}:{nameof(SiloSettings.ClusterId)}", $"{SiloSection.Section}:{nameof(SiloSettings.ServiceId)}"];
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(200);
@@ -48,21 +47,6 @@ internal sealed class DefaultClustering(ServerSettings settings)
             await JoinIfRunningAsync(seed);
     }
 
-    private static async Task<bool> IsListeningAsync(IPEndPoint silo)
-    {
-        using TcpClient probe = new(silo.AddressFamily);
-        using CancellationTokenSource timeout = new(ProbeTimeout);
-        try
-        {
-            await probe.ConnectAsync(silo, timeout.Token);
-            return true;
-        }
-        catch (Exception silence) when (silence is SocketException or OperationCanceledException)
-        {
-            return false;
-        }
-    }
-
     /// <summary>Returns the silo that the file describes, if this one is the same cluster's silo on another port.</summary>
     private IPEndPoint? DefaultSeed()
     {
@@ -78,17 +62,11 @@ internal sealed class DefaultClustering(ServerSettings settings)
     /// <summary>A silo that is meant to run alone on its port must still start, so a missing seed is not an error.</summary>
     private async Task JoinIfRunningAsync(IPEndPoint seed)
     {
-        long began = Stopwatch.GetTimestamp();
-        while (!await IsListeningAsync(seed))
+        if (!await PortProbe.WaitUntilListeningAsync(seed, SeedTimeout))
         {
-            if (Stopwatch.GetElapsedTime(began) >= SeedTimeout)
-            {
-                settings.Warnings.Add($"Clustering:Silos is not set and no silo is running at {seed}, so this silo continues without it. " +
-                    $"Pass --join {seed} to always wait for that silo, or --join {_own} to start without waiting.");
-                return;
-            }
-
-            await Task.Delay(ProbeInterval);
+            settings.Warnings.Add($"Clustering:Silos is not set and no silo is running at {seed}, so this silo continues without it. " +
+                $"Pass --join {seed} to always wait for that silo, or --join {_own} to start without waiting.");
+            return;
         }
 
         settings.Clustering.Silos = seed.ToString();
@@ -123,7 +101,7 @@ internal sealed class DefaultClustering(ServerSettings settings)
         }
         catch (IOException)
         {
-            return await IsListeningAsync(silo);
+            return await PortProbe.IsListeningAsync(silo);
         }
     }
 

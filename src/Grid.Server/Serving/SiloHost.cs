@@ -5,6 +5,7 @@ using Grid.Server.Stores;
 using Grid.Server.Telemetry;
 using Grid.Server.Web;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
 using Microsoft.Extensions.Configuration;
@@ -17,7 +18,7 @@ using StackExchange.Redis;
 
 namespace Grid.Server.Serving;
 
-/// <summary>Builds a silo host from its settings.</summary>
+/// <summary>Builds the host of <c>grid serve</c>: a <see cref="HostedSilo"/> with a metadata store, logging, telemetry and HTTP.</summary>
 internal static class SiloHost
 {
     /// <summary>
@@ -33,7 +34,6 @@ internal static class SiloHost
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "grid" });
         builder.Configuration.AddConfiguration(settings.Configuration.Root);
-        builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = settings.StopTimeMax);
         builder.Services.Configure<ConsoleLifetimeOptions>(static lifetime => lifetime.SuppressStatusMessages = true);
         IConfigurationSection logging = builder.Configuration.GetSection("Logging");
         builder.Logging.AddConfiguration(logging);
@@ -78,30 +78,15 @@ internal static class SiloHost
 
     private static void Configure(ISiloBuilder silo, ServerSettings settings)
     {
-        silo.Configure<ClusterOptions>(cluster =>
-        {
-            cluster.ClusterId = settings.Silo.ClusterId;
-            cluster.ServiceId = settings.Silo.ServiceId;
-        });
-        silo.Configure<SiloOptions>(options => options.SiloName = settings.Name);
-        silo.ConfigureEndpoints(settings.Address, settings.Silo.SiloPort, settings.Silo.GatewayPort);
         if (settings.Clustering.Stores is [{ } present, { } next])
             NextRecords.AddTo(silo.Services, $"{present.Provider}", $"{next.Provider}", storage => Use(silo, next, storage, settings));
         Use(silo, settings.Clustering.Stores[0], GridConstants.RecordStorage, settings);
-        silo.Configure<GridZoneOptions>(place => place.Zone = settings.Silo.Zone);
-        silo.Configure<GridGraceOptions>(grace => grace.StopGraceSeconds = settings.Silo.StopGraceSeconds);
-        silo.Configure<GridProcessOptions>(process =>
-        {
-            process.PauseTieredCompilation = true;
-            process.CompactHeapWhenIdle = settings.Silo.CompactHeapWhenIdle;
-            process.UseHugePages = settings.Silo.UseHugePages;
-            process.Lanes = settings.Silo.Lanes;
-            process.MaxSpinTime = TimeSpan.FromMicroseconds(settings.Silo.MaxSpinMicroseconds);
-        });
+        silo.Configure<GridProcessOptions>(static process => process.PauseTieredCompilation = true);
         silo.Configure<GrainDirectoryOptions>(static directory => directory.CacheSize = DirectoryCacheSize);
         silo.Configure<DeploymentLoadPublisherOptions>(static load => load.DeploymentLoadPublisherRefreshTime = LoadPublishingPeriod);
         silo.Services.AddSingleton(Options.Create(settings.Security));
-        silo.AddGrid(settings.ApplyTo);
+        HostedSilo.AddTo(silo, _ => settings.Host);
+        silo.Configure<GridOptions>(grid => grid.ResumesWithoutMetadata = settings.ResumesWithoutMetadata);
         if (settings.Silo.Reminders)
             UseReminders(silo);
     }

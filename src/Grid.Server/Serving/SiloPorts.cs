@@ -1,11 +1,12 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
+using Grid.Client;
 using Grid.Server.Configuration;
+using Grid.Silo.Hosting;
 
 namespace Grid.Server.Serving;
 
-/// <summary>Checks that the silo's ports are available. Orleans would fail later, without naming the port.</summary>
+/// <summary>Checks that the silo's ports are available, and suggests the flags for free ones.</summary>
 internal static class SiloPorts
 {
     /// <summary>The number of ports above an occupied port to search for a free one.</summary>
@@ -49,25 +50,11 @@ internal static class SiloPorts
     {
         try
         {
-            using TcpListener probe = new(endpoint);
-            probe.Start();
-            return true;
+            return PortProbe.FindConflict(key, endpoint) is null;
         }
-        catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        catch (GridException unusable)
         {
-            return false;
-        }
-        catch (SocketException denied) when (denied.SocketErrorCode == SocketError.AccessDenied)
-        {
-            throw new CommandException(ExitCode.Usage,
-                $"{key}: the silo may not listen on {endpoint}: the system reserves the port, or it requires privileges. Choose another port.",
-                denied);
-        }
-        catch (SocketException unusable)
-        {
-            throw new CommandException(ExitCode.Usage,
-                $"{key}: the silo cannot listen on {endpoint}: {unusable.Message}. The address must belong to this machine (Silo:Address, " +
-                $"Silo:HttpAddress, Grid:RespAddress).", unusable);
+            throw new CommandException(ExitCode.Usage, unusable.Message, unusable);
         }
     }
 }

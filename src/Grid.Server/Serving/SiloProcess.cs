@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Silo;
@@ -15,9 +14,7 @@ namespace Grid.Server.Serving;
 /// <summary>Runs a silo process: performs preflight checks, starts the silo, prints the banner and shuts down gracefully.</summary>
 internal static partial class SiloProcess
 {
-    private static readonly TimeSpan FirstSiloTime = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaveTime = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan FirstSiloPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Runs until SIGTERM or Ctrl-C.</summary>
     /// <param name="settings">The silo's settings.</param>
@@ -144,31 +141,12 @@ internal static partial class SiloProcess
     /// <summary>Waits for the first silo. Without it, development clustering fails late and with an unclear error.</summary>
     private static async Task WaitForFirstSiloAsync(IPEndPoint first, ILogger logger, CancellationToken stopping)
     {
-        using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        deadline.CancelAfter(FirstSiloTime);
-        bool reported = false;
-        while (true)
+        TimeSpan timeout = PortProbe.FirstSiloTimeout;
+        if (!await PortProbe.WaitUntilListeningAsync(first, timeout, () => LogWaiting(logger, first, timeout.TotalSeconds), stopping))
         {
-            try
-            {
-                using TcpClient probe = new(first.AddressFamily);
-                await probe.ConnectAsync(first, deadline.Token);
-                return;
-            }
-            catch (SocketException) when (!deadline.IsCancellationRequested)
-            {
-                if (!reported)
-                    LogWaiting(logger, first, FirstSiloTime.TotalSeconds);
-                reported = true;
-                await Task.Delay(FirstSiloPause, deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            catch (Exception) when (deadline.IsCancellationRequested)
-            {
-                stopping.ThrowIfCancellationRequested();
-                throw new CommandException(ExitCode.Unreachable,
-                    $"the first silo, {first} (Clustering:FirstSilo), did not respond within {FirstSiloTime.TotalSeconds} s. Start it " +
-                    $"first, or specify another with --first. To start a new cluster here, set --first to this silo's own silo port.");
-            }
+            throw new CommandException(ExitCode.Unreachable,
+                $"the first silo, {first} (Clustering:FirstSilo), did not respond within {timeout.TotalSeconds} s. Start it " +
+                $"first, or specify another with --first. To start a new cluster here, set --first to this silo's own silo port.");
         }
     }
 

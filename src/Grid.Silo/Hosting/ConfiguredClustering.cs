@@ -12,5 +12,6 @@ namespace Grid.Silo.Hosting;
 /// </summary>
 internal sealed class ConfiguredClustering : IProviderBuilder<ISiloBuilder>
 {
-    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) => HostedSilo.AddTo(builder);
+    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
+        HostedSilo.AddToApplication(builder);
 }

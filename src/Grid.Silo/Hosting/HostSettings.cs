@@ -1,6 +1,5 @@
-using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
+using Grid.Client;
 using Grid.Client.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
@@ -8,101 +7,71 @@ using Orleans.Configuration;
 
 namespace Grid.Silo.Hosting;
 
-/// <summary>The silo settings in an application's configuration, read when the host is built.</summary>
+/// <summary>The validated <c>Silo</c> and <c>Grid</c> sections of any host, and their mapping to the options of Orleans and Grid.</summary>
 /// <remarks>
-/// Registered as a host service. Applying any part fails while any setting is invalid, so that all errors are reported together.
+/// <c>grid serve</c> creates it from <c>silo.json</c>, and <see cref="EmbeddedSettings"/> from an application's configuration. Applying any
+/// part fails while any setting is invalid, so that all errors are reported together.
 /// </remarks>
-internal sealed class HostSettings
+/// <param name="configuration">The host's configuration.</param>
+/// <param name="reader">The reader that has read the sections. It has the errors and warnings.</param>
+internal sealed class HostSettings(IConfiguration configuration, SectionReader reader)
 {
-    private const int FreePortTries = 100;
+    /// <summary>The time allowed for shutdown in addition to the drain. It is the default of a .NET host.</summary>
+    public static readonly TimeSpan ShutdownTimeAfterDrain = TimeSpan.FromSeconds(30);
 
-    /// <summary>The ports already assigned to silos in this process.</summary>
-    private static readonly ConcurrentDictionary<int, int> Given = new();
-
-    private readonly SectionReader _reader;
-    private readonly IConfiguration _configuration;
-    private readonly string _connection;
-    private readonly ConnectionText _cluster;
-    private readonly IPAddress? _address;
-    private readonly bool _prefersFreePorts;
-
-    /// <summary>Reads the settings.</summary>
-    /// <param name="configuration">The application's configuration.</param>
-    /// <param name="tests">Detects a test server, in which the application probably runs alongside other instances.</param>
-    /// <param name="reader">The reader that collects the errors and warnings, or null for a new one.</param>
-    public HostSettings(IConfiguration configuration, TestHosts? tests = null, SectionReader? reader = null)
-    {
-        _configuration = configuration;
-        _reader = reader ?? new SectionReader(configuration);
-        Silo = _reader.Read(SiloFactsSettings.Section, new SiloFactsSettings());
-        Grid = _reader.Read(GridConstants.ConfigurationSection, new GridOptions());
-        _connection = ConnectionText.NameIn(configuration);
-        _cluster = ConnectionText.Parse(configuration.GetConnectionString(_connection), forSilo: true, out string? problem);
-        if (problem is not null)
-            Errors.Add($"ConnectionStrings:{_connection} {problem}.");
-        CheckTwice(nameof(SiloFactsSettings.ClusterId), Silo.ClusterId, _cluster.ClusterId, "cluster");
-        CheckTwice(nameof(SiloFactsSettings.ServiceId), Silo.ServiceId, _cluster.ServiceId, "service");
-        FirstSilo = ResolveAny(_cluster.Silos);
-        if (_cluster is { Silos.Count: 0, Gateways.Count: > 0 })
-        {
-            _reader.Warnings.Add(
-                $"ConnectionStrings:{_connection} lists only gateways, which a silo cannot join. To join that cluster, add silos=HOST:PORT " +
-                "with its silo ports.");
-        }
-
-        _address = Silo.Address.Length > 0 ? Own(Silo.Address) : FirstSilo is null ? IPAddress.Loopback : Towards(FirstSilo);
-
-        // A connection string can name this silo by its default port.
-        _prefersFreePorts = tests is { HasWebTestServer: true } && FirstSilo is null;
-        if (_prefersFreePorts && !IsSet(nameof(SiloFactsSettings.SiloPort)))
-            Silo.SiloPort = 0;
-        if (_prefersFreePorts && !IsSet(nameof(SiloFactsSettings.GatewayPort)))
-            Silo.GatewayPort = 0;
-        HasAnyPort = Silo.SiloPort == 0;
-        Silo.SiloPort = HasAnyPort ? FreePort() : Silo.SiloPort;
-        while (Silo.GatewayPort == 0)
-            Silo.GatewayPort = FreePort() is int port && port != Silo.SiloPort ? port : 0;
-        if (Silo.SiloPort == Silo.GatewayPort)
-            Errors.Add($"Silo:SiloPort and Silo:GatewayPort are both {Silo.SiloPort}; they must differ.");
-    }
-
-    /// <summary>The <c>Silo</c> section, with dynamic ports resolved.</summary>
-    public SiloFactsSettings Silo { get; }
-
-    /// <summary>Whether the silo port is dynamic, so that its next user is probably a different silo.</summary>
-    public bool HasAnyPort { get; }
+    /// <summary>The <c>Silo</c> section, with dynamic ports resolved. An empty cluster ID or service ID is not configured.</summary>
+    public required SiloSection Silo { get; init; }
 
     /// <summary>The <c>Grid</c> section, before the application's code changes it.</summary>
-    public GridOptions Grid { get; }
+    public required GridOptions Grid { get; init; }
 
-    /// <summary>The first silo in the connection string whose name resolves, or null.</summary>
-    public IPEndPoint? FirstSilo { get; }
+    /// <summary>The advertised address, or null if its setting is invalid.</summary>
+    public required IPAddress? Address { get; init; }
 
-    /// <summary>The silos in the connection string.</summary>
-    public IReadOnlyList<HostPort> Silos => _cluster.Silos;
+    /// <summary>The configured seed silos.</summary>
+    public required IReadOnlyList<HostPort> Seeds { get; init; }
+
+    /// <summary>The setting that lists <see cref="Seeds"/>, for messages.</summary>
+    public required string SeedsKey { get; init; }
+
+    /// <summary>Whether the defaults of omitted keys also replace Orleans' options. In an application, those options are the defaults.</summary>
+    public bool OverridesOptions { get; init; }
+
+    /// <summary>Whether the silo port is dynamic, so that its next user is probably a different silo.</summary>
+    public bool HasAnyPort { get; init; }
+
+    /// <summary>Whether the dynamic ports in <see cref="Silo"/> replace Orleans' default ports, although no key asks for them.</summary>
+    public bool PrefersFreePorts { get; init; }
+
+    /// <summary>How long an application's startup waits for Grid to be ready.</summary>
+    public TimeSpan StartWait { get; init; }
 
     /// <summary>A message for each setting that has no effect.</summary>
-    public IReadOnlyList<string> Warnings => _reader.Warnings;
+    public IReadOnlyList<string> Warnings => reader.Warnings;
 
-    private List<string> Errors => _reader.Errors;
+    /// <summary>Returns the maximum time from SIGTERM to exit.</summary>
+    public static TimeSpan StopTime(GridOptions grid) => ShutdownTimeAfterDrain + TimeSpan.FromMilliseconds(grid.DrainMs);
 
-    /// <summary>Throws if any setting is invalid.</summary>
-    /// <exception cref="OptionsValidationException">Lists every invalid setting.</exception>
-    public void Check()
+    /// <summary>Returns what the production profile requires of these settings.</summary>
+    public ProductionRequirements RequirementsWith(GridSecurityOptions security, bool usesEmbeddedStore, bool usesDevelopmentStore) => new()
     {
-        if (Errors.Count > 0)
-            throw new OptionsValidationException(GridConstants.ConfigurationSection, typeof(GridOptions), Errors);
-    }
+        Grid = Grid,
+        Security = security,
+        Seeds = usesEmbeddedStore ? Seeds : null,
+        SeedsKey = SeedsKey,
+        Address = Address,
+        UsesDevelopmentClustering = usesDevelopmentStore,
+        HasAnyPort = HasAnyPort,
+    };
 
     /// <summary>Applies the current <c>Grid</c> section, which may have changed since startup.</summary>
     /// <exception cref="OptionsValidationException">A setting is invalid.</exception>
     public void ApplyTo(GridOptions options)
     {
-        Check();
-        SectionReader now = new(_configuration);
-        now.Read(GridConstants.ConfigurationSection, options);
-        if (now.Errors.Count > 0)
-            throw new OptionsValidationException(GridConstants.ConfigurationSection, typeof(GridOptions), now.Errors);
+        ThrowIfInvalid(reader);
+        SectionReader current = new(configuration);
+        current.Read(GridConstants.ConfigurationSection, options);
+        ThrowIfInvalid(current);
     }
 
     /// <summary>
@@ -110,9 +79,9 @@ internal sealed class HostSettings
     /// </summary>
     public void ApplyTo(ClusterOptions cluster)
     {
-        Check();
-        cluster.ClusterId = Configured(Silo.ClusterId, _cluster.ClusterId) ?? (cluster.ClusterId is ClusterOptions.DefaultClusterId ? ConnectionText.DefaultId : cluster.ClusterId);
-        cluster.ServiceId = Configured(Silo.ServiceId, _cluster.ServiceId) ?? (cluster.ServiceId is ClusterOptions.DefaultServiceId ? ConnectionText.DefaultId : cluster.ServiceId);
+        ThrowIfInvalid(reader);
+        cluster.ClusterId = ChooseId(Silo.ClusterId, cluster.ClusterId, ClusterOptions.DefaultClusterId);
+        cluster.ServiceId = ChooseId(Silo.ServiceId, cluster.ServiceId, ClusterOptions.DefaultServiceId);
     }
 
     /// <summary>Sets the silo's endpoints.</summary>
@@ -121,72 +90,49 @@ internal sealed class HostSettings
     /// configured.</param>
     public void ApplyTo(EndpointOptions endpoints, bool clustersItself)
     {
-        Check();
-        if (Silo.Address.Length > 0 || (!clustersItself && endpoints.AdvertisedIPAddress is null))
-            endpoints.AdvertisedIPAddress = _address!;
-        bool replacesDefaults = _prefersFreePorts && !clustersItself;
-        if (IsSet(nameof(SiloFactsSettings.SiloPort)) || (replacesDefaults && endpoints.SiloPort == EndpointOptions.DEFAULT_SILO_PORT))
+        ThrowIfInvalid(reader);
+        if (OverridesOptions || Silo.Address.Length > 0 || (!clustersItself && endpoints.AdvertisedIPAddress is null))
+            endpoints.AdvertisedIPAddress = Address!;
+        bool replacesDefaults = PrefersFreePorts && !clustersItself;
+        if (Applies(nameof(Silo.SiloPort)) || (replacesDefaults && endpoints.SiloPort == EndpointOptions.DEFAULT_SILO_PORT))
             endpoints.SiloPort = Silo.SiloPort;
-        if (IsSet(nameof(SiloFactsSettings.GatewayPort)) || (replacesDefaults && endpoints.GatewayPort == EndpointOptions.DEFAULT_GATEWAY_PORT))
+        if (Applies(nameof(Silo.GatewayPort)) || (replacesDefaults && endpoints.GatewayPort == EndpointOptions.DEFAULT_GATEWAY_PORT))
             endpoints.GatewayPort = Silo.GatewayPort;
     }
 
-    private bool IsSet(string key) => _configuration[$"{SiloFactsSettings.Section}:{key}"] is not null;
-
-    private static string? Configured(string setting, string? connection) => setting.Length > 0 ? setting : connection;
-
-    private void CheckTwice(string key, string setting, string? connection, string part)
+    /// <summary>Sets the silo's name.</summary>
+    public void ApplyTo(SiloOptions options, EndpointOptions endpoints)
     {
-        if (setting.Length > 0 && connection is not null && setting != connection)
-            Errors.Add($"Silo:{key} is '{setting}', but ConnectionStrings:{_connection} specifies {part}={connection}. Remove one of them.");
+        if (OverridesOptions || Silo.Name.Length > 0 || string.IsNullOrEmpty(options.SiloName))
+            options.SiloName = Silo.NameAt(endpoints.AdvertisedIPAddress, endpoints.SiloPort);
     }
 
-    /// <summary>Container platforms remove the name of a stopped instance, which must not keep the others from starting.</summary>
-    private IPEndPoint? ResolveAny(IReadOnlyList<HostPort> silos)
+    /// <summary>Sets the silo's effects on its process.</summary>
+    public void ApplyTo(GridProcessOptions process)
     {
-        foreach (HostPort silo in silos)
-        {
-            if (OwnHostName.ResolveAmong(silo.Host, silos) is { } address)
-                return new IPEndPoint(address, silo.Port);
-        }
-
-        foreach (HostPort silo in silos)
-            Errors.Add($"ConnectionStrings:{_connection} lists the silo {silo}, but the host name '{silo.Host}' cannot be resolved.");
-        return null;
+        ThrowIfInvalid(reader);
+        if (Applies(nameof(Silo.CompactHeapWhenIdle)))
+            process.CompactHeapWhenIdle = Silo.CompactHeapWhenIdle;
+        if (Applies(nameof(Silo.UseHugePages)))
+            process.UseHugePages = Silo.UseHugePages;
+        if (Applies(nameof(Silo.Lanes)))
+            process.Lanes = Silo.Lanes;
+        if (Applies(nameof(Silo.MaxSpinMicroseconds)))
+            process.MaxSpinTime = TimeSpan.FromMicroseconds(Silo.MaxSpinMicroseconds);
     }
 
-    private IPAddress? Own(string host)
+    private static void ThrowIfInvalid(SectionReader sections)
     {
-        IPAddress? address = OwnHostName.ResolveAmong(host, Silos);
-        if (address is null)
-            Errors.Add($"Silo:Address is '{host}', which is not an IP address or a resolvable host name. Set it to the address at which other silos and clients reach this silo.");
-        else if (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
-            Errors.Add($"Silo:Address is {address}, which other machines cannot connect to. Set it to the address at which other silos and clients reach this silo.");
-        return address;
+        if (sections.Errors.Count > 0)
+            throw new OptionsValidationException(GridConstants.ConfigurationSection, typeof(GridOptions), sections.Errors);
     }
 
-    private IPAddress? Towards(IPEndPoint other)
+    private static string ChooseId(string configured, string current, string orleansDefault)
     {
-        if (OwnHostName.Towards(other) is { } local)
-            return local;
-        Errors.Add($"This machine has no route to the first silo, {other} (ConnectionStrings:{_connection}). Set Silo:Address to the " +
-            "address at which other silos and clients reach this silo.");
-        return null;
+        if (configured.Length > 0)
+            return configured;
+        return current == orleansDefault ? ConnectionText.DefaultId : current;
     }
 
-    /// <summary>
-    /// Returns a free port. Avoids ports already assigned in this process, whose silos may not be listening yet, unless every attempt
-    /// returns one.
-    /// </summary>
-    private int FreePort()
-    {
-        for (int attempt = 1; ; attempt++)
-        {
-            using TcpListener any = new(_address ?? IPAddress.Loopback, 0);
-            any.Start();
-            int port = ((IPEndPoint)any.LocalEndpoint).Port;
-            if (Given.TryAdd(port, attempt) || attempt == FreePortTries)
-                return port;
-        }
-    }
+    private bool Applies(string key) => OverridesOptions || SiloSection.IsSet(configuration, key);
 }

@@ -1,9 +1,8 @@
-using System.Net;
 using Grid.Client.Hosting;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
-using Grid.Silo.Services;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -14,33 +13,51 @@ using Orleans.Storage;
 
 namespace Grid.Silo.Hosting;
 
-/// <summary>
-/// Sets up a Grid silo in an application's host. Anything that the application does not set comes from its configuration or from defaults.
-/// </summary>
+/// <summary>Sets up a Grid silo in a .NET host, for both <c>AddGrid()</c> and <c>grid serve</c>.</summary>
 internal static class HostedSilo
 {
-    private static readonly TimeSpan DefaultShutdown = new HostOptions().ShutdownTimeout;
+    /// <summary>The default levels of log categories. The host's own rules take precedence.</summary>
+    public static IReadOnlyList<(string Category, LogLevel Level)> LogLevels { get; } =
+    [
+        (nameof(Orleans), LogLevel.Warning),
 
-    /// <summary>Adds the silo. Repeated calls have no effect.</summary>
-    public static void AddTo(ISiloBuilder silo)
+        // Polly duplicates the Orleans message about a call to an unreachable silo.
+        ("Polly", LogLevel.None),
+
+        // Orleans logs noise under this Grid category, and its watchdog reports the machine's uptime as a delay at startup.
+        ("Grid.Silo.Services.GridSiloService", LogLevel.Warning),
+        ("Orleans.Runtime.Watchdog", LogLevel.Error),
+
+        // Orleans warns about every lifecycle stage that takes over a second, which is normal for a drain.
+        ("Orleans.Runtime.SiloLifecycleSubject", LogLevel.Error),
+    ];
+
+    /// <summary>Adds the silo of an application, whose startup then waits for Grid. Repeated calls have no effect.</summary>
+    public static void AddToApplication(ISiloBuilder silo)
     {
         IServiceCollection services = silo.Services;
         if (services.Any(static service => service.ServiceType == typeof(HostSettings)))
             return;
-        services.AddSingleton<HostSettings>();
-        services.AddOptions<GridOptions>().Configure<HostSettings>(static (grid, settings) => settings.ApplyTo(grid));
-        services.AddOptions<ClusterOptions>().Configure<HostSettings>(static (cluster, settings) => settings.ApplyTo(cluster));
+        AddTo(silo, static provider => new EmbeddedSettings(provider.GetRequiredService<IConfiguration>())
+            .Read(isTestServer: provider.GetService<TestHosts>() is { HasWebTestServer: true }));
+        services.AddHostedService<HostedStart>();
+        services.AddHostedService<HostedSettings>();
+        services.AddHostedService<PersistenceHint>();
+    }
+
+    /// <summary>Adds a silo with the given settings. It uses embedded clustering unless the host has already configured clustering.</summary>
+    public static void AddTo(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings)
+    {
+        IServiceCollection services = silo.Services;
+        services.AddSingleton(readSettings);
         bool clustersItself = LastTable(services) is not null;
-        services.AddOptions<EndpointOptions>().Configure<HostSettings>((endpoints, settings) => settings.ApplyTo(endpoints, clustersItself));
-        services.AddOptions<SiloOptions>().Configure<HostSettings, IOptions<EndpointOptions>>(static (options, settings, endpoints) => options.SiloName = NameOf(options, settings.Silo, endpoints.Value));
-        services.AddOptions<GridZoneOptions>().Configure<HostSettings>(static (place, settings) => place.Zone = settings.Silo.Zone);
-        services.AddOptions<GridGraceOptions>().Configure<HostSettings>(static (grace, settings) => grace.StopGraceSeconds = settings.Silo.StopGraceSeconds);
+        ApplySettings(services, clustersItself);
         if (!clustersItself)
         {
             silo.UseEmbeddedClustering();
             services.AddOptions<EmbeddedClusteringOptions>().Configure<HostSettings>(static (clustering, settings) =>
             {
-                foreach (HostPort one in settings.Silos)
+                foreach (HostPort one in settings.Seeds)
                     clustering.Silos.Add(one.ToString());
                 clustering.HasAnyPort = settings.HasAnyPort;
             });
@@ -48,26 +65,33 @@ internal static class HostedSilo
 
         AddStorage(services, LastTable(services)!);
         silo.AddGrid();
-
-        // A silo hands over its shards before it stops, which the default shutdown timeout would interrupt.
-        services.AddOptions<HostOptions>().Configure<HostSettings>(static (host, settings) =>
-        {
-            if (host.ShutdownTimeout == DefaultShutdown)
-                host.ShutdownTimeout += TimeSpan.FromMilliseconds(settings.Grid.DrainMs);
-        });
-
-        // Insert these rules first, so that the application's own rules take precedence.
         services.Configure<LoggerFilterOptions>(static log =>
         {
-            log.Rules.Insert(0, new LoggerFilterRule(null, nameof(Orleans), LogLevel.Warning, null));
-            log.Rules.Insert(0, new LoggerFilterRule(null, "Orleans.Runtime.Watchdog", LogLevel.Error, null));
-            log.Rules.Insert(0, new LoggerFilterRule(null, "Orleans.Runtime.SiloLifecycleSubject", LogLevel.Error, null));
-            log.Rules.Insert(0, new LoggerFilterRule(null, typeof(GridSiloService).FullName, LogLevel.Warning, null));
-            log.Rules.Insert(0, new LoggerFilterRule(null, "Polly", LogLevel.None, null));
+            foreach ((string category, LogLevel level) in LogLevels)
+                log.Rules.Insert(0, new LoggerFilterRule(null, category, level, null));
         });
-        services.AddHostedService<HostedStart>();
-        services.AddHostedService<HostedSettings>();
-        services.AddHostedService<PersistenceHint>();
+    }
+
+    private static void ApplySettings(IServiceCollection services, bool clustersItself)
+    {
+        Configure<GridOptions>(static (grid, settings) => settings.ApplyTo(grid));
+        Configure<ClusterOptions>(static (cluster, settings) => settings.ApplyTo(cluster));
+        Configure<EndpointOptions>((endpoints, settings) => settings.ApplyTo(endpoints, clustersItself));
+        Configure<GridProcessOptions>(static (process, settings) => settings.ApplyTo(process));
+        Configure<GridZoneOptions>(static (zone, settings) => zone.Zone = settings.Silo.Zone);
+        Configure<GridGraceOptions>(static (grace, settings) => grace.StopGraceSeconds = settings.Silo.StopGraceSeconds);
+        services.AddOptions<SiloOptions>().Configure<HostSettings, IOptions<EndpointOptions>>(
+            static (options, settings, endpoints) => settings.ApplyTo(options, endpoints.Value));
+
+        // A silo hands over its shards before it stops, which the default shutdown timeout would interrupt.
+        Configure<HostOptions>(static (host, settings) =>
+        {
+            if (settings.OverridesOptions || host.ShutdownTimeout == new HostOptions().ShutdownTimeout)
+                host.ShutdownTimeout = HostSettings.StopTime(settings.Grid);
+        });
+
+        void Configure<TOptions>(Action<TOptions, HostSettings> apply)
+            where TOptions : class => services.AddOptions<TOptions>().Configure(apply);
     }
 
     private static ServiceDescriptor? LastTable(IServiceCollection services) => services.LastOrDefault(static service => service.ServiceType == typeof(IMembershipTable) && !service.IsKeyedService);
@@ -97,13 +121,5 @@ internal static class HostedSilo
     {
         Type? type = table.ImplementationType ?? table.ImplementationInstance?.GetType() ?? table.ImplementationFactory?.Invoke(provider).GetType();
         return type?.Assembly == typeof(DevelopmentClusterMembershipOptions).Assembly && provider.GetRequiredService<IMembershipTable>() is LiveVoteFilter;
-    }
-
-    private static string NameOf(SiloOptions options, SiloFactsSettings silo, EndpointOptions endpoints)
-    {
-        if (silo.Name.Length > 0)
-            return silo.Name;
-        string host = IPAddress.IsLoopback(endpoints.AdvertisedIPAddress) ? "silo" : Environment.MachineName;
-        return string.IsNullOrEmpty(options.SiloName) ? $"{host}-{endpoints.SiloPort}" : options.SiloName;
     }
 }

@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Net;
-using System.Net.Sockets;
 using Grid.Client;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
@@ -29,8 +27,6 @@ internal sealed partial class HostedStart(
     KeyspaceSharding sharding,
     ILogger<HostedStart> logger) : IHostedLifecycleService
 {
-    private static readonly TimeSpan FirstSiloTime = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan FirstSiloPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(3);
 
     /// <exception cref="GridException">A port is in use, or the first silo is unreachable.</exception>
@@ -43,9 +39,9 @@ internal sealed partial class HostedStart(
             LogWarning(exposure);
         if (options.Value.RespEndpoint is { } resp && security.Value.Exposure("Grid:RespAddress", resp.Address) is { } respExposure)
             LogWarning(respExposure);
-        CheckPort(nameof(SiloFactsSettings.SiloPort), own.SiloListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.SiloPort));
+        CheckPort(nameof(SiloSection.SiloPort), own.SiloListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.SiloPort));
         if (own.GatewayPort != 0)
-            CheckPort(nameof(SiloFactsSettings.GatewayPort), own.GatewayListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.GatewayPort));
+            CheckPort(nameof(SiloSection.GatewayPort), own.GatewayListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.GatewayPort));
         if (development.Value.PrimarySiloEndpoint is { } first && !first.Equals(new IPEndPoint(own.AdvertisedIPAddress, own.SiloPort)))
             await WaitForFirstSiloAsync(first, cancellationToken);
     }
@@ -56,8 +52,8 @@ internal sealed partial class HostedStart(
     /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        if (settings.Silo.StartWaitSeconds > 0)
-            await WaitUntilServedAsync(TimeSpan.FromSeconds(settings.Silo.StartWaitSeconds), cancellationToken);
+        if (settings.StartWait > TimeSpan.Zero)
+            await WaitUntilServedAsync(settings.StartWait, cancellationToken);
         EndpointOptions own = endpoints.Value;
         LogUp(name.Value.SiloName, own.AdvertisedIPAddress, own.SiloPort, own.GatewayPort, cluster.Value.ClusterId);
     }
@@ -113,53 +109,24 @@ internal sealed partial class HostedStart(
     /// <summary>Waits for the first silo, without which a development cluster fails late and obscurely.</summary>
     private async Task WaitForFirstSiloAsync(IPEndPoint first, CancellationToken cancellation)
     {
-        long began = Stopwatch.GetTimestamp();
-        for (bool reported = false; ; reported = true)
+        TimeSpan timeout = PortProbe.FirstSiloTimeout;
+        if (!await PortProbe.WaitUntilListeningAsync(first, timeout, () => LogWaitingForFirst(first, timeout.TotalSeconds), cancellation))
         {
-            try
-            {
-                using TcpClient probe = new(first.AddressFamily);
-                using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-                deadline.CancelAfter(FirstSiloTime - Stopwatch.GetElapsedTime(began) is { Ticks: > 0 } rest ? rest : FirstSiloPause);
-                await probe.ConnectAsync(first, deadline.Token);
-                return;
-            }
-            catch (Exception silence) when (silence is SocketException or OperationCanceledException && !cancellation.IsCancellationRequested)
-            {
-                if (Stopwatch.GetElapsedTime(began) > FirstSiloTime)
-                {
-                    throw new GridUnavailableException(
-                        $"The first silo, {first} (ConnectionStrings:{Client.Hosting.ConnectionText.Name}), did not respond within {FirstSiloTime.TotalSeconds} s. Start it first, or specify another silo. Without the connection string, this silo forms its own cluster.",
-                        silence);
-                }
-
-                if (!reported)
-                    LogWaitingForFirst(first, FirstSiloTime.TotalSeconds);
-                await Task.Delay(FirstSiloPause, cancellation);
-            }
+            throw new GridUnavailableException(
+                $"The first silo, {first} ({settings.SeedsKey}), did not respond within {timeout.TotalSeconds} s. Start it first, or " +
+                "specify another silo. Without the connection string, this silo forms its own cluster.");
         }
     }
 
-    private static void CheckPort(string key, IPEndPoint endpoint)
+    private static void CheckPort(string name, IPEndPoint endpoint)
     {
-        try
-        {
-            using TcpListener probe = new(endpoint);
-            probe.Start();
-        }
-        catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
-        {
-            throw new GridException($"Port {endpoint.Port} of {endpoint.Address} (Silo:{key}) is in use by another process, possibly another silo. Stop that process, or set Silo:{key} to another port, or to 0 for any free port.", taken);
-        }
-        catch (SocketException denied) when (denied.SocketErrorCode == SocketError.AccessDenied)
+        string key = $"{SiloSection.Section}:{name}";
+        if (PortProbe.FindConflict(key, endpoint) is { } conflict)
         {
             throw new GridException(
-                $"The silo may not listen on {endpoint}: the system reserves the port, or it requires privileges. Set Silo:{key} to another port.",
-                denied);
-        }
-        catch (SocketException unusable)
-        {
-            throw new GridException($"The silo cannot listen on {endpoint} (Silo:Address, Silo:{key}): {unusable.Message}. The address must belong to this machine.", unusable);
+                $"Port {endpoint.Port} of {endpoint.Address} ({key}) is in use by another process, possibly another silo. Stop that " +
+                $"process, or set {key} to another port, or to 0 for any free port.",
+                conflict);
         }
     }
 

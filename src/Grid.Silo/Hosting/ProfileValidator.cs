@@ -1,7 +1,5 @@
 using Grid.Client;
-using Grid.Client.Hosting;
 using Grid.Consensus;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -23,9 +21,7 @@ internal sealed class ProfileValidator(IOptions<GridOptions> grid, IServiceProvi
             Grid = grid.Value,
             Security = Get<GridSecurityOptions>(),
             Seeds = isEmbedded ? Get<EmbeddedClusteringOptions>().Parse() : null,
-            SeedsKey = host is null
-                ? $"{nameof(EmbeddedClusteringOptions)}.{nameof(EmbeddedClusteringOptions.Silos)}"
-                : $"ConnectionStrings:{ConnectionText.NameIn(services.GetRequiredService<IConfiguration>())}",
+            SeedsKey = host?.SeedsKey ?? $"{nameof(EmbeddedClusteringOptions)}.{nameof(EmbeddedClusteringOptions.Silos)}",
             Address = Get<EndpointOptions>().AdvertisedIPAddress,
             UsesDevelopmentClustering = Get<DevelopmentClusterMembershipOptions>().PrimarySiloEndpoint is not null,
             HasAnyPort = host is { HasAnyPort: true },

@@ -35,10 +35,10 @@ internal static class InProcessServices
         RemoveHostedServices(services, typeof(Orleans.Runtime.Silo).Assembly);
 
         // Read only the Grid section. The silo's other settings would resolve host names and look for free ports.
-        services.Replace(ServiceDescriptor.Singleton(static provider => new HostSettings(
+        services.Replace(ServiceDescriptor.Singleton(static provider => new EmbeddedSettings(
             new ConfigurationBuilder()
                 .AddInMemoryCollection(provider.GetRequiredService<IConfiguration>().GetSection(GridConstants.ConfigurationSection).AsEnumerable())
-                .Build())));
+                .Build()).Read()));
         services.PostConfigure<HealthCheckServiceOptions>(static health =>
         {
             foreach (HealthCheckRegistration check in health.Registrations.Where(static check => check.Factory.Method.Module.Assembly == GridSilo))

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
 using Grid.Server.Configuration;
+using Grid.Silo.Hosting;
 using k8s;
 using k8s.Models;
 using Xunit;
@@ -85,7 +86,7 @@ public sealed class ManifestTests
         Assert.Null(built.Container.Lifecycle.PreStop.Exec);
         Assert.True(built.PreStopSeconds > 0);
         Assert.Equal(built.GraceSeconds - built.PreStopSeconds, built.Number("Silo", "StopGraceSeconds"));
-        Assert.InRange((built.Number("Grid", "DrainMs") / 1000.0) + ServerSettings.ShutdownTimeAfterDrain.TotalSeconds, 1, built.Number("Silo", "StopGraceSeconds"));
+        Assert.InRange((built.Number("Grid", "DrainMs") / 1000.0) + HostSettings.ShutdownTimeAfterDrain.TotalSeconds, 1, built.Number("Silo", "StopGraceSeconds"));
     }
 
     [Theory]

@@ -107,7 +107,7 @@ public sealed class EmbeddedSiloTests
     {
         IConfiguration gateways = new ConfigurationBuilder()
             .AddInMemoryCollection([new("ConnectionStrings:grid", "gateways=127.0.0.1:1")]).Build();
-        Assert.Contains("lists only gateways", Assert.Single(new HostSettings(gateways).Warnings), StringComparison.Ordinal);
+        Assert.Contains("lists only gateways", Assert.Single(new EmbeddedSettings(gateways).Read().Warnings), StringComparison.Ordinal);
     }
 
     /// <summary>None of the silos listens yet, so with this many the operating system would assign some ports twice.</summary>
@@ -115,7 +115,7 @@ public sealed class EmbeddedSiloTests
     public void Silos_of_one_process_that_are_about_to_start_have_ports_of_their_own()
     {
         IConfiguration any = new ConfigurationBuilder().AddInMemoryCollection([new("Silo:SiloPort", "0"), new("Silo:GatewayPort", "0")]).Build();
-        SiloFactsSettings[] silos = [.. Enumerable.Range(0, 300).Select(_ => new HostSettings(any).Silo)];
+        SiloSection[] silos = [.. Enumerable.Range(0, 300).Select(_ => new EmbeddedSettings(any).Read().Silo)];
         Assert.Distinct(silos.SelectMany(static silo => new[] { silo.SiloPort, silo.GatewayPort }));
     }
 

@@ -14,7 +14,7 @@ public sealed class ConfigurationTests
         ServerSettings settings = Read("""{ "Silo": { "SiloPort": 12000, "Name": "one" }, "Grid": { "ShardCount": 32, "Replicas": 2 } }""", "Silo:Name=two", "Grid:Replicas=1");
 
         GridOptions grid = new();
-        settings.ApplyTo(grid);
+        settings.Host.ApplyTo(grid);
         Assert.Equal(12000, settings.Silo.SiloPort);
         Assert.Equal(30000, settings.Silo.GatewayPort);
         Assert.Equal("two", settings.Name);

@@ -4,6 +4,7 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Grid.Server.Configuration;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 
 namespace Grid.Server.Commands.Doctor;
 
@@ -51,16 +52,16 @@ internal static class ConfigurationChecks
             findings.Warn("replicas.mininsync",
                 $"{who}Grid:MinInSync is {grid.MinInSync}, the same as Grid:Replicas: writes are rejected as soon as one copy is unavailable.",
                 $"Raise Grid:Replicas to {Math.Min(6, grid.Replicas + 1)}, or lower Grid:MinInSync.");
-        double need = ServerSettings.StopTime(grid).TotalSeconds;
+        double need = HostSettings.StopTime(grid).TotalSeconds;
         if (graceSeconds == 0)
             findings.Note("drain.grace",
                 $"{who}The shutdown grace period is unknown (Silo:StopGraceSeconds is 0). The silo may take {need:0} s to stop.",
                 $"Allow it {need:0} s (terminationGracePeriodSeconds, TimeoutStopSec) and set Silo:StopGraceSeconds to match.");
         else if (graceSeconds < need)
             findings.Error("drain.grace",
-                $"{who}The silo may take {need:0} s to stop (Grid:DrainMs {grid.DrainMs} plus {ServerSettings.ShutdownTimeAfterDrain.TotalSeconds:0} s), " +
+                $"{who}The silo may take {need:0} s to stop (Grid:DrainMs {grid.DrainMs} plus {HostSettings.ShutdownTimeAfterDrain.TotalSeconds:0} s), " +
                 $"but is killed after {graceSeconds} s (Silo:StopGraceSeconds), possibly before it has handed over its data.",
-                $"Allow it {need:0} s{(graceSeconds > ServerSettings.ShutdownTimeAfterDrain.TotalSeconds ? $", or lower Grid:DrainMs to {(graceSeconds - (int)ServerSettings.ShutdownTimeAfterDrain.TotalSeconds) * 1000}" : "")}.");
+                $"Allow it {need:0} s{(graceSeconds > HostSettings.ShutdownTimeAfterDrain.TotalSeconds ? $", or lower Grid:DrainMs to {(graceSeconds - (int)HostSettings.ShutdownTimeAfterDrain.TotalSeconds) * 1000}" : "")}.");
     }
 
     /// <summary>Checks whether the silo's ports are available on this machine.</summary>

@@ -17,11 +17,11 @@ internal static class RecordChecks
         string[] unknown = [.. settings.Silos.Where(static silo => HostPort.Parse(silo, ConnectionText.SiloPort) is not { } at || HostNames.Resolve(at.Host) is null)];
         if (settings.Silos.Count == 0 && !IPAddress.IsLoopback(settings.Address))
             findings.Warn("records.alone",
-                $"{settings.SilosKey} is empty, but the silo listens on {settings.Address}. Each silo with these settings would bootstrap its own cluster.",
-                $"List the seed silos (HOST:PORT of their silo ports) in {settings.SilosKey}, and use the same list on all silos.");
+                $"{settings.Host.SeedsKey} is empty, but the silo listens on {settings.Address}. Each silo with these settings would bootstrap its own cluster.",
+                $"List the seed silos (HOST:PORT of their silo ports) in {settings.Host.SeedsKey}, and use the same list on all silos.");
         else if (unknown.Length > 0)
             findings.Add(unknown.Length == settings.Silos.Count ? Severity.Error : Severity.Warning, "records.names",
-                $"{settings.SilosKey} contains {string.Join(", ", unknown)}, which cannot be resolved on this machine.",
+                $"{settings.Host.SeedsKey} contains {string.Join(", ", unknown)}, which cannot be resolved on this machine.",
                 "Correct the names, or add them to DNS before the silos start.");
         CheckFolder(settings.Grid.DataDirectory, findings);
     }

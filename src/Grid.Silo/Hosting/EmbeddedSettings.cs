@@ -1,0 +1,105 @@
+using System.Net;
+using Grid.Client.Hosting;
+using Microsoft.Extensions.Configuration;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Reads the <see cref="HostSettings"/> of an application, which has a connection string and can use dynamic ports.</summary>
+/// <param name="configuration">The application's configuration.</param>
+/// <param name="reader">The reader that collects the errors and warnings, or null for a new one.</param>
+internal sealed class EmbeddedSettings(IConfiguration configuration, SectionReader? reader = null)
+{
+    private readonly SectionReader _reader = reader ?? new SectionReader(configuration);
+    private readonly string _connectionKey = $"ConnectionStrings:{ConnectionText.NameIn(configuration)}";
+
+    private List<string> Errors => _reader.Errors;
+
+    /// <summary>Reads the settings. Invalid ones throw only when the result is applied.</summary>
+    /// <param name="isTestServer">Whether the application is under test, and so probably runs alongside other instances.</param>
+    public HostSettings Read(bool isTestServer = false)
+    {
+        EmbeddedSiloSection silo = _reader.Read(SiloSection.Section, new EmbeddedSiloSection());
+        GridOptions grid = _reader.Read(GridConstants.ConfigurationSection, new GridOptions());
+        ConnectionText cluster = ReadConnection();
+        silo.ClusterId = MergeId(nameof(silo.ClusterId), silo.ClusterId, cluster.ClusterId, "cluster");
+        silo.ServiceId = MergeId(nameof(silo.ServiceId), silo.ServiceId, cluster.ServiceId, "service");
+        IPEndPoint? firstSeed = ResolveAny(cluster.Silos);
+        IPAddress? address = silo.Address.Length > 0 ? silo.ResolveAddress(cluster.Silos, Errors) : AddressTowards(firstSeed);
+
+        // A connection string can name this silo by its default port.
+        bool prefersFreePorts = isTestServer && firstSeed is null;
+        if (prefersFreePorts && !SiloSection.IsSet(configuration, nameof(silo.SiloPort)))
+            silo.SiloPort = 0;
+        if (prefersFreePorts && !SiloSection.IsSet(configuration, nameof(silo.GatewayPort)))
+            silo.GatewayPort = 0;
+        bool hasAnyPort = silo.SiloPort == 0;
+        AssignFreePorts(silo, address ?? IPAddress.Loopback);
+        silo.CheckPorts(Errors);
+        return new HostSettings(configuration, _reader)
+        {
+            Silo = silo,
+            Grid = grid,
+            Address = address,
+            Seeds = cluster.Silos,
+            SeedsKey = _connectionKey,
+            HasAnyPort = hasAnyPort,
+            PrefersFreePorts = prefersFreePorts,
+            StartWait = TimeSpan.FromSeconds(silo.StartWaitSeconds),
+        };
+    }
+
+    private static void AssignFreePorts(SiloSection silo, IPAddress address)
+    {
+        if (silo.SiloPort == 0)
+            silo.SiloPort = PortProbe.FindFree(address);
+        while (silo.GatewayPort == 0)
+            silo.GatewayPort = PortProbe.FindFree(address) is int port && port != silo.SiloPort ? port : 0;
+    }
+
+    private ConnectionText ReadConnection()
+    {
+        ConnectionText cluster = ConnectionText.Parse(configuration[_connectionKey], forSilo: true, out string? problem);
+        if (problem is not null)
+            Errors.Add($"{_connectionKey} {problem}.");
+        if (cluster is { Silos.Count: 0, Gateways.Count: > 0 })
+        {
+            _reader.Warnings.Add(
+                $"{_connectionKey} lists only gateways, which a silo cannot join. To join that cluster, add silos=HOST:PORT " +
+                "with its silo ports.");
+        }
+
+        return cluster;
+    }
+
+    private string MergeId(string key, string setting, string? connection, string part)
+    {
+        if (setting.Length > 0 && connection is not null && setting != connection)
+            Errors.Add($"Silo:{key} is '{setting}', but {_connectionKey} specifies {part}={connection}. Remove one of them.");
+        return connection ?? setting;
+    }
+
+    /// <summary>Container platforms remove the name of a stopped instance, which must not keep the others from starting.</summary>
+    private IPEndPoint? ResolveAny(IReadOnlyList<HostPort> silos)
+    {
+        foreach (HostPort silo in silos)
+        {
+            if (OwnHostName.ResolveAmong(silo.Host, silos) is { } address)
+                return new IPEndPoint(address, silo.Port);
+        }
+
+        foreach (HostPort silo in silos)
+            Errors.Add($"{_connectionKey} lists the silo {silo}, but the host name '{silo.Host}' cannot be resolved.");
+        return null;
+    }
+
+    private IPAddress? AddressTowards(IPEndPoint? other)
+    {
+        if (other is null)
+            return IPAddress.Loopback;
+        if (OwnHostName.Towards(other) is { } local)
+            return local;
+        Errors.Add($"This machine has no route to the first silo, {other} ({_connectionKey}). Set Silo:Address to the " +
+            "address at which other silos and clients reach this silo.");
+        return null;
+    }
+}
