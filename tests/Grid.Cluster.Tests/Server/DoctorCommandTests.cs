@@ -21,6 +21,7 @@ public sealed class DoctorCommandTests
         int[] ports = Ports.Free(3);
         (int code, JsonElement answer) = await RunAsync(home, $$"""{ "Clustering": { "Provider": "Redis", "ConnectionString": "127.0.0.1:{{ports[2]}},connectTimeout=500" }, "Grid": { "Replicas": 2, "MinInSync": 1 } }""", $"--Silo:SiloPort={ports[0]}", $"--Silo:GatewayPort={ports[1]}", "--timeout", "1");
         Assert.Equal(ExitCode.Failed, code);
+        Assert.Contains("drain.grace", Checks(answer));
         Assert.Contains("store.unreachable", Checks(answer));
         Assert.Contains("cluster.unreachable", Checks(answer));
     }
@@ -32,6 +33,9 @@ public sealed class DoctorCommandTests
         (int code, JsonElement answer) = await RunAsync(home, "{}", "--gateway", $"127.0.0.1:{Ports.Free(1)[0]}", "--timeout", "1");
         Assert.Equal(ExitCode.Failed, code);
         Assert.Contains(answer.GetProperty("findings").EnumerateArray(), finding => finding.GetProperty("check").GetString() == "cluster.unreachable" && finding.GetProperty("severity").GetString() == "Error");
+
+        // The local defaults say nothing about that cluster.
+        Assert.DoesNotContain("replicas.mininsync", Checks(answer));
     }
 
     [Fact]

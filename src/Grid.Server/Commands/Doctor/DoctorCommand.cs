@@ -9,7 +9,6 @@ using Grid.Server.Commands.Status;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Server.Terminals;
-using Grid.Silo;
 
 namespace Grid.Server.Commands.Doctor;
 
@@ -61,6 +60,8 @@ internal static class DoctorCommand
             ServerSettings? settings = ConfigurationChecks.Check(configuration, findings, startsSilo: gateways.Length == 0);
             if (settings is not null)
             {
+                if (!IsRemote(settings, parsed.GetValue(offline) ? [] : gateways))
+                    ConfigurationChecks.CheckSettings(settings.Grid, settings.Silo.StopGraceSeconds, findings);
                 SecurityChecks.Check(settings, findings);
                 RecordChecks.Check(settings, findings);
                 if (await AskStoreAsync(settings.Clustering, cancellation) is { } store)
@@ -84,6 +85,9 @@ internal static class DoctorCommand
             _ => ExitCode.Done,
         };
 
+    /// <summary>Returns whether the local configuration serves only to connect, so that the silos' settings can differ from it.</summary>
+    private static bool IsRemote(ServerSettings settings, string[] gateways) => gateways.Length > 0 || settings.IsClient;
+
     private static async Task<StoreExamination?> AskStoreAsync(ClusteringSettings clustering, CancellationToken cancellation)
     {
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -100,7 +104,7 @@ internal static class DoctorCommand
 
     private static async Task CheckClusterAsync(ServerSettings settings, string[] gateways, TimeSpan timeout, Findings findings, CancellationToken cancellation)
     {
-        bool isExpected = gateways.Length > 0 || settings.IsClient;
+        bool isExpected = IsRemote(settings, gateways);
         try
         {
             await using ClusterConnection cluster = await ClusterConnection.OpenAsync(ConnectPlan.Make(settings, gateways, timeout, verbose: false), cancellation);
@@ -127,8 +131,9 @@ internal static class DoctorCommand
             RoutingChecks.Check(transactions, findings);
             FollowChecks.Check(await FollowCalls.GetLinksAsync(cluster, status, cancellation), findings);
             SiloChecks.Check(silos, NameOf, findings);
-            foreach (SiloExamination silo in silos.Where(static silo => silo is { Problem: null, StopGraceSeconds: > 0 }))
-                CheckDrain(silo, $"{NameOf(silo.Silo)}: ", findings);
+            ConfigurationChecks.CheckGrace(silos, NameOf, findings);
+            if (IsRemote(settings, gateways))
+                ConfigurationChecks.CheckReplicas(silos, NameOf, findings);
         }
         catch (CommandException refused) when (refused.InnerException is { } cause && ClientLogin.RefusalIn(cause) is not null)
         {
@@ -155,17 +160,6 @@ internal static class DoctorCommand
         int maxRetries = (int)Math.Ceiling(timeout / PollDelay);
         return StatusSamples.UntilSettledAsync(
             () => grid.AskStatusAsync(cancellation), StatusSamples.LacksPrimary, maxRetries, PollDelay, cancellation);
-    }
-
-    /// <summary>Checks the grace period of a running silo. Its other settings are covered by the silo and cluster checks.</summary>
-    private static void CheckDrain(SiloExamination silo, string who, Findings findings)
-    {
-        if (!int.TryParse(silo.Settings.GetValueOrDefault(nameof(GridOptions.DrainMs)), out int drainMs))
-            return;
-        Findings all = new();
-        ConfigurationChecks.CheckSettings(new GridOptions { DrainMs = drainMs, Replicas = 2, MinInSync = 1 }, ClusteringProvider.Redis, silo.StopGraceSeconds, who, all);
-        foreach (Finding finding in all.All)
-            findings.Add(finding.Severity, finding.Check, finding.What, finding.Change);
     }
 
     private static void Report(IReadOnlyList<Finding> findings, bool json)

@@ -27,12 +27,12 @@ public sealed partial class DoctorTests
 
     private static readonly (string Check, Severity Severity, Action<Findings> Poll)[] Cases =
     [
-        ("store.development", Severity.Warning, all => ConfigurationChecks.CheckSettings(Sound, ClusteringProvider.Development, 60, "", all)),
+        ("store.development", Severity.Warning, all => ConfigurationChecks.Check(Read(("Clustering:Provider", "Development")).Configuration, all)),
         ("replicas.none", Severity.Warning, all => Settings(new GridOptions { Replicas = 0 }, all)),
         ("replicas.mininsync", Severity.Warning, all => Settings(new GridOptions { Replicas = 2, MinInSync = 0 }, all)),
         ("replicas.mininsync", Severity.Warning, all => Settings(new GridOptions { Replicas = 1, MinInSync = 1 }, all)),
-        ("drain.grace", Severity.Error, all => ConfigurationChecks.CheckSettings(Sound, ClusteringProvider.Redis, 54, "", all)),
-        ("drain.grace", Severity.Note, all => ConfigurationChecks.CheckSettings(Sound, ClusteringProvider.Redis, 0, "", all)),
+        ("drain.grace", Severity.Error, all => ConfigurationChecks.CheckSettings(Sound, 54, all)),
+        ("drain.grace", Severity.Note, all => ConfigurationChecks.CheckSettings(Sound, 0, all)),
         ("store.unreachable", Severity.Error, all => StoreChecks.Check(Store() with { Problem = "refused" }, all)),
         ("store.replica", Severity.Error, all => StoreChecks.Check(Store() with { IsReplica = true }, all)),
         ("store.version", Severity.Warning, all => StoreChecks.Check(Store() with { Version = new Version(5, 0, 9) }, all)),
@@ -127,7 +127,7 @@ public sealed partial class DoctorTests
     public void A_healthy_cluster_has_no_findings()
     {
         Findings all = new();
-        ConfigurationChecks.CheckSettings(Sound, ClusteringProvider.Redis, 55, "", all);
+        ConfigurationChecks.CheckSettings(Sound, 55, all);
         StoreChecks.Check(Store() with { ClockAheadMs = 1050, ClockUncertaintyMs = 51 }, all);
         Silos(all, Silo("a"), Silo("b", new GridOptions { Weight = 50 }), Silo("c") with { ClockAheadMs = 505, ClockUncertaintyMs = 6, Users = 2, Administrators = 1 });
         ClusterChecks.Check(Status(Shard(0), Shard(1)), all);
@@ -156,6 +156,28 @@ public sealed partial class DoctorTests
         GridOptions own = new() { RespAddress = "10.0.0.2", RespAdvertisedHost = "b", RespAdvertisedPortOffset = 1 };
         Silos(all, Silo("a"), Silo("b", own));
         Assert.DoesNotContain(all.All, static finding => finding.Check == "settings.differ");
+    }
+
+    [Fact]
+    public void Running_silos_are_checked_by_the_settings_that_they_report()
+    {
+        GridOptions weak = new() { Profile = GridProfile.Production, MinInSync = 0, DrainMs = 31_000 };
+        SiloExamination[] silos =
+        [
+            new() { Silo = "a", Settings = SiloExaminer.Texts(Sound), StopGraceSeconds = 60 },
+            new() { Silo = "b", Settings = SiloExaminer.Texts(weak), StopGraceSeconds = 60 },
+            new() { Silo = "c", Settings = SiloExaminer.Texts(weak) },
+            new() { Silo = "d", Settings = SiloExaminer.Texts(new GridOptions { Profile = GridProfile.Cache }) },
+            new() { Silo = "e", Problem = "timed out" },
+        ];
+        Findings all = new();
+
+        ConfigurationChecks.CheckReplicas(silos, static name => name, all);
+        ConfigurationChecks.CheckGrace(silos, static name => name, all);
+
+        Assert.Equal(
+            [("drain.grace", "b"), ("replicas.mininsync", "b, c")],
+            all.All.Select(static finding => (finding.Check, finding.What.Split(':')[0])));
     }
 
     [Fact]
@@ -224,7 +246,7 @@ public sealed partial class DoctorTests
         Assert.Equal(severities.OrderDescending(), all.All.Select(finding => finding.Severity));
     }
 
-    private static void Settings(GridOptions grid, Findings all) => ConfigurationChecks.CheckSettings(grid, ClusteringProvider.Redis, 60, "", all);
+    private static void Settings(GridOptions grid, Findings all) => ConfigurationChecks.CheckSettings(grid, 60, all);
 
     private static void Silos(Findings all, params SiloExamination[] silos) => SiloChecks.Check(silos, silo => silo, all);
 
