@@ -116,8 +116,8 @@ public sealed class DockerfileTests
         string aspNetCore = Path.GetDirectoryName(typeof(HttpContext).Assembly.Location)!;
         HashSet<string> referenced = [];
 
-        // The AWS SDK loads its token service by name.
-        Queue<string> pending = new(["grid.dll", "AWSSDK.SecurityToken.dll"]);
+        // The AWS SDK loads its token service by name. Azure.Identity only forwards its types to Azure.Core.
+        Queue<string> pending = new(["grid.dll", "AWSSDK.SecurityToken.dll", "Azure.Identity.dll"]);
         while (pending.TryDequeue(out string? file))
         {
             if (!referenced.Add(file) || !File.Exists(Path.Combine(app, file)))

@@ -41,10 +41,9 @@ public sealed partial class Workshop : IAsyncLifetime
         // Wait for the image's sources to be copied first, because packing writes to the same folders.
         await ImageApp.FolderAsync();
         string configuration = Path.GetFileName(Path.GetDirectoryName(AppContext.BaseDirectory.TrimEnd(Path.DirectorySeparatorChar))!);
+        string[] release = ["-p:GridRelease=true", $"-p:PrecompiledProjects={Precompiled}"];
         await RunAsync(
-            ConfigurationPagesTests.Root(),
-            "dotnet",
-            ["pack", "src", "-c", configuration, "--no-build", "-o", Packages, "-p:GridRelease=true", $"-p:PrecompiledProjects={Precompiled}"]);
+            ConfigurationPagesTests.Root(), "dotnet", ["pack", "Grid.sln", "-c", configuration, "--no-build", "-o", Packages, .. release]);
     }
 
     public ValueTask DisposeAsync()
