@@ -5,17 +5,9 @@ namespace Grid.Storage;
 /// <summary>Finds idle entries. The store never removes them itself.</summary>
 public sealed partial class Keyspace
 {
-    private IdleTracker? _idle;
-
     /// <summary>Starts tracking idle time. Existing entries count as used now, unless the same timeout is already tracked.</summary>
     /// <param name="idleMs">The idle timeout for <see cref="FindIdle"/>, in milliseconds, or 0 to stop tracking.</param>
-    public void TrackIdle(long idleMs)
-    {
-        if (idleMs == 0)
-            _idle = null;
-        else if (_idle?.IdleMs != idleMs)
-            _idle = new IdleTracker(idleMs, Entries);
-    }
+    public void TrackIdle(long idleMs) => _activity.TrackIdle(idleMs, Entries);
 
     /// <summary>Scans the next entries in hash order, at a pace that visits every entry often enough. Call it periodically.</summary>
     /// <param name="monotonicMs">The current monotonic time, in milliseconds.</param>
@@ -24,7 +16,7 @@ public sealed partial class Keyspace
     public void FindIdle(long monotonicMs, long nowMs, IExpiredSink sink)
     {
         ArgumentNullException.ThrowIfNull(sink);
-        if (_idle is { } idle && idle.Advance(monotonicMs, Entries) is > 0 and var entries)
+        if (_activity.Idle is { } idle && idle.Advance(monotonicMs, Entries) is > 0 and var entries)
             idle.Cursor = Scan(idle.Cursor, entries, int.MaxValue, nowMs, new IdleSink(this, idle, sink));
     }
 

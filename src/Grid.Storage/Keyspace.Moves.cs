@@ -18,7 +18,7 @@ public sealed partial class Keyspace
         KeyspaceContents contents = _contents ?? MakeContents();
         bool exists = contents.Index.Locate(key, hash, out SlotPlace place);
         MovingCollection moving = _store.Moving is null
-            ? new MovingCollection(contents, CollectionAt(contents, exists, place).Value.ToArray())
+            ? new MovingCollection(contents, CollectionMutation.CollectionAt(contents, exists, place).Value.ToArray())
             : throw new MalformedException("A move has no destination.");
         Delete(key, hash, version, expired: false, releasesTree: false);
         contents.TreeBytes -= moving.TreeBytes;

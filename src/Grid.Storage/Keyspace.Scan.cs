@@ -34,7 +34,7 @@ public sealed partial class Keyspace
         {
             ulong[]? rented = null;
             Span<ulong> slots = contents.Index.SlotsFrom(cursor, room, ref rented, out ulong end);
-            var ordered = new HashIndex.Ordered(contents.Index, slots);
+            var ordered = new OrderedSlots(contents.Heap, slots);
             ulong last = cursor;
             bool stopped = false;
             while (ordered.Next())

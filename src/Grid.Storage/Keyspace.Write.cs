@@ -145,7 +145,7 @@ public sealed partial class Keyspace
         _stripes.InvalidateAll();
         _indexes?.Reset(areReady: true);
         _moved += contents.Moved;
-        ForgetUses();
+        _activity.Reset(_store.Memory.UseClock);
         ReportMemoryUsage();
         _store.Detached(contents);
     }
@@ -175,8 +175,9 @@ public sealed partial class Keyspace
         ArgumentOutOfRangeException.ThrowIfNegative(expiryMs);
     }
 
+    /// <summary>Writes a whole record as one step of a mutation. It preserves the old one for snapshots, and releases its tree.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void SetNewEntry(
+    internal void SetNewEntry(
         KeyspaceContents contents, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryMs, ulong version, uint flags = 0)
     {
         ulong address;

@@ -20,6 +20,7 @@ public sealed partial class Keyspace
 {
     private readonly ShardStore _store;
     private readonly SequenceStripes _stripes = new();
+    private readonly SharedReader _sharedReader;
     private readonly int _keyBytesMax;
     private readonly int _valueBytesMax;
     private readonly int _freeSlotsDivisor;
@@ -36,6 +37,7 @@ public sealed partial class Keyspace
         Id = id;
         Name = name;
         Ordinal = ordinal;
+        _sharedReader = new SharedReader(store.Pool, _stripes);
         _keyBytesMax = store.Options.KeyBytesMax;
         _valueBytesMax = store.Options.ValueBytesMax;
         _freeSlotsDivisor = store.Options.FreeSlotsDivisor;

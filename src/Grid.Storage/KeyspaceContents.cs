@@ -94,19 +94,14 @@ internal sealed class KeyspaceContents
             NoteFieldExpiries(place.Address);
     }
 
-    /// <summary>Does <see cref="OpenCollection.TryReplaceInRecord"/> and sets the version. No snapshot may need the record.</summary>
-    public bool TryReplaceItem(in SlotPlace place, OpenCollection packed, in ItemEdit edit, long expiry, ulong version)
+    /// <summary>Sets the version of a packed collection that was edited in its record. No snapshot may need the record.</summary>
+    public void SetVersion(in SlotPlace place, EntryType type, ulong version)
     {
-        ref byte start = ref Heap.At(place.Address);
-        var record = new Record(ref start);
-        if (record.IsLarge || record.Expiry != expiry || packed.Type == ExpiringHashLayout.Type)
-            return false;
         Index.Enter(place);
-        bool isReplaced = packed.TryReplaceInRecord(edit);
-        if (isReplaced)
-            Unsafe.WriteUnaligned(ref start, version);
+        Unsafe.WriteUnaligned(ref Heap.At(place.Address), version);
         Index.Exit(place);
-        return isReplaced;
+        if (type == ExpiringHashLayout.Type)
+            NoteFieldExpiries(place.Address);
     }
 
     /// <summary>Adds an entry that is not in the index.</summary>

@@ -218,7 +218,7 @@ public sealed class ShardSnapshot : IDisposable
             // 0 stands for 2^64.
             if (keptEnd - 1 < end - 1)
                 end = keptEnd;
-            var ordered = new HashIndex.Ordered(contents.Index, slots);
+            var ordered = new OrderedSlots(contents.Heap, slots);
             bool through = Merge(part, contents, ref ordered, end - 1, sink, ref budget);
             ordered.Dispose();
             if (rented is not null)
@@ -235,7 +235,7 @@ public sealed class ShardSnapshot : IDisposable
     // Merges live and copied entries in hash order, up to the hash `last`.
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private bool Merge(
-        SnapshotPart part, KeyspaceContents contents, ref HashIndex.Ordered live, ulong last, ISnapshotSink sink, ref Budget budget)
+        SnapshotPart part, KeyspaceContents contents, ref OrderedSlots live, ulong last, ISnapshotSink sink, ref Budget budget)
     {
         live.PrefetchFirst();
         ulong emitted = _position;
@@ -313,7 +313,7 @@ public sealed class ShardSnapshot : IDisposable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool NextLive(KeyspaceContents contents, ref HashIndex.Ordered live, ulong last, ref Budget budget)
+    private bool NextLive(KeyspaceContents contents, ref OrderedSlots live, ulong last, ref Budget budget)
     {
         while (live.Next())
         {

@@ -44,7 +44,10 @@ internal sealed partial class OpenCollection
     }
 
     /// <summary>Applies the leading edits to an empty collection if they are many appends, and returns their number or 0.</summary>
-    /// <remarks>If it runs out of memory, nothing changes.</remarks>
+    /// <remarks>
+    /// The items are loaded like those of a snapshot, so that a command which creates a large collection encodes each item only once. If it
+    /// runs out of memory, nothing changes.
+    /// </remarks>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private int TryLoadAppends(ref SpanReader edits)
     {

@@ -42,6 +42,9 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
 
     public long Count => IsTree ? _tree.Count : IsSortedSet ? SortedSet.Count : _packed.Count;
 
+    /// <summary>Whether this is a packed collection whose record is up to date, because no edit has needed a copy.</summary>
+    public bool IsInRecord => !IsTree && _packed.IsInRecord;
+
     public bool HasIntegerKeys => !IsTree && _packed.HasIntegerKeys;
 
     /// <summary>Whether this is a tree that has become small enough for <see cref="TryPack"/>.</summary>
@@ -206,7 +209,7 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
     }
 
     /// <summary>Applies a prepared edit. If converting to a tree runs out of memory, nothing changes.</summary>
-    public void Apply(in ItemEdit edit)
+    public void Apply(in ItemEdit edit, bool mayEditRecord = false)
     {
         if (IsTree)
         {
@@ -216,19 +219,17 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
                 editor.Apply(ref _tree, edit);
             _reader.Reset(_tree);
         }
-        else if (!TryApplyPacked(edit))
+        else if (!TryApplyPacked(edit, mayEditRecord))
         {
             ConvertToTree(edit);
         }
     }
 
-    /// <summary>Applies a replacement to the stored record of a packed collection, if the value keeps its size.</summary>
-    public bool TryReplaceInRecord(in ItemEdit edit) =>
-        !IsSortedSet && edit.Fits(_packed.Count) && _packed.TryReplaceInRecord((int)edit.Rank, edit.Item.Value);
-
     /// <summary>Prepares and applies the next edit, or several that are applied together. Returns their number.</summary>
+    /// <param name="edits">The edits, which this method reads.</param>
+    /// <param name="mayEditRecord">Whether a packed collection may be changed in the store instead of in a copy.</param>
     /// <exception cref="MalformedException">An edit is invalid.</exception>
-    public int ApplyNext(ref SpanReader edits)
+    public int ApplyNext(ref SpanReader edits, bool mayEditRecord = false)
     {
         if (!IsTree && _packed.Count == 0 && TryLoadAppends(ref edits) is > 0 and int appended)
             return appended;
@@ -244,7 +245,8 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
             }
         }
 
-        Apply(edit);
+        // A later edit could fail, and the record must then be unchanged.
+        Apply(edit, mayEditRecord && edits.Remaining == 0);
         return 1;
     }
 
@@ -265,14 +267,14 @@ internal sealed partial class OpenCollection(NodeHeap heap, TreeEditor editor) :
         }
     }
 
-    private bool TryApplyPacked(in ItemEdit edit)
+    private bool TryApplyPacked(in ItemEdit edit, bool mayEditRecord)
     {
         if (IsSortedSet)
             return SortedSet.TryApply(edit);
         if (edit.Kind == ItemEditKind.Insert)
             return _packed.TryInsert((int)edit.Rank, edit.Item);
         if (edit.Kind == ItemEditKind.Replace)
-            return _packed.TryReplace((int)edit.Rank, edit.Item.Value);
+            return _packed.TryReplace((int)edit.Rank, edit.Item.Value, mayEditRecord);
         _packed.Remove((int)edit.Rank, (int)edit.Count);
         return true;
     }

@@ -45,6 +45,9 @@ internal sealed unsafe partial class PackedRows
 
     public int Count { get; private set; }
 
+    /// <summary>Whether the rows are still those of the record, and not a copy.</summary>
+    public bool IsInRecord => _record is not null;
+
     public bool HasIntegerKeys => _hasIntegerKeys;
 
     /// <summary>The record value.</summary>
@@ -179,40 +182,20 @@ internal sealed unsafe partial class PackedRows
     }
 
     /// <summary>Replaces a row's value. Returns false, with no row changed, if the result would be too large.</summary>
-    public bool TryReplace(int row, scoped ReadOnlySpan<byte> text)
+    /// <remarks>With <paramref name="mayEditRecord"/>, a value of the same size is written without copying the record.</remarks>
+    public bool TryReplace(int row, scoped ReadOnlySpan<byte> text, bool mayEditRecord = false)
     {
-        if (!TryAdapt(new Item([], text), becomesNumeric: false))
-            return false;
-        ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(text, stackalloc byte[ValueWidthFor(text)]) : text;
-        int oldLength = Values[row].Length;
-        if (oldLength == value.Length)
-        {
+        if (!mayEditRecord)
             BeginEdit(0);
-            value.CopyTo(Values[row]);
-            return true;
-        }
-
-        int growth = Values.GrowthOf(value.Length, isIndexed: false);
-        if (!Fits(Count, _length + growth - oldLength))
-            return false;
-        BeginEdit(growth);
-        _length -= Values.Remove(row, 1, _length - _valuesStart);
-        _length += new Column(ref _buffer[_valuesStart], Count - 1).Insert(row, value, isIndexed: false, _length - _valuesStart);
-        return true;
-    }
-
-    /// <summary>Replaces a row's value in the record that is read in place. Returns false if anything else would have to change.</summary>
-    public bool TryReplaceInRecord(int row, scoped ReadOnlySpan<byte> text)
-    {
-        if (_record is null)
-            return false;
         Span<byte> stored = Values[row];
         bool fits = _hasNumericValues ? Numerals.Fits(text) && ValueWidthFor(text) == stored.Length : text.Length == stored.Length;
-        if (fits && _hasNumericValues)
+        if (!fits)
+            return TryResize(row, text);
+        if (_hasNumericValues)
             Numerals.Encode(text, stored);
-        else if (fits)
+        else
             text.CopyTo(stored);
-        return fits;
+        return true;
     }
 
     public void Remove(int row, int count)
@@ -237,6 +220,22 @@ internal sealed unsafe partial class PackedRows
         _length += inserted.Length - removed;
         TailLength += inserted.Length - removed;
         return _buffer.AsSpan(start.._length);
+    }
+
+    /// <summary>Replaces a value with one that needs another size or coding.</summary>
+    private bool TryResize(int row, scoped ReadOnlySpan<byte> text)
+    {
+        if (!TryAdapt(new Item([], text), becomesNumeric: false))
+            return false;
+        ReadOnlySpan<byte> value = _hasNumericValues ? Numerals.Encode(text, stackalloc byte[ValueWidthFor(text)]) : text;
+        int oldLength = Values[row].Length;
+        int growth = Values.GrowthOf(value.Length, isIndexed: false);
+        if (value.Length != oldLength && !Fits(Count, _length + growth - oldLength))
+            return false;
+        BeginEdit(growth);
+        _length -= Values.Remove(row, 1, _length - _valuesStart);
+        _length += new Column(ref _buffer[_valuesStart], Count - 1).Insert(row, value, isIndexed: false, _length - _valuesStart);
+        return true;
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]

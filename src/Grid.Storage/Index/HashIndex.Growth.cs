@@ -52,7 +52,7 @@ internal sealed unsafe partial class HashIndex
         }
 
         int depth = DepthOf(entry);
-        TryInsert(hash, address, new SlotPlace(PageAt(PageOf(entry)), Segment.Home(Segment.Tag(hash, depth), depth), entry));
+        TryInsert(hash, address, new SlotPlace(_pages.At(PageOf(entry)), Segment.Home(Segment.Tag(hash, depth), depth), entry));
     }
 
     private void SplitAndInsert(ulong hash, ulong address)
@@ -70,7 +70,7 @@ internal sealed unsafe partial class HashIndex
             Split(hash, entry);
             entry = _directory[DirectoryIndex(hash, _depth)];
             depth = DepthOf(entry);
-            ulong* page = PageAt(PageOf(entry));
+            ulong* page = _pages.At(PageOf(entry));
             uint tag = Segment.Tag(hash, depth);
             int at = Segment.Home(tag, depth);
             while (at < Segment.Words && page[at] != 0 && Segment.TagOf(page[at]) <= tag)
@@ -89,7 +89,7 @@ internal sealed unsafe partial class HashIndex
 
         Span<ulong> room = stackalloc ulong[Segment.Words];
         ulong[]? rented = null;
-        Span<ulong> slots = Gather(PageAt(PageOf(entry)), room, ref rented);
+        Span<ulong> slots = _pages.Gather(_pages.At(PageOf(entry)), room, ref rented);
         // At every depth, the tag contains the bit that decides the split.
         uint bit = 1u << (Segment.TagBits - 1 - (depth & 7));
         int left = 0;
@@ -103,7 +103,7 @@ internal sealed unsafe partial class HashIndex
         }
         catch
         {
-            FreeSegment(leftEntry);
+            _pages.FreeSegment(leftEntry);
             throw;
         }
 
@@ -116,7 +116,7 @@ internal sealed unsafe partial class HashIndex
         _directory.AsSpan(first, span / 2).Fill(leftEntry);
         _directory.AsSpan(first + (span / 2), span / 2).Fill(rightEntry);
         _stripes.Exit(PageOf(entry));
-        FreeSegment(entry);
+        _pages.FreeSegment(entry);
         _segmentsAtDepth[depth]--;
         _segmentsAtDepth[depth + 1] += 2;
     }
@@ -146,15 +146,15 @@ internal sealed unsafe partial class HashIndex
         ulong sibling = _directory[first ^ span];
         if (DepthOf(sibling) != depth || HasOverflow(sibling))
             return;
-        ulong* page = PageAt(PageOf(entry));
-        ulong* siblingPage = PageAt(PageOf(sibling));
+        ulong* page = _pages.At(PageOf(entry));
+        ulong* siblingPage = _pages.At(PageOf(sibling));
         if (Segment.Count(page) + Segment.Count(siblingPage) > MergedMost)
             return;
 
         Span<ulong> slots = stackalloc ulong[Segment.Words];
         bool isLeft = (first & span) == 0;
-        int count = Collect(isLeft ? page : siblingPage, 1, slots);
-        count += Collect(isLeft ? siblingPage : page, 1, slots[count..]);
+        int count = SegmentPages.Collect(isLeft ? page : siblingPage, 1, slots);
+        count += SegmentPages.Collect(isLeft ? siblingPage : page, 1, slots[count..]);
         ulong merged = ComposeAt(slots[..count], depth, depth - 1);
 
         // Enter both stripes, but only once if they are the same.
@@ -166,8 +166,8 @@ internal sealed unsafe partial class HashIndex
         if (two)
             _stripes.Exit(PageOf(sibling));
         _stripes.Exit(PageOf(entry));
-        FreeSegment(entry);
-        FreeSegment(sibling);
+        _pages.FreeSegment(entry);
+        _pages.FreeSegment(sibling);
         _segmentsAtDepth[depth] -= 2;
         _segmentsAtDepth[depth - 1]++;
         // Keep one spare level, so that a segment at the threshold does not repeatedly double and halve the directory.
@@ -206,32 +206,7 @@ internal sealed unsafe partial class HashIndex
             slots.Sort();
         }
 
-        return Compose(slots, newDepth);
-    }
-
-    private ulong Compose(ReadOnlySpan<ulong> sorted, int depth)
-    {
-        uint number = RentPage();
-        ulong* page = PageAt(number);
-        int placed = Segment.Fill(page, sorted, depth);
-        ulong entry = number | ((ulong)depth << 32);
-        try
-        {
-            for (ReadOnlySpan<ulong> rest = sorted[placed..]; rest.Length > 0;)
-            {
-                entry |= OverflowFlag;
-                int count = Math.Min(rest.Length, Segment.Words - 1);
-                AddOverflowPage(page, RentPage(), rest[..count]);
-                rest = rest[count..];
-            }
-        }
-        catch
-        {
-            FreeSegment(entry);
-            throw;
-        }
-
-        return entry;
+        return _pages.Compose(slots, newDepth);
     }
 
     // Recomputes the tags from the keys, because the new depth uses a different range of hash bits.
@@ -245,66 +220,6 @@ internal sealed unsafe partial class HashIndex
             ulong address = slots[i] & Segment.AddressMask;
             ulong hash = KeyHash.Compute(new Record(ref _heap.At(address)).Key);
             slots[i] = Segment.Slot(Segment.Tag(hash, depth), address);
-        }
-    }
-
-    /// <summary>
-    /// Returns a segment's slots in tag order, in <paramref name="room"/> or, if it has overflow pages, in a rented array.
-    /// </summary>
-    private Span<ulong> Gather(ulong* page, Span<ulong> room, ref ulong[]? rented)
-    {
-        if (Segment.Overflow(page) == 0)
-            return room[..Collect(page, 1, room)];
-        int total = Segment.Count(page);
-        for (ulong* p = page; Segment.Overflow(p) != 0; total += Segment.Count(p))
-            p = PageAt(Segment.Overflow(p));
-        rented = ArrayPool<ulong>.Shared.Rent(total);
-        Span<ulong> slots = rented.AsSpan(0, total);
-        int count = Collect(page, 1, slots);
-        for (ulong* p = page; Segment.Overflow(p) != 0;)
-        {
-            p = PageAt(Segment.Overflow(p));
-            new ReadOnlySpan<ulong>(p + 1, Segment.Count(p)).CopyTo(slots[count..]);
-            count += Segment.Count(p);
-        }
-
-        slots.Sort();
-        return slots;
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static int Collect(ulong* page, int from, Span<ulong> slots)
-    {
-        int count = 0;
-        for (int at = from; at < Segment.Words; at++)
-        {
-            if (page[at] != 0)
-                slots[count++] = page[at];
-        }
-
-        return count;
-    }
-
-    private uint RentPage()
-    {
-        uint number = (uint)(_pool.Rent(Segment.PageLog2) >> (Segment.PageLog2 - PagePool.UnitLog2));
-        Pages++;
-        return number;
-    }
-
-    private void ReturnPage(uint number)
-    {
-        Pages--;
-        _pool.Return((ulong)number << (Segment.PageLog2 - PagePool.UnitLog2));
-    }
-
-    private void FreeSegment(ulong entry)
-    {
-        for (uint number = PageOf(entry); number != 0;)
-        {
-            uint next = Segment.Overflow(PageAt(number));
-            ReturnPage(number);
-            number = next;
         }
     }
 }

@@ -7,7 +7,7 @@ internal sealed unsafe partial class HashIndex
     {
         while (Segment.Overflow(page) != 0)
         {
-            page = PageAt(Segment.Overflow(page));
+            page = _pages.At(Segment.Overflow(page));
             int count = Segment.Count(page);
             for (int at = 1; at <= count; at++)
             {
@@ -27,49 +27,40 @@ internal sealed unsafe partial class HashIndex
     {
         int depth = DepthOf(entry);
         ulong slot = Segment.Slot(Segment.Tag(hash, depth), address);
-        ulong* segment = PageAt(PageOf(entry));
+        ulong* segment = _pages.At(PageOf(entry));
         uint first = Segment.Overflow(segment);
-        bool hasCapacity = first != 0 && Segment.Count(PageAt(first)) < Segment.Words - 1;
+        bool hasCapacity = first != 0 && Segment.Count(_pages.At(first)) < Segment.Words - 1;
         // Rent before entering the stripe, so that a failed allocation cannot leave the stripe locked.
-        uint added = hasCapacity ? 0 : RentPage();
+        uint added = hasCapacity ? 0 : _pages.Rent();
         _stripes.Enter(PageOf(entry));
         if (hasCapacity)
         {
-            ulong* page = PageAt(first);
+            ulong* page = _pages.At(first);
             page[Segment.Count(page) + 1] = slot;
             page[0]++;
         }
         else
         {
-            AddOverflowPage(segment, added, [slot]);
+            _pages.AddOverflowPage(segment, added, [slot]);
             SetOverflowFlag(hash, entry, entry | OverflowFlag);
         }
 
         _stripes.Exit(PageOf(entry));
     }
 
-    // New pages are prepended, so only the first page of a chain can have free slots.
-    private void AddOverflowPage(ulong* segment, uint number, ReadOnlySpan<ulong> slots)
-    {
-        ulong* page = PageAt(number);
-        Segment.SetHeader(page, slots.Length, Segment.Overflow(segment));
-        slots.CopyTo(new Span<ulong>(page + 1, slots.Length));
-        Segment.SetHeader(segment, Segment.Count(segment), number);
-    }
-
     // The gap is filled from the first page, the only one that is not full.
     private void RemoveFromOverflow(ulong hash, in SlotPlace place)
     {
-        ulong* segment = PageAt(PageOf(place.Entry));
+        ulong* segment = _pages.At(PageOf(place.Entry));
         uint first = Segment.Overflow(segment);
-        ulong* page = PageAt(first);
+        ulong* page = _pages.At(first);
         int last = Segment.Count(page);
         place.Page[place.At] = page[last];
         page[0]--;
         if (last > 1)
             return;
         Segment.SetHeader(segment, Segment.Count(segment), Segment.Overflow(page));
-        ReturnPage(first);
+        _pages.Return(first);
         if (Segment.Overflow(segment) == 0)
             SetOverflowFlag(hash, place.Entry, place.Entry & ~OverflowFlag);
     }

@@ -19,14 +19,16 @@ namespace Grid.Storage.Index;
 /// </remarks>
 internal sealed unsafe partial class HashIndex
 {
+    public const ulong OverflowFlag = 1UL << 38;
+
     private const int FreeDepth = 16;
     private const int DepthMost = 40;
-    private const ulong OverflowFlag = 1UL << 38;
 
     private readonly PagePool _pool;
     private readonly RecordHeap _heap;
     private readonly SequenceStripes _stripes;
     private readonly int[] _segmentsAtDepth = new int[DepthMost + 1];
+    private SegmentPages _pages;
     private ulong[] _directory;
     private int _depth;
 
@@ -35,7 +37,8 @@ internal sealed unsafe partial class HashIndex
         _pool = pool;
         _heap = heap;
         _stripes = stripes;
-        _directory = [Compose([], 0)];
+        _pages = new SegmentPages(pool);
+        _directory = [_pages.Compose([], 0)];
         _segmentsAtDepth[0] = 1;
     }
 
@@ -46,7 +49,7 @@ internal sealed unsafe partial class HashIndex
     public long MemoryBytes => ((long)Pages << Segment.PageLog2) + ((long)_directory.Length * sizeof(ulong));
 
     /// <summary>The number of segment pages.</summary>
-    public int Pages { get; private set; }
+    public int Pages => _pages.Count;
 
     /// <summary>The directory, for readers on other threads.</summary>
     public ulong[] Directory => Volatile.Read(ref _directory);
@@ -71,7 +74,7 @@ internal sealed unsafe partial class HashIndex
     {
         ulong entry = _directory[DirectoryIndex(hash, _depth)];
         int depth = DepthOf(entry);
-        CacheHints.Prefetch(PageAt(PageOf(entry)) + Segment.Home(Segment.Tag(hash, depth), depth), lines: 2);
+        CacheHints.Prefetch(_pages.At(PageOf(entry)) + Segment.Home(Segment.Tag(hash, depth), depth), lines: 2);
     }
 
     /// <summary>Prefetches the record for a hash, if a matching slot is near its home position.</summary>
@@ -80,7 +83,7 @@ internal sealed unsafe partial class HashIndex
     {
         ulong entry = _directory[DirectoryIndex(hash, _depth)];
         int depth = DepthOf(entry);
-        ulong* page = PageAt(PageOf(entry));
+        ulong* page = _pages.At(PageOf(entry));
         uint tag = Segment.Tag(hash, depth);
         for (int at = Segment.Seek(page, tag, depth); at < Segment.Words && page[at] != 0 && Segment.TagOf(page[at]) <= tag; at++)
         {
@@ -99,7 +102,7 @@ internal sealed unsafe partial class HashIndex
     {
         entry = _directory[DirectoryIndex(hash, _depth)];
         int depth = DepthOf(entry);
-        ulong* page = PageAt(PageOf(entry));
+        ulong* page = _pages.At(PageOf(entry));
         uint tag = Segment.Tag(hash, depth);
         for (int at = Segment.Seek(page, tag, depth); at < Segment.Words; at++)
         {
@@ -125,7 +128,7 @@ internal sealed unsafe partial class HashIndex
     {
         ulong entry = _directory[DirectoryIndex(hash, _depth)];
         int depth = DepthOf(entry);
-        ulong* page = PageAt(PageOf(entry));
+        ulong* page = _pages.At(PageOf(entry));
         uint tag = Segment.Tag(hash, depth);
         int at = Segment.Seek(page, tag, depth);
         for (; at < Segment.Words; at++)
@@ -157,7 +160,7 @@ internal sealed unsafe partial class HashIndex
     {
         ulong entry = _directory[DirectoryIndex(hash, _depth)];
         int depth = DepthOf(entry);
-        ulong* page = PageAt(PageOf(entry));
+        ulong* page = _pages.At(PageOf(entry));
         ulong slot = Segment.Slot(Segment.Tag(hash, depth), address);
         for (int at = Segment.Home(Segment.TagOf(slot), depth); at < Segment.Words && page[at] != 0; at++)
         {
@@ -167,13 +170,42 @@ internal sealed unsafe partial class HashIndex
 
         for (uint next = Segment.Overflow(page); next != 0; next = Segment.Overflow(page))
         {
-            page = PageAt(next);
+            page = _pages.At(next);
             int at = new ReadOnlySpan<ulong>(page + 1, Segment.Count(page)).IndexOf(slot);
             if (at >= 0)
                 return new SlotPlace(page, at + 1, entry) { InOverflow = true };
         }
 
         throw new InvalidOperationException($"The index has no entry for the record at {address:x} with hash {hash:x16}.");
+    }
+
+    /// <summary>
+    /// Returns the slots of the segment that covers <paramref name="from"/> in tag order, omitting those with a smaller tag.
+    /// </summary>
+    /// <param name="from">A hash.</param>
+    /// <param name="room">A buffer for one segment, used unless the segment has overflow pages.</param>
+    /// <param name="rented">Receives a pooled array if the segment has overflow pages.</param>
+    /// <param name="end">The first hash beyond the segment; 0 if it is the last one.</param>
+    public Span<ulong> SlotsFrom(ulong from, Span<ulong> room, ref ulong[]? rented, out ulong end)
+    {
+        ulong entry = _directory[DirectoryIndex(from, _depth)];
+        int depth = DepthOf(entry);
+        end = depth == 0 ? 0 : ((from >> (64 - depth)) + 1) << (64 - depth);
+        ulong* page = _pages.At(PageOf(entry));
+        uint tag = Segment.Tag(from, depth);
+        if (HasOverflow(entry))
+        {
+            Span<ulong> all = _pages.Gather(page, room, ref rented);
+            int first = 0;
+            while (first < all.Length && Segment.TagOf(all[first]) < tag)
+                first++;
+            return all[first..];
+        }
+
+        int at = Segment.Home(tag, depth);
+        while (at < Segment.Words && page[at] != 0 && Segment.TagOf(page[at]) < tag)
+            at++;
+        return room[..SegmentPages.Collect(page, at, room)];
     }
 
     /// <summary>Inserts an entry at the <paramref name="place"/> that an unsuccessful <see cref="Locate"/> returned.</summary>
@@ -193,7 +225,7 @@ internal sealed unsafe partial class HashIndex
     {
         ulong entry = _directory[DirectoryIndex(hash, _depth)];
         int depth = DepthOf(entry);
-        ulong* page = PageAt(PageOf(entry));
+        ulong* page = _pages.At(PageOf(entry));
         uint tag = Segment.Tag(hash, depth);
         int at = Segment.Home(tag, depth);
         while (at < Segment.Words && page[at] != 0 && Segment.TagOf(page[at]) < tag)
@@ -258,7 +290,7 @@ internal sealed unsafe partial class HashIndex
         {
             ulong entry = _directory[_dismantled];
             int before = Pages;
-            FreeSegment(entry);
+            _pages.FreeSegment(entry);
             released += before - Pages;
             _dismantled += 1 << (_depth - DepthOf(entry));
         }
@@ -296,22 +328,5 @@ internal sealed unsafe partial class HashIndex
     private bool LargeKeyEquals(ulong address, ReadOnlySpan<byte> key) =>
         new Record(ref _heap.At(address)).Key.SequenceEqual(key);
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private ulong* PageAt(uint number) => (ulong*)_pool.At((ulong)number << (Segment.PageLog2 - PagePool.UnitLog2));
-
     private int DepthLimit => Math.Clamp(BitOperations.Log2((ulong)Count | 1) - 4, FreeDepth, DepthMost);
-}
-
-/// <summary>The position of an entry or an insertion point in a segment. Valid until the index changes.</summary>
-internal unsafe struct SlotPlace(ulong* page, int at, ulong entry)
-{
-    public readonly ulong* Page = page;
-    public readonly int At = at;
-
-    /// <summary>The directory's entry for the segment.</summary>
-    public ulong Entry = entry;
-
-    public bool InOverflow;
-
-    public readonly ulong Address => Page[At] & Segment.AddressMask;
 }

@@ -123,7 +123,7 @@ internal sealed class SnapshotKeyspace(ShardSnapshot snapshot, SnapshotPart part
 
     private void ReadLive(KeyspaceContents contents, Span<ulong> slots, ulong first, ulong last, IRangeSink sink)
     {
-        HashIndex.Ordered live = new(contents.Index, slots);
+        OrderedSlots live = new(contents.Heap, slots);
         while (live.Next() && live.Hash <= last)
         {
             Record record = new(ref contents.Heap.At(live.Address));
