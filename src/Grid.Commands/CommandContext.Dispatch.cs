@@ -66,7 +66,7 @@ internal sealed partial class CommandContext
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void CountCommand()
     {
-        transaction.NoteWork(StepsPerCommand);
+        transaction.Work.Note(StepsPerCommand);
         transaction.CountGuess();
         if (++_commands > transaction.Limits.MaxCommands)
             throw TooManyCommands();

@@ -78,7 +78,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
         AwaitsRetry = false;
         (transaction.Limits, HasYielded) = (call.Host.Limits(), false);
         _firstRandom = _random = transaction.Remote?.Seed ?? _random + (ulong)seed;
-        transaction.Observer = this;
+        transaction.Work.Observer = this;
         try
         {
             // The commands of another server's log can't be refused.
@@ -110,8 +110,8 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
         {
             // The next call checks the time first, unless this one is known to have been short.
             if (_hasExitedShard || transaction.HasScanned)
-                transaction.RequestProgress();
-            (transaction.Observer, transaction.Events, _hasExitedShard) = (null, null, false);
+                transaction.Work.RequestProgress();
+            (transaction.Work.Observer, transaction.Events, _hasExitedShard) = (null, null, false);
             transaction.EndEvaluation();
             if (HasYielded)
                 call.Host.Thread.OnYielded();
@@ -268,8 +268,12 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
 
         if ((access & KeyAccess.Scan) != 0 && transaction.FindBacked(keyspace) is { AllowsScans: false })
             throw new CommandException(BackedKeyspace.ScanError(keyspace));
-        if (transaction.HasFollowedKeyspaces)
-            transaction.DemandAccess(keyspace, (access & (KeyAccess.Read | KeyAccess.Scan)) != 0, (access & (KeyAccess.Write | KeyAccess.Delete)) != 0);
+        if (transaction.Fence.HasFollowedKeyspaces)
+        {
+            bool reads = (access & (KeyAccess.Read | KeyAccess.Scan)) != 0;
+            bool writes = (access & (KeyAccess.Write | KeyAccess.Delete)) != 0;
+            transaction.Fence.DemandAccess(keyspace, reads, writes);
+        }
     }
 
     /// <summary>Returns whether the caller has permissions on a keyspace, without auditing a denial.</summary>

@@ -6,21 +6,39 @@ namespace Grid.Commands;
 /// <summary>The operations that hashes and sets share, because their item keys are the user's fields or members.</summary>
 internal static class KeyedItems
 {
-    /// <summary>Inserts the items of a command that has many, up to the first key that exists or repeats. Returns their number.</summary>
+    /// <summary>Adds or replaces the items of a command, whose keys can repeat. Returns the number of new keys.</summary>
     /// <param name="context">The command's context.</param>
     /// <param name="items">The collection.</param>
     /// <param name="arguments">The keys, each followed by its value if there are values.</param>
     /// <param name="hasValues">False if the values are empty.</param>
-    public static int InsertLeading(CommandContext context, Collection items, CommandArguments arguments, bool hasValues)
+    public static int Put(CommandContext context, Collection items, CommandArguments arguments, bool hasValues)
     {
         int stride = hasValues ? 2 : 1;
-        if (arguments.Count < stride * NewKeys.MinKeys)
-            return 0;
-        NewKeys keys = context.Transaction.Scratch.NewKeys();
-        int inserted = 0;
-        foreach (int key in keys.Collect(new ItemSearch(items), arguments, arguments.Count / stride, stride))
-            items.Insert(keys.RankOf(key) + inserted++, arguments[key * stride], hasValues ? arguments[(key * stride) + 1] : []);
-        return inserted;
+        int count = hasValues ? arguments.Count / 2 : arguments.Count;
+        NewKeys? newKeys = context.Transaction.Scratch.NewKeys(count);
+        ReadOnlySpan<int> sorted = newKeys is null ? [] : newKeys.Collect(new ItemSearch(items), arguments, count, stride);
+        int added = 0;
+        for (int i = 0; i < count; i++)
+        {
+            // The sorted keys are the command's first ones, and their ranks are already known.
+            bool isSorted = i < sorted.Length;
+            int index = isSorted ? sorted[i] : i;
+            long rank = isSorted ? newKeys!.RankOf(index) + added : 0;
+            ReadOnlySpan<byte> key = arguments[index * stride];
+            ReadOnlySpan<byte> value = hasValues ? arguments[(index * stride) + 1] : [];
+            if (isSorted || !items.Find(key, out rank))
+            {
+                items.Insert(rank, key, value);
+                added++;
+            }
+            else if (hasValues)
+            {
+                // An equal value is written too: as with a string, every set gives a new version and notifies watchers.
+                items.Replace(rank, value);
+            }
+        }
+
+        return added;
     }
 
     /// <summary>Removes the items with some keys, which can repeat, and returns how many there were.</summary>

@@ -38,7 +38,7 @@ internal static class ChangeCommand
                 demand(keyspace);
             }
 
-            transaction.NoteWork(1);
+            transaction.Work.Note(1);
             Entry entry = transaction.Open(keyspace, named.Change.Key);
 
             // Until the keys of other shards are fetched, they seem to be missing. Continuing finds all of them in one round.

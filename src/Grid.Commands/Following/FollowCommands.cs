@@ -72,7 +72,7 @@ internal static class FollowCommands
     private static FollowFence Begin(CommandContext context, CommandArguments arguments)
     {
         FollowFence fence = new(Encoding.UTF8.GetString(arguments[1]), Encoding.UTF8.GetString(arguments[2]), arguments.NonNegative(3));
-        context.Transaction.BeginFollowing(fence.Token);
+        context.Transaction.Fence.BeginFollowing(fence.Token);
         return fence;
     }
 

@@ -118,13 +118,21 @@ internal struct Hash
             Write(slot, new Item(field, value));
     }
 
-    /// <summary>Does <see cref="KeyedItems.InsertLeading"/> for fields and values, unless fields can expire.</summary>
-    public int InsertLeading(CommandArguments pairs)
+    /// <summary>Writes fields, each followed by its value, without an expiry. Returns the number of new fields.</summary>
+    public int Put(CommandArguments pairs)
     {
-        if (CanExpire || pairs.Count < 2 * NewKeys.MinKeys)
-            return 0;
         Items ??= _entry.FindOrCreate(EntryType.Hash);
-        return KeyedItems.InsertLeading(_context, Items, pairs, hasValues: true);
+        if (!CanExpire)
+            return KeyedItems.Put(_context, Items, pairs, hasValues: true);
+        int added = 0;
+        for (int i = 0; i < pairs.Count; i += 2)
+        {
+            FieldSlot slot = Find(pairs[i]);
+            Set(slot, pairs[i], pairs[i + 1]);
+            added += slot.Exists ? 0 : 1;
+        }
+
+        return added;
     }
 
     /// <summary>Changes the expiry of a field that exists. A past one removes the field.</summary>

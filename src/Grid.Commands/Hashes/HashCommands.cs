@@ -42,16 +42,7 @@ internal static class HashCommands
         if (arguments.Count % 2 != 0)
             throw CommandException.WrongArity(CommandException.Quote(arguments[0]));
         Hash hash = Hash.Open(context, arguments[1]);
-        int added = hash.InsertLeading(arguments.From(2));
-        for (int i = 2 + (2 * added); i < arguments.Count; i += 2)
-        {
-            // An equal value is written too: as with a string, every set gives a new version and notifies watchers.
-            FieldSlot slot = hash.Find(arguments[i]);
-            hash.Set(slot, arguments[i], arguments[i + 1]);
-            added += slot.Exists ? 0 : 1;
-        }
-
-        return added;
+        return hash.Put(arguments.From(2));
     }
 
     private static void SearchFields(CommandContext context, Entry entry, CommandSequence commands)

@@ -23,7 +23,7 @@ internal static class HyperLogLogCommands
     {
         Entry entry = context.Open(arguments[1]);
         bool isDense = entry.Exists && IsDense(entry);
-        context.Transaction.NoteWork(arguments.Count);
+        context.Transaction.Work.Note(arguments.Count);
         context.Reply.Integer(isDense ? AddToDense(context, entry, arguments.From(2)) : AddToSparse(context, entry, arguments.From(2)));
     }
 

@@ -45,7 +45,7 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
         new(name, arity, KeyAccess.None, handler) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Fourth };
 
     private static KeyRelocation Authorize(CommandContext context, CommandArguments arguments) =>
-        context.Transaction.BeginRelocation(Encoding.UTF8.GetString(arguments[1]));
+        context.Transaction.Fence.BeginRelocation(Encoding.UTF8.GetString(arguments[1]));
 
     /// <summary>
     /// <c>GRID.RELOCATE.BEGIN token</c> waits for the transactions that hold locks in the shard. It then writes, so that its reply proves
@@ -115,7 +115,7 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
         MisplacedKeys found = new(key => shardOf(relocation.Target, key), context.Transaction.Shard, page);
         for (int visits = 0; visits < MaxVisits && !found.IsFull; visits += VisitsPerStep)
         {
-            context.Transaction.NoteWork(VisitsPerStep);
+            context.Transaction.Work.Note(VisitsPerStep);
             cursor = keyspace?.Scan(cursor, VisitsPerStep, int.MaxValue, nowMs: 0, found) ?? 0;
             if (cursor == 0)
                 break;

@@ -25,11 +25,7 @@ internal static class SetCommands
     private static void Add(CommandContext context, CommandArguments arguments)
     {
         Collection set = context.Open(arguments[1]).FindOrCreate(EntryType.Set);
-        long before = set.Count;
-        int inserted = KeyedItems.InsertLeading(context, set, arguments.From(2), hasValues: false);
-        for (int i = 2 + inserted; i < arguments.Count; i++)
-            set.Put(arguments[i], []);
-        context.Reply.Integer(set.Count - before);
+        context.Reply.Integer(KeyedItems.Put(context, set, arguments.From(2), hasValues: false));
     }
 
     private static void ContainsMany(CommandContext context, CommandArguments arguments)

@@ -94,13 +94,16 @@ internal readonly struct SortedSet(Collection? items, CommandContext context) : 
     }
 
     /// <summary>Adds the members of a command that has many, up to the first that exists or repeats. Returns their number.</summary>
+    /// <remarks>
+    /// <see cref="Add"/> writes a member's two items together, so the next searches need a draft. This method finds all ranks first and then
+    /// writes each order in one pass, which halves the time of a large command.
+    /// </remarks>
     /// <param name="pairs">Valid scores, each followed by its member.</param>
     public int AddLeading(CommandArguments pairs)
     {
-        if (pairs.Count < 2 * NewKeys.MinKeys)
+        if (context.Transaction.Scratch.NewKeys(pairs.Count / 2) is not { } keys)
             return 0;
         CommandArguments members = pairs.From(1);
-        NewKeys keys = context.Transaction.Scratch.NewKeys();
         ReadOnlySpan<int> memberOrder = keys.Collect(this, members, pairs.Count / 2, stride: 2);
         Span<NewScore> scores = MemoryMarshal.Cast<byte, NewScore>(
             context.Transaction.Scratch.Filled(memberOrder.Length * Unsafe.SizeOf<NewScore>(), 0));

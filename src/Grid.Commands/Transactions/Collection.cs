@@ -70,7 +70,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     /// <summary>Returns a key as a number. <see cref="HasIntegerKeys"/> must have been true since the last write.</summary>
     public long IntegerKeyAt(long rank)
     {
-        transaction.NoteWork(1);
+        transaction.Work.Note(1);
         return _draft.IntegerKeyAt(rank);
     }
 
@@ -103,7 +103,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     {
         if (!_hasNewEdits || !_pending.IsComplete || _remote is not null)
             return ApplyEdits() is { } remote ? remote.Find(key, out rank) : _draft.Find(key, out rank);
-        transaction.NoteWork(1);
+        transaction.Work.Note(1);
         bool isStored = _draft.Find(key, out _foundStoredRank);
         rank = _foundStoredRank;
         EditedKey state = _pending.Follow(key, isStored, Entry.Edits, ref rank);
@@ -206,7 +206,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
             throw new ArgumentOutOfRangeException(nameof(edit), $"An edit at rank {edit.Rank} does not fit a collection of {Count} items.");
         if (edit.Item.Key.Length > MaxKeyBytes || edit.Item.Value.Length > Item.MaxValueBytes)
             throw CommandException.Limit($"a field or member can have at most {Item.MaxMemberBytes >> 20} MiB, and a value {Item.MaxValueBytes >> 20} MiB");
-        transaction.NoteWork(1);
+        transaction.Work.Note(1);
         int position = Entry.Edits.Length;
         Entry.AddEdit(edit);
         _pending.Add(edit, position);
@@ -218,7 +218,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private RemoteDraft? ApplyEdits()
     {
-        transaction.NoteWork(1);
+        transaction.Work.Note(1);
         if (_hasNewEdits)
             ApplyNewEdits();
         return _remote;
@@ -230,7 +230,7 @@ internal sealed class Collection(Transaction transaction, Entry entry)
         _pending.IsComplete = false;
         for (SpanReader edits = new(Entry.Edits[_appliedEditBytes..]); edits.Remaining > 0;)
         {
-            transaction.NoteWork(1);
+            transaction.Work.Note(1);
             int start = edits.Position;
             if (_remote is not null)
                 _remote.Apply(ItemEdit.Read(ref edits));

@@ -28,7 +28,7 @@ internal sealed class KeyListing(Transaction transaction)
         long count = 0;
         for (int index = 0; index < shards.Count; index++)
             count += Load(new KeyPage(shards.First + index, Start: 0, Entries: 0, keyspace, KeyScan.AnyKey)).StoredEntries;
-        foreach (Entry entry in transaction.ChangesOf(keyspace))
+        foreach (Entry entry in ChangesOf(keyspace))
             count += (entry.Exists ? 1 : 0) - (entry.Version != 0 || entry.StoredState == EntryState.Expired ? 1 : 0);
         return count;
     }
@@ -47,7 +47,7 @@ internal sealed class KeyListing(Transaction transaction)
 
     /// <summary>Returns the matching entries that the call has written.</summary>
     public List<Entry> Written(string keyspace, byte[] pattern) =>
-        transaction.ChangesOf(keyspace).FindAll(entry => entry.Exists && transaction.IsMatch(pattern, entry.Key));
+        ChangesOf(keyspace).FindAll(entry => entry.Exists && transaction.IsMatch(pattern, entry.Key));
 
     /// <summary>Returns the matching entries that the call has created, which no page has.</summary>
     public List<Entry> Created(string keyspace, byte[] pattern) => Written(keyspace, pattern).FindAll(static entry => entry.Version == 0);
@@ -93,6 +93,13 @@ internal sealed class KeyListing(Transaction transaction)
         }
 
         return _last = Load(wanted with { Entries = Math.Clamp(entries, MinPageEntries, MaxPageEntries) });
+    }
+
+    /// <summary>Returns the entries of a keyspace that the call has changed on any shard.</summary>
+    private List<Entry> ChangesOf(string keyspace)
+    {
+        transaction.Spend(transaction.Entries.Count + transaction.RemoteEntries.Count);
+        return [.. transaction.AllEntries.Where(entry => entry.IsChanged && entry.Keyspace == keyspace)];
     }
 
     /// <summary>A page that has yet to be fetched is guessed to be the empty end of its shard.</summary>

@@ -111,7 +111,7 @@ internal sealed record KeyPage(int Shard, ulong Start, int Entries, string Keysp
                 if (transaction.IsMatch(pattern, key))
                     Keys.WriteBytes(key);
             }
-            catch (CommandException limit) when (transaction.Observer is null && limit.IsFatal)
+            catch (CommandException limit) when (transaction.Work.Observer is null && limit.IsFatal)
             {
                 IsValid = false;
             }

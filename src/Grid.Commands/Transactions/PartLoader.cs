@@ -38,7 +38,7 @@ internal static class PartLoader
         transaction.EndEvaluation();
         TransactionPart part = new(bytes);
         if (part.IsFollowing)
-            transaction.BeginFollowingPart();
+            transaction.Fence.BeginFollowingPart();
         while (part.MoveNext())
         {
             PartKey key = part.Current;

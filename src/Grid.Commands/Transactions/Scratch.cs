@@ -47,7 +47,8 @@ internal sealed class Scratch
         return new CommandSequence(encoded, _argumentRanges, _commandStarts);
     }
 
-    public NewKeys NewKeys() => _newKeys ??= new NewKeys();
+    /// <summary>Returns the sorter for a command with <paramref name="count"/> keys, or null if they are too few to gain from it.</summary>
+    public NewKeys? NewKeys(int count) => count < Transactions.NewKeys.MinKeys ? null : _newKeys ??= new NewKeys();
 
     /// <summary>Releases memory that a large command used.</summary>
     public void Trim()

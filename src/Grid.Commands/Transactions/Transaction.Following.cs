@@ -8,15 +8,16 @@ namespace Grid.Commands.Transactions;
 /// <content>Protects followed keyspaces, and supports the calls by which their links change them.</content>
 internal sealed partial class Transaction
 {
-    /// <summary>The ID of the link whose changes the call applies, or null. It is empty in a part, whose home has checked it.</summary>
-    private string? _linkToken;
-    private KeyspaceRouting _routing = KeyspaceRouting.Initial;
+    private LinkFence _fence = new(KeyspaceRouting.Initial);
+
+    /// <summary>The link or relocation for which the call acts, if any.</summary>
+    public ref LinkFence Fence => ref _fence;
 
     /// <summary>The shard of the store.</summary>
     public int Shard { get; init; }
 
     /// <summary>Whether the call applies a source's changes to followed keyspaces. That implies <see cref="IsReplay"/>.</summary>
-    public bool IsFollowing => _linkToken is not null;
+    public bool IsFollowing => _fence.IsFollowing;
 
     /// <summary>The keyspaces that the owner must clear before it logs the changes, or null.</summary>
     public List<string>? Cleared { get; set; }
@@ -24,38 +25,15 @@ internal sealed partial class Transaction
     /// <summary>The strings that <see cref="Fill"/> has added without entries, or null. Their keyspace exists.</summary>
     public NewStrings? Filled { get; private set; }
 
-    /// <summary>Whether the cluster follows any keyspace. Otherwise <see cref="DemandAccess"/> allows everything.</summary>
-    internal bool HasFollowedKeyspaces => _routing.Followed is not null;
-
     /// <summary>Whether the changes stay in this process, so that they need not fit in a mutation.</summary>
     internal bool IsUnreplicated => IsReplay && !IsFollowing;
-
-    /// <summary>Makes the rest of the call act for a link.</summary>
-    /// <exception cref="CommandException">The silo knows no such link.</exception>
-    internal void BeginFollowing(string token) => _linkToken = _routing.HasLink(token)
-        ? token
-        : throw new CommandException("FENCED The link has ended, or this silo has not loaded it yet");
-
-    /// <summary>Marks a part of another shard's call for a link.</summary>
-    internal void BeginFollowingPart() => _linkToken = "";
-
-    /// <summary>Checks that clients stay out of followed keyspaces, and links out of all others.</summary>
-    /// <exception cref="CommandException">The access is not allowed.</exception>
-    internal void DemandAccess(string keyspace, bool reads, bool writes)
-    {
-        FollowedKeyspace? followed = _routing.FindFollowed(keyspace);
-        if (_linkToken is null && followed?.Reject(keyspace, reads, writes) is { } error)
-            throw new CommandException(error) { IsFatal = true };
-        if (_linkToken is { Length: > 0 } && (reads || writes) && followed?.Token != _linkToken)
-            throw new CommandException($"ERR the link does not follow keyspace '{keyspace}'") { IsFatal = true };
-    }
 
     /// <summary>Checks the changes of a part. Its home may not have known yet that a keyspace is followed.</summary>
     /// <exception cref="CommandException">A change is not allowed.</exception>
     public void DemandWritable()
     {
         foreach (Entry entry in Entries)
-            DemandAccess(entry.Keyspace, reads: false, entry.IsChanged);
+            _fence.DemandAccess(entry.Keyspace, reads: false, entry.IsChanged);
     }
 
     /// <summary>Adds the strings of a snapshot. Their keys must be missing, and must occur nowhere else in the call.</summary>
@@ -65,7 +43,7 @@ internal sealed partial class Transaction
     internal void Fill(string keyspace, ReadOnlySpan<byte> changes)
     {
         // Creating a keyspace, events and readers all need entries. Those cost several times as much as storing the string.
-        if (Filled is null && Events is null && Remote is null && _routing.FindFollowed(keyspace) is { IsComplete: false }
+        if (Filled is null && Events is null && Remote is null && _fence.Routing.FindFollowed(keyspace) is { IsComplete: false }
             && store.Find(keyspace) is { Entries: > 0 } stored)
         {
             Filled = new NewStrings(stored, changes.Length);

@@ -1,4 +1,3 @@
-using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Storage;
@@ -8,9 +7,6 @@ namespace Grid.Commands.Transactions;
 /// <content>A call that lists the keys of a keyspace on all of its shards.</content>
 internal sealed partial class Transaction
 {
-    /// <summary>The steps of <see cref="Glob"/> that count as one of <see cref="Spend"/>.</summary>
-    private const int GlobStepsPerStep = 4;
-
     private KeyListing? _listing;
 
     /// <summary>The listing of the running evaluation.</summary>
@@ -23,27 +19,11 @@ internal sealed partial class Transaction
     public ulong PageVersion { get; set; }
 
     /// <inheritdoc cref="KeyspaceRouting.Conversions"/>
-    public long Conversions => _routing.Conversions;
-
-    /// <summary>Returns the entries of a keyspace that the call has changed on any shard.</summary>
-    internal List<Entry> ChangesOf(string keyspace)
-    {
-        Spend(Entries.Count + _remoteEntries.Count);
-        return [.. Entries.Concat(_remoteEntries).Where(entry => entry.IsChanged && entry.Keyspace == keyspace)];
-    }
+    public long Conversions => _fence.Routing.Conversions;
 
     /// <summary>Matches a pattern, and counts the work.</summary>
     /// <exception cref="CommandException">The call must end.</exception>
-    public bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
-    {
-        bool isMatch = Glob.IsMatch(pattern, text, RemainingSteps * GlobStepsPerStep, out long steps);
-
-        // The work is done, so it counts even if it exceeds the limit. A fetch goes on to its next page after the error.
-        _steps += steps / GlobStepsPerStep;
-        Spend(1);
-        NoteWork(steps / GlobStepsPerStep);
-        return isMatch;
-    }
+    public bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text) => _work.IsMatch(pattern, text, MaxSteps);
 
     /// <exception cref="CommandException">Calls cannot use the keyspace.</exception>
     internal ShardRange ShardsOf(string keyspace) =>

@@ -72,8 +72,15 @@ internal sealed partial class Transaction
         return entry;
     }
 
+    /// <summary>Opens a key in this shard, whether or not it belongs here.</summary>
+    internal Entry OpenForRelocation(string keyspace, ReadOnlySpan<byte> key) => OpenForPeer(keyspace, key, ignoresExpiry: true);
+
     /// <summary>Counts a change that another shard has evaluated and checked.</summary>
-    internal void CountImported(int bytes) => (WrittenBytes, _hasImported) = (Math.Min(WrittenBytes + bytes, MaxWrittenBytes), true);
+    internal void CountImported(int bytes)
+    {
+        _written.CountImported(bytes);
+        _hasImported = true;
+    }
 
     /// <summary>Checks the limits that only calls on several shards have.</summary>
     /// <exception cref="CommandException">The call exceeds one.</exception>
@@ -119,7 +126,7 @@ internal sealed partial class Transaction
 
     private RemoteEntry FindRemote(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
-        Remote ??= Observer!.CreateRemoteView();
+        Remote ??= _work.Observer!.CreateRemoteView();
         RemoteEntry entry = Remote.Open(shard, keyspace, key, hash, out bool isNew);
         if (isNew && Remote.MayReadLocally && !IsReplay && keyspace != StagingKeyspace.Name)
             rules.ReadLocalCopy(entry);

@@ -24,10 +24,10 @@ internal sealed partial class Transaction
     public List<Entry> RemoteEntries => _remoteEntries;
 
     /// <inheritdoc cref="KeyspaceRouting.FindBacked"/>
-    public BackedKeyspace? FindBacked(string keyspace) => _routing.FindBacked(keyspace);
+    public BackedKeyspace? FindBacked(string keyspace) => _fence.Routing.FindBacked(keyspace);
 
     /// <inheritdoc cref="IShardRules.NeedsFetch"/>
-    internal bool NeedsFetch(Entry entry) => _routing.Backed is not null && rules.NeedsFetch(entry);
+    internal bool NeedsFetch(Entry entry) => _fence.Routing.Backed is not null && rules.NeedsFetch(entry);
 
     internal void AddMiss(Entry entry)
     {

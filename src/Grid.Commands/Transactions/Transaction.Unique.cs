@@ -8,12 +8,11 @@ namespace Grid.Commands.Transactions;
 /// <content>The state that the check of unique indexes needs.</content>
 internal sealed partial class Transaction
 {
-    /// <summary>The readers of the indexes in <see cref="_readersFor"/>. They outlive the call.</summary>
-    private Dictionary<IndexDefinition, UniqueValueReader>? _readers;
-    private UniqueIndexes? _readersFor;
+    /// <summary>The readers outlive the call.</summary>
+    private UniqueReaders? _readers;
 
     /// <summary>The unique indexes that the silo knew when the call began, or null if there are none.</summary>
-    public UniqueIndexes? UniqueIndexes => _routing.Unique;
+    public UniqueIndexes? UniqueIndexes => _fence.Routing.Unique;
 
     /// <summary>Whether the call has read a probe of another shard, which its client cannot have foreseen.</summary>
     public bool HasProbedOthers =>
@@ -26,18 +25,7 @@ internal sealed partial class Transaction
     internal bool MayAssumeFreeValues => _remoteEntries.Count == 0 && Remote is not { HasFetched: true } && rules.MaySkipFetch;
 
     /// <summary>Returns the reader of one of the <see cref="UniqueIndexes"/>.</summary>
-    internal UniqueValueReader ReaderOf(IndexDefinition index)
-    {
-        if (_readers is null || _readersFor != UniqueIndexes)
-        {
-            _readers = new(ReferenceEqualityComparer.Instance);
-            _readersFor = UniqueIndexes;
-        }
-
-        if (!_readers.TryGetValue(index, out UniqueValueReader? reader))
-            _readers.Add(index, reader = new UniqueValueReader(index));
-        return reader;
-    }
+    internal UniqueValueReader ReaderOf(IndexDefinition index) => (_readers ??= new UniqueReaders()).Of(index, UniqueIndexes);
 
     /// <summary>Returns the opened entries of all shards that match, or null if none does.</summary>
     internal List<Entry>? FindEntries<TState>(TState state, Func<Entry, TState, bool> matches)

@@ -22,15 +22,11 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>How long an entry of the staging keyspace outlives its last write.</summary>
     public const int StagedLifetimeMs = 5 * 60_000;
 
-    private const int MaxReplayedBytes = 1 << 30;
-    private const int StepsPerProgress = 4096;
-
     private readonly EntryPool _pool = new();
     private readonly OpenEntries _open = new();
     private readonly List<(Entry Source, Entry Destination, long Expiry)> _moves = [];
-    private long _createdBytes;
-    private long _steps;
-    private long _stepsUntilProgress = StepsPerProgress;
+    private WriteBudget _written;
+    private WorkMeter _work = new();
     private long _clockMs;
     private long _wallAheadMs;
 
@@ -49,7 +45,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     public bool IsReplay { get => field || IsFollowing; init; }
 
     /// <summary>An upper bound on the encoded size of the changes. It increases with every write.</summary>
-    public long WrittenBytes { get; private set; }
+    public long WrittenBytes => _written.Bytes;
 
     /// <summary>Whether a result depends on the whole shard instead of only the opened entries.</summary>
     public bool HasScanned { get; private set; }
@@ -60,12 +56,12 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     public bool NeedsStaging => WrittenBytes > MaxWrittenBytes && !IsUnreplicated;
 
     /// <summary>The work that the call may still do.</summary>
-    public long RemainingSteps => (IsReplay ? long.MaxValue : Limits.MaxSteps) - _steps;
+    public long RemainingSteps => MaxSteps - _work.Steps;
 
     public CallLimits Limits { get; set; } = CallLimits.Default;
 
-    /// <summary>Is notified of the work of the running call.</summary>
-    public IWorkObserver? Observer { get; set; }
+    /// <summary>The work of the running call.</summary>
+    public ref WorkMeter Work => ref _work;
 
     /// <summary>Whether the store may have changed or been freed, so that this instance can no longer be used.</summary>
     public bool IsAborted { get; private set; }
@@ -101,13 +97,19 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>A positive number that changes whenever the store may have changed.</summary>
     internal long Evaluation { get; private set; } = 1;
 
+    private long MaxSteps => IsReplay ? long.MaxValue : Limits.MaxSteps;
+
     /// <param name="clockMs">The time on the clock that stored expiries use.</param>
     /// <param name="wallAheadMs">How far the wall clock is ahead of that clock.</param>
     /// <param name="isReadOnly">Whether writes are errors.</param>
     public void Begin(long clockMs, long wallAheadMs, bool isReadOnly)
     {
-        (_clockMs, _wallAheadMs, IsReadOnly, _steps) = (clockMs, wallAheadMs, isReadOnly, 0);
-        (_routing, _linkToken, Cleared) = (rules.Routing, null, null);
+        _clockMs = clockMs;
+        _wallAheadMs = wallAheadMs;
+        IsReadOnly = isReadOnly;
+        _work.Begin();
+        _fence = new LinkFence(rules.Routing);
+        Cleared = null;
         Evaluation++;
         store.Nodes.BeginDraft();
     }
@@ -173,33 +175,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
 
     /// <summary>Counts work that the limits on the reply and the changes do not bound. A step costs about as much as reading one item.</summary>
     /// <exception cref="CommandException">The call has exceeded <see cref="CallLimits.MaxSteps"/>.</exception>
-    public void Spend(long steps)
-    {
-        if (steps > RemainingSteps)
-            throw CommandException.Limit($"a call can take at most {Limits.MaxSteps} steps; use smaller inputs, or raise Grid:MaxCallSteps");
-        _steps += steps;
-        NoteWork(steps);
-    }
-
-    /// <summary>Reports work to the <see cref="Observer"/> without counting it toward a limit. The count continues across calls.</summary>
-    /// <exception cref="CommandException">The call must end.</exception>
-    public void NoteWork(long steps)
-    {
-        if ((_stepsUntilProgress -= steps) > 0)
-            return;
-        _stepsUntilProgress = StepsPerProgress;
-        Observer?.OnProgress(steps);
-    }
-
-    /// <summary>Makes the next <see cref="NoteWork"/> notify the observer.</summary>
-    public void RequestProgress() => _stepsUntilProgress = 0;
-
-    /// <summary>Makes the observer ignore the work of earlier calls, unless one has called <see cref="RequestProgress"/>.</summary>
-    public void ForgetWork()
-    {
-        if (_stepsUntilProgress > 0)
-            _stepsUntilProgress = StepsPerProgress;
-    }
+    public void Spend(long steps) => _work.Spend(steps, MaxSteps);
 
     /// <summary>Estimates the bytes and entries that the changes add to a keyspace.</summary>
     public (long Bytes, int Entries) GrowthOf(string keyspace)
@@ -240,7 +216,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
             entry.DropChange();
         _moves.Clear();
         DropFilled();
-        (WrittenBytes, _createdBytes) = (0, 0);
+        _written = default;
     }
 
     public void End()
@@ -264,7 +240,9 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         Misses = null;
         StoreRequest = null;
         _moves.Capacity = Math.Min(_moves.Capacity, EntryPool.Capacity);
-        (WrittenBytes, _createdBytes, HasScanned, _hasImported) = (0, 0, false, false);
+        _written = default;
+        HasScanned = false;
+        _hasImported = false;
     }
 
     /// <summary>Checks that a write of <paramref name="bytes"/> is allowed, and counts it.</summary>
@@ -272,18 +250,11 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     {
         if (IsReadOnly)
             throw new CommandException("ERR Write commands are not allowed in a read-only call");
-        if (WrittenBytes - _createdBytes + bytes > (IsUnreplicated ? MaxReplayedBytes : MaxWrittenBytes))
-            throw CommandException.Limit($"a call can write at most {MaxWrittenBytes >> 20} MiB");
-        WrittenBytes += bytes;
+        _written.CountWrite(bytes, IsUnreplicated);
     }
 
     /// <summary>Counts an edit of a collection that the call has created.</summary>
-    internal void CountCreated(int bytes)
-    {
-        if (_createdBytes + bytes > (IsUnreplicated ? MaxReplayedBytes : MaxCreatedBytes))
-            throw CommandException.ResultTooLarge();
-        (_createdBytes, WrittenBytes) = (_createdBytes + bytes, WrittenBytes + bytes);
-    }
+    internal void CountCreated(int bytes) => _written.CountCreated(bytes, IsUnreplicated);
 
     internal void AddMove(Entry source, Entry destination, long expiry) => _moves.Add((source, destination, expiry));
 

@@ -73,7 +73,7 @@ internal sealed partial class CommandExecutor(
 
         // A step has few direct commands, so a short one must not yield only because its thread was preempted.
         if (run.IsDirect)
-            transaction.ForgetWork();
+            transaction.Work.Forget();
         try
         {
             // The seed depends only on the log position and the time, so that a simulation is repeatable.
