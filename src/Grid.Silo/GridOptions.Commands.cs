@@ -33,6 +33,4 @@ public sealed partial class GridOptions
     /// </summary>
     [Setting(Least = 1000, Most = 10_000_000_000)]
     public long MaxCallSteps { get; set; } = CallLimits.Default.MaxSteps;
-
-    internal CallLimits ToCallLimits() => new(MaxCallKeys, MaxCallCommands, MaxCallSteps);
 }

@@ -41,10 +41,6 @@ public sealed partial class GridOptions
     /// </summary>
     internal int DiskLagMsMax => Math.Max(10_000, 2 * FlushMs);
 
-    /// <summary>Creates the startup error for a directory that cannot be used.</summary>
-    internal static OrleansConfigurationException Unusable(string folder, Exception failure) => new(
-        $"The silo cannot use {folder} ({GridConstants.ConfigurationSection}:{nameof(DataDirectory)}): {failure.Message.TrimEnd('.')}. Check that no other process is using the directory and that this process can write to it.", failure);
-
     /// <summary>
     /// Whether the data directory belongs to the first silo of a cluster that kept its metadata in that silo's memory. The cluster ended
     /// with that process, so the silo may resume from its own copies without an operator.
@@ -59,12 +55,4 @@ public sealed partial class GridOptions
     /// <param name="kind">The name within the subdirectory.</param>
     /// <returns>Null if there is no data directory.</returns>
     internal string? FolderOf(IPEndPoint silo, string kind) => DataDirectory.Length == 0 ? null : Path.GetFullPath(Path.Combine(DataDirectory, $"{SiloFolderPrefix}{silo.Port}", kind));
-
-    /// <summary>The error for a silo whose folder has the same identity as that of a running silo.</summary>
-    /// <param name="folder">The folder, as <see cref="FolderOf"/> returns it.</param>
-    /// <param name="other">The running silo's endpoint.</param>
-    internal static OrleansConfigurationException Duplicated(string folder, string other) => new(
-        $"{Path.GetDirectoryName(folder)} and the data directory of the running silo at {other} are copies of each other, and only one " +
-        "of them can be used. To add a silo, start it with an empty data directory. To copy data to another cluster, use " +
-        "'grid backup' and 'grid restore'.");
 }

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Reflection;
 using Grid.Formats.Operations;
 using Grid.Replication.Log;
-using Grid.Replication.Primary;
 using Grid.Silo.Hosting;
 using Grid.Silo.Keyspaces;
 using Grid.Storage;
@@ -100,25 +99,4 @@ public sealed partial class GridOptions
 
     /// <summary>Returns an empty string if neither time is set, so that the text matches that of earlier versions.</summary>
     private static string Times(KeyspaceLimits limits) => (limits.TimeToLiveMs, limits.IdleMs) is (0, 0) ? "" : string.Create(CultureInfo.InvariantCulture, $", {limits.TimeToLiveMs} ms to live, {limits.IdleMs} ms idle");
-
-    /// <summary>A keyspace has no bounds while it follows a source, or while some of its keys are in two shards.</summary>
-    private Dictionary<string, KeyspaceBounds> BoundsOfShard() => LimitsInForce.Where(pair => !Routing.SuspendsRemovals(pair.Key)).ToDictionary(
-        static pair => pair.Key,
-        pair => new KeyspaceBounds
-        {
-            EntriesMax = LimitOf(pair.Value.EntriesMax),
-            BytesMax = LimitOf(pair.Value.BytesMax),
-            Eviction = pair.Value.Eviction,
-            TimeToLiveMs = pair.Value.TimeToLiveMs,
-            IdleMs = pair.Value.IdleMs,
-            IsSingleShard = Routing.IsSingleShard(pair.Key),
-        },
-        StringComparer.Ordinal);
-
-    /// <summary>Returns the bounds of a keyspace that is not among <see cref="LimitsInForce"/>, or null if it has none.</summary>
-    private KeyspaceBounds? DefaultBoundsOf(string keyspace) => EvictsByProfile(keyspace) && !Routing.SuspendsRemovals(keyspace)
-        ? new KeyspaceBounds { Eviction = EvictionPolicy.LeastRecentlyUsed, IsSingleShard = Routing.IsSingleShard(keyspace) }
-        : null;
-
-    private static long LimitOf(long setting) => setting == 0 ? long.MaxValue : setting;
 }

@@ -1,43 +1,13 @@
-using Grid.Formats.Vcs;
-using Grid.Replication.Delta;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
-using Grid.Replication.Replica;
-using Grid.Replication.Time;
 using Grid.Silo.Hosting;
 
 namespace Grid.Silo;
 
-/// <summary>Specifies how replication payloads are compressed.</summary>
-public enum ReplicationCompression
-{
-    /// <summary>No compression.</summary>
-    None = 0,
-
-    /// <summary>Uses LZ4 in VCS frames, if every receiver can decode them.</summary>
-    Lz4 = 1,
-
-    /// <summary>
-    /// Uses Zstandard in VCS frames if every receiver can decode them, and otherwise the same as <see cref="Lz4"/>. Intended for slow links:
-    /// payloads are a third to a half smaller, at about three times the CPU time.
-    /// </summary>
-    Zstd = 2,
-}
-
-/// <summary>Specifies how much of an LZ4 snapshot is compressed.</summary>
-public enum CompressionEffort
-{
-    /// <summary>Compresses on every link, but only samples the blocks while the data is incompressible.</summary>
-    Adaptive = 0,
-
-    /// <summary>Tries to compress every block, which minimizes traffic.</summary>
-    Full = 1,
-}
-
 /// <summary>The settings of a Grid silo, bound to the <c>Grid</c> configuration section and validated at startup.</summary>
 public sealed partial class GridOptions
 {
-    private const int DefaultSyncWindowMs = 200;
+    internal const int DefaultSyncWindowMs = 200;
 
     /// <summary>The maximum number of shards in a cluster.</summary>
     internal const int ShardCountMax = 4096;
@@ -301,61 +271,4 @@ public sealed partial class GridOptions
     /// </summary>
     [Setting(Least = 0, Most = 3_600_000, FixedBecause = "it is read when the silo starts")]
     public int DrainMs { get; set; } = 25_000;
-
-    internal PrimaryOptions ToPrimaryOptions() => new()
-    {
-        Replicas = Replicas,
-        MinInSync = MinInSync,
-        ReplicaTimeoutMs = ReplicaTimeoutMs,
-        LeaseMs = LeaseMs,
-        PauseMs = ProbeTimeoutMs,
-        HeartbeatMs = Math.Max(Ticks.EveryMs, Math.Min(ReplicaTimeoutMs / 8, LeaseMs / 4)),
-        EarlyMs = Ticks.EveryMs / 2,
-        SyncWindowMs = SyncWindowMs,
-        MaxCohort = MaxCohort,
-        Compress = Compression != ReplicationCompression.None,
-        Codec = Compression == ReplicationCompression.Zstd ? VcsCodec.Zstd : VcsCodec.Lz4,
-        PackFromBytes = 16 << 10,
-        MixedCohort = MixedCohort,
-        Checksums = Checksums,
-        DualChannel = DualChannel,
-        Transport = SyncTransport,
-        SavedSnapshotMs = SavedSnapshotMs,
-        Delta = DeltaSync ? DeltaOptions.Default : null,
-
-        // A longer window is meant to wait for silos that have not joined yet.
-        ClosesCompleteWindow = SyncWindowMs <= DefaultSyncWindowMs,
-        BacklogBytesMax = BacklogBytes,
-        BacklogBudget = BacklogBudget,
-        BacklogMsMax = BacklogMsMax,
-        SyncPinBytes = SyncPinBytes,
-        SyncPinBytesMax = SyncPinBytesMax,
-        Keyspaces = BoundsOfShard(),
-        DefaultBounds = Profile == GridProfile.Cache ? DefaultBoundsOf : null,
-        UncommittedBytesMax = UncommittedBytesMax,
-        SnapshotKeptBytesMax = SnapshotKeptBytesMax,
-        DiskLagMsMax = DiskLagMsMax,
-    };
-
-    internal ReplicaOptions ToReplicaOptions() => new()
-    {
-        Capabilities = (DualChannel ? ReplicaCapabilities.DualChannel : ReplicaCapabilities.None)
-            | Compression switch
-            {
-                ReplicationCompression.None => ReplicaCapabilities.None,
-                ReplicationCompression.Zstd => ReplicaCapabilities.Lz4 | ReplicaCapabilities.Zstd,
-                _ => ReplicaCapabilities.Lz4,
-            },
-        LoadMode = LoadMode,
-
-        // The differences are held in memory together with the old data, which Discard is meant to avoid.
-        Delta = !DeltaSync ? null : LoadMode == LoadMode.Discard ? new DeltaOptions { MaxShare = 0.125 } : DeltaOptions.Default,
-        BacklogBytesMax = BacklogBytes,
-        BacklogBudget = BacklogBudget,
-        BacklogMsMax = BacklogMsMax,
-        KeptBytesMax = KeptBytesMax,
-        MinAppliedTogether = 32,
-        ReplicaTimeoutMs = ReplicaTimeoutMs,
-        FaultedMs = FaultedMs,
-    };
 }

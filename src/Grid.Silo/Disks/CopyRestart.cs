@@ -135,7 +135,7 @@ internal sealed partial class CopyRestart(
         }
         catch (IOException failure)
         {
-            throw GridOptions.Unusable(folder, failure);
+            throw DataDirectoryErrors.Unusable(folder, failure);
         }
         finally
         {

@@ -64,7 +64,7 @@ internal sealed class ClusterMark
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw GridOptions.Unusable(file, failure);
+            throw DataDirectoryErrors.Unusable(file, failure);
         }
     }
 }

@@ -37,6 +37,6 @@ internal sealed class DuplicateCopyCheck(CopyHost host, CopyDisk disk, SiloMembe
     private async Task CheckAsync(string silo, ShardCopy copy)
     {
         if (await polls.AskAsync(copy.Shard, silo, PollTimeout) is { Exists: true } other && other.CopyId == copy.Name.CopyId)
-            throw GridOptions.Duplicated(disk.Folder!, SiloAddress.FromParsableString(silo).Endpoint.ToString());
+            throw DataDirectoryErrors.Duplicated(disk.Folder!, SiloAddress.FromParsableString(silo).Endpoint.ToString());
     }
 }

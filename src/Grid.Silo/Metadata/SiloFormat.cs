@@ -69,7 +69,7 @@ internal sealed class SiloFormat
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw GridOptions.Unusable(file, failure);
+            throw DataDirectoryErrors.Unusable(file, failure);
         }
     }
 }

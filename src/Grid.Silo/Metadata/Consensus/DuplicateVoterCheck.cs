@@ -48,7 +48,7 @@ internal sealed class DuplicateVoterCheck(RegisterNode node) : ILifecyclePartici
         {
             Guid? id = await node.Peers.IdentifyAsync(silo, cancellation).ConfigureAwait(false);
             if (id == node.Voter.Id)
-                throw GridOptions.Duplicated(node.Settings.Folder!, silo.ToString());
+                throw DataDirectoryErrors.Duplicated(node.Settings.Folder!, silo.ToString());
             if (id is not null || attempt == MaxAttempts || !node.Peers.IsOpen(silo))
                 return id is not null;
         }

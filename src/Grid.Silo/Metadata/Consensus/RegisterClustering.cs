@@ -49,7 +49,7 @@ internal static class RegisterClustering
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or NotSupportedException)
         {
-            throw GridOptions.Unusable(folder!, failure);
+            throw DataDirectoryErrors.Unusable(folder!, failure);
         }
     }
 

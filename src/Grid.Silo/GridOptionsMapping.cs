@@ -1,0 +1,127 @@
+using Grid.Commands.Transactions;
+using Grid.Formats.Snapshots;
+using Grid.Formats.Vcs;
+using Grid.Node.FullSync;
+using Grid.Node.Settings;
+using Grid.Replication.Delta;
+using Grid.Replication.Links;
+using Grid.Replication.Primary;
+using Grid.Replication.Replica;
+using Grid.Replication.Time;
+using Grid.Storage;
+
+namespace Grid.Silo;
+
+/// <summary>Derives the options of the node, the replication protocol and the command engine from a silo's settings.</summary>
+internal static class GridOptionsMapping
+{
+    public static NodeOptions ToNodeOptions(this GridOptions options) => new()
+    {
+        ShardCount = options.ShardCount,
+        Routing = options.Routing,
+        Primary = options.ToPrimaryOptions(),
+        Replica = options.ToReplicaOptions(),
+        FlushMs = options.FlushMs,
+        MaxDiskLagMs = options.DiskLagMsMax,
+        BacklogBytes = options.BacklogBytes,
+        CheckpointCodec = options.Compression switch
+        {
+            ReplicationCompression.None => SnapshotCodec.None,
+            ReplicationCompression.Zstd => SnapshotCodec.Zstd,
+            _ => SnapshotCodec.Lz4,
+        },
+        CheckpointLogBytes = options.SyncPinBytes,
+        MaxCheckpointLogBytes = options.MaxCheckpointLogBytes,
+        MaxLoadBufferBytes = options.KeptBytesMax,
+        MaxScanKeptBytes = options.SnapshotKeptBytesMax,
+        MaxConcurrentSyncs = options.SnapshotsPerSiloMax > 0 ? options.SnapshotsPerSiloMax : SyncSlots.DefaultCount,
+        MaxSyncBytesPerSecond = options.SyncBytesPerSecondMax,
+        KeepsSpareCopies = options.DeltaSync && options.Rebalance,
+        RebalanceDelayMs = options.RebalanceDelayMs,
+        ReplicaTimeoutMs = options.ReplicaTimeoutMs,
+    };
+
+    public static PrimaryOptions ToPrimaryOptions(this GridOptions options) => new()
+    {
+        Replicas = options.Replicas,
+        MinInSync = options.MinInSync,
+        ReplicaTimeoutMs = options.ReplicaTimeoutMs,
+        LeaseMs = options.LeaseMs,
+        PauseMs = options.ProbeTimeoutMs,
+        HeartbeatMs = Math.Max(Ticks.EveryMs, Math.Min(options.ReplicaTimeoutMs / 8, options.LeaseMs / 4)),
+        EarlyMs = Ticks.EveryMs / 2,
+        SyncWindowMs = options.SyncWindowMs,
+        MaxCohort = options.MaxCohort,
+        Compress = options.Compression != ReplicationCompression.None,
+        Codec = options.Compression == ReplicationCompression.Zstd ? VcsCodec.Zstd : VcsCodec.Lz4,
+        PackFromBytes = 16 << 10,
+        MixedCohort = options.MixedCohort,
+        Checksums = options.Checksums,
+        DualChannel = options.DualChannel,
+        Transport = options.SyncTransport,
+        SavedSnapshotMs = options.SavedSnapshotMs,
+        Delta = options.DeltaSync ? DeltaOptions.Default : null,
+
+        // A longer window is meant to wait for silos that have not joined yet.
+        ClosesCompleteWindow = options.SyncWindowMs <= GridOptions.DefaultSyncWindowMs,
+        BacklogBytesMax = options.BacklogBytes,
+        BacklogBudget = options.BacklogBudget,
+        BacklogMsMax = options.BacklogMsMax,
+        SyncPinBytes = options.SyncPinBytes,
+        SyncPinBytesMax = options.SyncPinBytesMax,
+        Keyspaces = options.BoundsOfShard(),
+        DefaultBounds = options.Profile == GridProfile.Cache ? options.DefaultBoundsOf : null,
+        UncommittedBytesMax = options.UncommittedBytesMax,
+        SnapshotKeptBytesMax = options.SnapshotKeptBytesMax,
+        DiskLagMsMax = options.DiskLagMsMax,
+    };
+
+    public static ReplicaOptions ToReplicaOptions(this GridOptions options) => new()
+    {
+        Capabilities = (options.DualChannel ? ReplicaCapabilities.DualChannel : ReplicaCapabilities.None)
+            | options.Compression switch
+            {
+                ReplicationCompression.None => ReplicaCapabilities.None,
+                ReplicationCompression.Zstd => ReplicaCapabilities.Lz4 | ReplicaCapabilities.Zstd,
+                _ => ReplicaCapabilities.Lz4,
+            },
+        LoadMode = options.LoadMode,
+
+        // The differences are held in memory together with the old data, which Discard is meant to avoid.
+        Delta = !options.DeltaSync ? null
+            : options.LoadMode == LoadMode.Discard ? new DeltaOptions { MaxShare = 0.125 } : DeltaOptions.Default,
+        BacklogBytesMax = options.BacklogBytes,
+        BacklogBudget = options.BacklogBudget,
+        BacklogMsMax = options.BacklogMsMax,
+        KeptBytesMax = options.KeptBytesMax,
+        MinAppliedTogether = 32,
+        ReplicaTimeoutMs = options.ReplicaTimeoutMs,
+        FaultedMs = options.FaultedMs,
+    };
+
+    public static CallLimits ToCallLimits(this GridOptions options) =>
+        new(options.MaxCallKeys, options.MaxCallCommands, options.MaxCallSteps);
+
+    /// <summary>A keyspace has no bounds while it follows a source, or while some of its keys are in two shards.</summary>
+    private static Dictionary<string, KeyspaceBounds> BoundsOfShard(this GridOptions options) =>
+        options.LimitsInForce.Where(pair => !options.Routing.SuspendsRemovals(pair.Key)).ToDictionary(
+            static pair => pair.Key,
+            pair => new KeyspaceBounds
+            {
+                EntriesMax = LimitOf(pair.Value.EntriesMax),
+                BytesMax = LimitOf(pair.Value.BytesMax),
+                Eviction = pair.Value.Eviction,
+                TimeToLiveMs = pair.Value.TimeToLiveMs,
+                IdleMs = pair.Value.IdleMs,
+                IsSingleShard = options.Routing.IsSingleShard(pair.Key),
+            },
+            StringComparer.Ordinal);
+
+    /// <summary>Returns the bounds of a keyspace that is not among <see cref="GridOptions.LimitsInForce"/>, or null if it has none.</summary>
+    private static KeyspaceBounds? DefaultBoundsOf(this GridOptions options, string keyspace) =>
+        options.EvictsByProfile(keyspace) && !options.Routing.SuspendsRemovals(keyspace)
+            ? new KeyspaceBounds { Eviction = EvictionPolicy.LeastRecentlyUsed, IsSingleShard = options.Routing.IsSingleShard(keyspace) }
+            : null;
+
+    private static long LimitOf(long setting) => setting == 0 ? long.MaxValue : setting;
+}
