@@ -11,6 +11,7 @@ namespace Grid.Tests.Tidy;
 public sealed partial class TidyTests
 {
     private const int LinesMax = 400;
+    private const int MaxTypeLines = 800;
     private const string Architecture = "src/docs/architecture.md";
 
     /// <summary>The files that may exceed the length limit, each with the reason.</summary>
@@ -35,6 +36,25 @@ public sealed partial class TidyTests
     {
         string[] tooLong = [.. Sources().Where(file => File.ReadLines(file).Count() > LinesMax && !LongFiles.ContainsKey(Path.GetFileName(file))).Select(Shown)];
         Assert.Empty(tooLong);
+    }
+
+    /// <summary>Partial files must not hide a type with several jobs. Give a job its own type, with its own state.</summary>
+    [Fact]
+    public void No_type_is_too_long_across_its_partial_files()
+    {
+        Dictionary<string, int> lines = [];
+        foreach (string file in Sources().Where(static file => Shown(file).StartsWith("src/", StringComparison.Ordinal)))
+        {
+            string text = File.ReadAllText(file);
+            foreach (Match part in PartialType().Matches(text))
+            {
+                string type = $"{Namespace().Match(text).Groups[1].Value}.{part.Groups["name"].Value}";
+                lines[type] = lines.GetValueOrDefault(type) + part.Groups["body"].ValueSpan.Count('\n');
+            }
+        }
+
+        Assert.True(lines.Values.Max() > LinesMax, "The parts of a type were not added up.");
+        Assert.Empty(lines.Where(static type => type.Value > MaxTypeLines).Select(static type => $"{type.Value} lines: {type.Key}"));
     }
 
     [Fact]
@@ -226,6 +246,13 @@ public sealed partial class TidyTests
 
     [GeneratedRegex(@"^\| \[(?<project>Grid\.[\w.]+)\]\([^)]*\) \|[^|]*\| (?<may>[^|]*) \|")]
     private static partial Regex ProjectRow();
+
+    /// <summary>Matches a top-level partial type, whose braces are in the first column. Its nested types count toward it.</summary>
+    [GeneratedRegex(@"(?ms)^(\w+ )*partial ((class|struct|record|interface) )+(?<name>\w+(<[^>]*>)?)[^;]*?^\{\r?\n(?<body>.*?)^\}")]
+    private static partial Regex PartialType();
+
+    [GeneratedRegex(@"(?m)^namespace ([\w.]+);")]
+    private static partial Regex Namespace();
 
     [GeneratedRegex(@"^using ([\w.]+);$")]
     private static partial Regex Import();
