@@ -243,7 +243,8 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         link.Agree(_term.Options);
         _sender.Send(link, LinkItemKind.Continue, a: common, b: 0, c: (long)link.TraitsBy(_term.Options), [], now);
         string codec = link.Packer?.Codec switch { null => "plain", VcsCodec.Zstd => "zstd", _ => "lz4" };
-        _term.Output.Report(PrimaryEvent.PartialResync, link.Silo, $"resumes after {common}, {_term.LogEnd - common} mutations to catch up, {codec}");
+        string details = $"resumes after {common}, {_term.LogEnd - common} mutations to catch up, {codec}";
+        _term.Output.Report(PrimaryEvent.PartialResync, link.Silo, details);
         _sender.SendMutations(link, now);
         _lease.AskGrants([link.Copy], now);
     }

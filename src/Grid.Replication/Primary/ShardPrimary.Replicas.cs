@@ -281,7 +281,8 @@ public sealed partial class ShardPrimary
     }
 
     /// <inheritdoc cref="FullSyncs.OnEncoded"/>
-    internal void OnSnapshotEncoded(long snapshotId, long rawBytes, long wireBytes) => _replicas.FullSyncs.OnEncoded(snapshotId, rawBytes, wireBytes);
+    internal void OnSnapshotEncoded(long snapshotId, long rawBytes, long wireBytes) =>
+        _replicas.FullSyncs.OnEncoded(snapshotId, rawBytes, wireBytes);
 
     /// <summary>Returns the delta sync that answers a replica's requests, or null if its link has none.</summary>
     internal OutgoingDelta? FindDelta(string silo, long attach) =>
