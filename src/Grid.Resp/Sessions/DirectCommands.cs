@@ -16,18 +16,8 @@ internal sealed class DirectCommands(RespSession session)
 {
     private DirectWindow? _window;
 
-    /// <summary>The window's last command, if the same checks would hold for it with another key and other values.</summary>
-    private RespCommand? _repeatable;
-    private int _argumentCount;
-
-    /// <summary>The number of commands from <see cref="TryRepeat"/> that the statistics don't include yet.</summary>
-    private int _repeats;
-
     /// <summary>Whether a write may still take effect although it was answered. Only a call can be ordered after it.</summary>
     public bool HasUnknownWrite { get; set; }
-
-    /// <summary>Whether <see cref="TryRepeat"/> may add the next command to a window that isn't full.</summary>
-    public bool IsRepeating => _repeatable is not null;
 
     /// <summary>Writes the reply for the result of a get, a set or a command that its shard has not rejected.</summary>
     public static void WriteReply(RespWriter reply, OperationKind kind, in OperationResult result)
@@ -48,7 +38,7 @@ internal sealed class DirectCommands(RespSession session)
     }
 
     /// <summary>Adds a command, or returns false if it must become a call.</summary>
-    public bool TryAdd(RespCommand command, int argumentCount, in Operation operation, ReadOnlySpan<byte> encoded)
+    public bool TryAdd(RespCommand command, in Operation operation, ReadOnlySpan<byte> encoded)
     {
         RespServer server = session.Server;
         ClientState state = session.State;
@@ -78,42 +68,10 @@ internal sealed class DirectCommands(RespSession session)
             return true;
         }
 
-        EndRepeats();
         _window ??= DirectWindow.Rent(session, routing);
-        bool isObserved = state.Tracker is not null || server.Monitor.IsOn;
-        _repeatable = command.Spec is { KeyFinder: null, Keys: (1, 1, _) } && !isObserved ? command : null;
-        _argumentCount = argumentCount;
         _window.Add(command, shard, hash, _window.IsContinuedBy(command, operation.Key), operation, encoded);
-        FlushIfFull();
-        return true;
-    }
-
-    /// <summary>Adds a command with the name and the number of arguments of the last one, which has passed the checks for both.</summary>
-    /// <returns>False if the command must be dispatched.</returns>
-    public bool TryRepeat(CommandArguments arguments, ReadOnlySpan<byte> encoded)
-    {
-        if (_repeatable is not { } command || arguments.Count != _argumentCount || encoded.Length > DirectWindow.MaxBytes)
-            return false;
-        ReadOnlySpan<byte> key = arguments[1];
-        if (!ReferenceEquals(session.Server.Commands.Find(arguments[0]), command) || !ShardCommands.IsKey(key))
-            return false;
-
-        // Any command other than a get ends the window when its shard declines it.
-        DirectWindow window = _window!;
-        bool continuesSequence = window.IsContinuedBy(command, key);
-        ref readonly DirectCommand last = ref window.Commands[^1];
-        ulong hash = continuesSequence ? last.Hash : KeyHash.Compute(key);
-        int shard = continuesSequence ? last.Shard : session.Server.Data.ShardOf(window.Routing, window.Keyspace, key, hash);
-        OperationKind kind = last.Kind;
-        ReadOnlySpan<byte> value = kind switch
-        {
-            OperationKind.Get => default,
-            OperationKind.Set => arguments[2],
-            _ => encoded,
-        };
-        _repeats++;
-        window.Add(command, shard, hash, continuesSequence, new Operation { Kind = kind, Key = key, Value = value }, encoded);
-        FlushIfFull();
+        if (_window.IsFull)
+            Flush();
         return true;
     }
 
@@ -124,27 +82,8 @@ internal sealed class DirectCommands(RespSession session)
             Execute(_window);
     }
 
-    private void FlushIfFull()
-    {
-        if (_window!.IsFull)
-            Flush();
-    }
-
-    private void EndRepeats()
-    {
-        if (_repeats > 0)
-        {
-            session.State.Commands += _repeats;
-            session.Server.Counters.OnCalled(_repeatable!, _repeats);
-        }
-
-        _repeats = 0;
-        _repeatable = null;
-    }
-
     private void Execute(DirectWindow window)
     {
-        EndRepeats();
         _window = null;
         try
         {

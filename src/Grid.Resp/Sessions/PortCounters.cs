@@ -57,7 +57,7 @@ internal sealed class PortCounters(RespCommandTable commands)
 
     public void Add(PortCounter counter, long amount = 1) => Add((int)counter, amount);
 
-    public void OnCalled(RespCommand command, int count = 1) => Add(IndexOf(command, Calls), count);
+    public void OnCalled(RespCommand command) => Add(IndexOf(command, Calls), 1);
 
     /// <summary>Counts a command that the port answers with an error at once, before or after <see cref="OnCalled"/>.</summary>
     public void OnError(RespCommand command, bool wasCalled) => Add(IndexOf(command, wasCalled ? Failures : Rejections), 1);

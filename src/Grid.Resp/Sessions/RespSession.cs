@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
@@ -336,12 +335,7 @@ internal sealed class RespSession : IDisposable
         try
         {
             while (_starts.StartReady() && !input.IsEmpty && HasCapacity() && _parser.TryRead(ref input, !Server.IsAuthenticated(State)))
-            {
                 Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
-                if (!input.IsEmpty)
-                    RunRepeats(ref input);
-            }
-
             Direct.Flush();
         }
         catch (ProtocolException violation)
@@ -359,18 +353,6 @@ internal sealed class RespSession : IDisposable
             _parser.Trim();
             _account.SetUnfinished(_parser.UnfinishedBytes + (State.Transaction?.MemoryBytes ?? 0));
             _reply.Clear(isReused: false);
-        }
-    }
-
-    /// <summary>Reads commands while a window is open, which enforces the limits itself.</summary>
-    /// <remarks>The JIT would optimize this loop for size if its caller's profile came from connections without a pipeline.</remarks>
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private void RunRepeats(ref ReadOnlySpan<byte> input)
-    {
-        while (Direct.IsRepeating && _parser.TryRead(ref input, isAnonymous: false))
-        {
-            if (!Direct.TryRepeat(_parser.Arguments, _parser.Encoded))
-                Server.Dispatch(this, _parser.Arguments, _parser.Encoded);
         }
     }
 

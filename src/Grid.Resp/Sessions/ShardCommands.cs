@@ -57,7 +57,7 @@ internal static class ShardCommands
         Operation operation = command.Spec.CanWrite
             ? new Operation { Kind = OperationKind.Set, Key = CheckKey(arguments[1]), Value = arguments[2] }
             : new Operation { Kind = OperationKind.Get, Key = CheckKey(arguments[1]) };
-        if (!session.Direct.TryAdd(command, arguments.Count, operation, encoded))
+        if (!session.Direct.TryAdd(command, operation, encoded))
             ForwardOperation(session, command.Name, operation);
     }
 
@@ -118,10 +118,8 @@ internal static class ShardCommands
         return spans;
     }
 
-    public static bool IsKey(ReadOnlySpan<byte> key) => key.Length is > 0 and <= GridLimits.KeyBytesMax;
-
     /// <exception cref="CommandException">The key is empty or too long.</exception>
-    public static ReadOnlySpan<byte> CheckKey(ReadOnlySpan<byte> key) => IsKey(key)
+    public static ReadOnlySpan<byte> CheckKey(ReadOnlySpan<byte> key) => key.Length is > 0 and <= GridLimits.KeyBytesMax
         ? key
         : throw new CommandException($"ERR a key must have 1 to {GridLimits.KeyBytesMax} bytes");
 
@@ -143,7 +141,7 @@ internal static class ShardCommands
             Value = encoded,
         };
         return (keys.Length == 1 || !SpansShards(session, spec, arguments))
-            && session.Direct.TryAdd(command, arguments.Count, operation, encoded);
+            && session.Direct.TryAdd(command, operation, encoded);
     }
 
     private static void ForwardCall(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
