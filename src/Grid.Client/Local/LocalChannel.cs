@@ -38,10 +38,13 @@ internal sealed class LocalChannel(ILocalShards shards, IWorkQueue work, int lan
     /// </summary>
     public LocalReplies? LoopReplies => tryPost is null ? null : _replies;
 
+    /// <summary>The number of channels among which <see cref="LaneOf"/> chooses.</summary>
+    public int LaneCount => _otherLanes.Length + 1;
+
     private int Lane { get; init; }
 
     /// <summary>Returns the channel that queues the batches of a shard.</summary>
-    public LocalChannel LaneOf(int shard) => shard % (_otherLanes.Length + 1) is > 0 and var lane ? _otherLanes[lane - 1] : this;
+    public LocalChannel LaneOf(int shard) => shard % LaneCount is > 0 and var lane ? _otherLanes[lane - 1] : this;
 
     /// <summary>Executes a batch on the calling thread, unless the shard is busy.</summary>
     /// <returns>The callers to resume if the reply was ready at once, or null.</returns>

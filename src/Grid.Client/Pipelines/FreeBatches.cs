@@ -1,8 +1,8 @@
 namespace Grid.Client.Pipelines;
 
-/// <summary>The unused batches of one client. Thread-safe.</summary>
+/// <summary>The unused batches of one client and lane. Thread-safe.</summary>
 /// <remarks>
-/// All pipelines share them, and the latest is reused first. A caller's next operation usually goes to another shard, and so gets the batch
+/// Its pipelines share them, and the latest is reused first. A caller's next operation usually goes to another shard, and so gets the batch
 /// of its last one, which is still in the CPU's cache.
 /// </remarks>
 internal sealed class FreeBatches

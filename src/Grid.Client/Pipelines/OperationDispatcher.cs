@@ -17,6 +17,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     private readonly TickTimer _timer;
     private readonly Random _random;
     private readonly IClusterInfoSource _source;
+    private readonly FreeBatches[] _freeBatches;
     private volatile bool _isClosed;
 
     public OperationDispatcher(
@@ -30,6 +31,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         ClientMeter? meter = null)
     {
         (Options, Router, LocalCopies, _random, _source) = (options, router, localCopies, random, source);
+        _freeBatches = [.. Enumerable.Range(0, router.LaneCount).Select(static _ => new FreeBatches())];
         Settings = PipelineSettings.From(options);
         Clock = new MonotonicClock(time);
         HeldLocks = new HeldLockTimes(Clock);
@@ -66,8 +68,6 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     public FormatLevelGate FormatLevel { get; }
 
     public StartOrder Order { get; } = new();
-
-    public FreeBatches FreeBatches { get; } = new();
 
     /// <summary>The get-or-add factory calls in progress.</summary>
     public PendingFactoryCalls FactoryCalls { get; } = new();
@@ -120,6 +120,9 @@ internal sealed class OperationDispatcher : IAsyncDisposable
 
     /// <summary>Creates a second client on the same connections, whose operations are not ordered with those of this one.</summary>
     public OperationDispatcher CreateSession() => new(Options, Router, _source, Clock.Time, Work, new Random((int)(NextJitter() * int.MaxValue)));
+
+    /// <summary>Returns the unused batches of a shard's lane.</summary>
+    public FreeBatches FreeBatchesOf(int shard) => _freeBatches[shard % _freeBatches.Length];
 
     /// <summary>Returns a random number from 0 to 1.</summary>
     public double NextJitter()

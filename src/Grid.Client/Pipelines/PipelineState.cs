@@ -13,7 +13,7 @@ internal sealed class PipelineState
     {
         Dispatcher = dispatcher;
         Shard = address.Shard;
-        Pool = new BatchPool(address, dispatcher.Calls, dispatcher.FreeBatches, Settings.BatchBytesMax);
+        Pool = new BatchPool(address, dispatcher.Calls, dispatcher.FreeBatchesOf(Shard), Settings.BatchBytesMax);
         Queue = new SendQueue(Pool, Settings);
         Window = new SendWindow(Pool, Settings.BatchesInFlightMax);
         Retry = new RetryState(Settings);

@@ -35,6 +35,9 @@ internal sealed class ShardRouter(IShardTransport grains, RouteTable? routes = n
 
     public bool HasLocalShards => local is not null;
 
+    /// <summary>The number of lanes of the silo in this process, or 1 in an external client.</summary>
+    public int LaneCount => local?.LaneCount ?? 1;
+
     /// <inheritdoc cref="LocalChannel.LoopReplies"/>
     public LocalReplies? LoopRepliesOf(int shard) => local?.LaneOf(shard).LoopReplies;
 

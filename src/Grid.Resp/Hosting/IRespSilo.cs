@@ -3,6 +3,7 @@ using Grid.Client.Routes;
 using Grid.Commands;
 using Grid.Node.Settings;
 using Grid.Transport;
+using Grid.Transport.Sockets;
 
 namespace Grid.Resp.Hosting;
 
@@ -32,6 +33,11 @@ internal interface IRespSilo
 
     /// <summary>The commands of the primaries.</summary>
     CommandTable Commands { get; }
+
+    Lanes Lanes { get; }
+
+    /// <summary>The loop of each lane.</summary>
+    SocketLoops Loops { get; }
 
     IRespDiscovery Cluster { get; }
 

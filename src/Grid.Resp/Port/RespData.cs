@@ -42,6 +42,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         _configured = silo.RoutingApplied;
         IsPersisted = host.Settings.RespPersistedWrites || application.Durability == Durability.Persisted;
         GridClientOptions options = RespCalls.OptionsOf(application.Timeout, IsPersisted ? Durability.Persisted : Durability.Replicated);
+        Work = new ReaderWorkQueue(silo.Lanes, silo.Loops.TryPost, FindShard);
         _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo.ClusterInfo, time, Work, new Random())
         {
             OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
@@ -51,7 +52,7 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
             _dispatcher, () => node.Current.Routing, () => host.Settings.MaxScriptMs, new OrleansGridSerializer(() => serializer));
     }
 
-    public ReaderWorkQueue Work { get; } = new();
+    public ReaderWorkQueue Work { get; }
 
     /// <summary>Whether writes wait for the disks.</summary>
     public bool IsPersisted { get; }
@@ -116,6 +117,10 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         ClusterStatus status = await _grains.GetGrain<IGridOperatorGrain>(0).GetStatusAsync().ConfigureAwait(false);
         return status.Shards.Min(static shard => Math.Max(shard.InSync.Count - 1, 0));
     }
+
+    /// <summary>The port's only call contends with no other, so a thread switch would only delay it.</summary>
+    private int? FindShard(IThreadPoolWorkItem work) =>
+        work is ShardPipeline pipeline && !_dispatcher.IsOnlyOperation ? pipeline.Shard : null;
 
     [LoggerMessage(EventId = 3204, Level = LogLevel.Warning,
         Message = "Elements that a Redis client popped from keyspace '{Keyspace}' but did not receive may be lost: {Reason}")]

@@ -12,6 +12,7 @@ using Grid.Silo.Cuts;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Requests;
 using Grid.Transport;
+using Grid.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Features;
@@ -21,6 +22,8 @@ internal sealed class RespSilo(
     IServiceProvider services,
     GridSettings settings,
     SiloCommands commands,
+    Lanes lanes,
+    SocketLoops loops,
     SiloTransport transport,
     KeyspaceSharding sharding,
     ILocalSiloDetails local,
@@ -43,13 +46,17 @@ internal sealed class RespSilo(
 
     public CommandTable Commands => commands.Table;
 
+    public Lanes Lanes => lanes;
+
+    public SocketLoops Loops => loops;
+
     public IRespDiscovery Cluster { get; } = ActivatorUtilities.CreateInstance<RespCluster>(services);
 
     public IClusterInfoSource ClusterInfo => transport;
 
     public Task RoutingApplied => sharding.Configured;
 
-    public ShardRouter CreateRouter(IWorkQueue work) => transport.CreateRouter(work, Environment.ProcessorCount);
+    public ShardRouter CreateRouter(IWorkQueue work) => transport.CreateRouter(work, lanes.Count);
 
     public async Task ExportAsync(
         SnapshotContents contents, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> write, CancellationToken cancellation)
