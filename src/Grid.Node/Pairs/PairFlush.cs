@@ -7,15 +7,25 @@ namespace Grid.Node.Pairs;
 /// acknowledgements, runs one turn per shard, and all their items are sent in one call. A single turn is not delayed.
 /// </summary>
 /// <remarks>Thread-safe. No flush is missed, because every turn that a flush is deferred to flushes again when it ends.</remarks>
-internal sealed class PairFlush(TimeProvider time) : IFlushable
+internal sealed class PairFlush : IFlushable
 {
     /// <summary>The maximum delay while turns keep following each other.</summary>
     private static readonly TimeSpan HeldMax = TimeSpan.FromMicroseconds(250);
 
     private readonly Lock _lock = new();
+    private readonly TimeProvider _time;
     private PairLine[] _lines = [];
     private int _turns;
     private long _heldSince;
+
+    public PairFlush(TimeProvider time)
+    {
+        _time = time;
+        Group = new GroupCommit(time, AreAllLinesBusy);
+    }
+
+    /// <summary>The primaries whose mutations wait for the lane's next call.</summary>
+    public GroupCommit Group { get; }
 
     /// <summary>Whether any primary of the lane has a link to a replica.</summary>
     public bool HasLinks => Volatile.Read(ref _lines).Length > 0;
@@ -53,6 +63,7 @@ internal sealed class PairFlush(TimeProvider time) : IFlushable
     /// <summary>Sends queued items now, or after the remaining turns.</summary>
     public void Flush()
     {
+        Group.SendDue();
         PairLine[] lines = Volatile.Read(ref _lines);
         if (lines.Length == 0)
             return;
@@ -66,12 +77,16 @@ internal sealed class PairFlush(TimeProvider time) : IFlushable
             line.Flush();
     }
 
+    /// <summary>It takes all of them, so that a slow silo doesn't delay the shards whose replicas are elsewhere.</summary>
+    private bool AreAllLinesBusy() =>
+        Volatile.Read(ref _lines) is [_, ..] lines && Array.TrueForAll(lines, static line => line.HasGroupInFlight);
+
     private bool IsOverdue()
     {
         long since = Volatile.Read(ref _heldSince);
         if (since != 0)
-            return time.GetElapsedTime(since) > HeldMax;
-        Volatile.Write(ref _heldSince, time.GetTimestamp());
+            return _time.GetElapsedTime(since) > HeldMax;
+        Volatile.Write(ref _heldSince, _time.GetTimestamp());
         return false;
     }
 }

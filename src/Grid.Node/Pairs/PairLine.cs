@@ -26,10 +26,16 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
     private bool _isSending;
     private bool _hasNew;
 
+    /// <summary>The latest call on the ordered connection that has at least <see cref="GroupCommit.MinItems"/>, until it ends.</summary>
+    private volatile PairCall? _group;
+
     private TimeSpan Now => time.GetElapsedTime(0);
 
     /// <summary>Whether any link uses the line.</summary>
     public bool IsInUse => Volatile.Read(ref _links) > 0;
+
+    /// <summary>Whether the silo has a group of writes to handle before it can read a new call.</summary>
+    public bool HasGroupInFlight => _group is not null;
 
     /// <summary>Adds a link.</summary>
     public void Open()
@@ -106,6 +112,7 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
         {
             if (call.Bytes <= MaxProbeBytes)
                 _pacer.OnAnswered(now - call.BeganAt, call.HasWrites, now);
+            EndGroup(call);
             _queue.OnAnswered(call);
             call.Recycle();
         }
@@ -119,8 +126,16 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
     private async Task RepeatAsync(PairCall call)
     {
         TimeSpan? pause;
+        bool wasGroup;
         lock (_lock)
+        {
+            wasGroup = EndGroup(call);
             pause = _queue.OnFailed(call);
+        }
+
+        // The next group has items for other silos, which must not wait for the retry.
+        if (wasGroup)
+            SendMore();
         if (pause is not null)
         {
             await Task.Delay(pause.Value, time).ConfigureAwait(false);
@@ -150,12 +165,22 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
         return true;
     }
 
+    private bool EndGroup(PairCall call)
+    {
+        if (_group != call)
+            return false;
+        _group = null;
+        return true;
+    }
+
     private PairCall? Take()
     {
         lock (_lock)
         {
             PairCall? call = _queue.TryBegin(Now, carrier.Connection);
             _isSending = call is not null;
+            if (call is { Connection: not null, WriteItems: >= GroupCommit.MinItems })
+                _group = call;
             return call;
         }
     }

@@ -20,6 +20,10 @@ internal interface IShardOwner : IPrimaryOutput
     /// <summary>Sends an item outside a turn, and takes over its reference. Returns false if the link can be used only on a turn.</summary>
     bool TrySendInline(string silo, long attach, PooledBuffer item);
 
+    /// <summary>Called outside the lock when batches have left mutations to send.</summary>
+    /// <returns>True if the owner calls <paramref name="send"/> later, so that further batches can share the items.</returns>
+    bool TrySendLater(Action send) => false;
+
     /// <summary>Called just before the primary executes a request.</summary>
     void OnExecuting(ReplyToken token, PooledBuffer request);
 

@@ -9,6 +9,7 @@ internal sealed partial class ShardHost : IFlushable
 {
     /// <summary>Whether the scope of some thread will send the mutations. Set under the lock.</summary>
     private volatile bool _isSendDeferred;
+    private Action? _sendMutations;
 
     /// <summary>Follows an item until its link has accepted it. The owner calls this from its send methods.</summary>
     /// <param name="sending">Completes when the link has capacity for more items, and faults if the link has failed.</param>
@@ -47,6 +48,12 @@ internal sealed partial class ShardHost : IFlushable
     {
         // In this order, so that every batch that finds the flag set precedes the step.
         _isSendDeferred = false;
+        if (!_owner.TrySendLater(_sendMutations ??= SendMutations))
+            SendMutations();
+    }
+
+    private void SendMutations()
+    {
         if (!TryInline(Send, 0) && !TryDuringCall(Send, 0))
             Post(static (primary, _, now) => primary.Flush(now), 0);
 

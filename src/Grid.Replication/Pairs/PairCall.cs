@@ -30,8 +30,11 @@ internal sealed class PairCall(PairLane lane)
     /// <summary>The total size of the items.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The number of items that hold mutations.</summary>
+    public int WriteItems { get; private set; }
+
     /// <summary>Whether any item holds mutations.</summary>
-    public bool HasWrites { get; private set; }
+    public bool HasWrites => WriteItems > 0;
 
     /// <summary>Whether all of the call's links have closed, so its outcome no longer matters.</summary>
     public bool IsAbandoned => _live == 0;
@@ -46,7 +49,7 @@ internal sealed class PairCall(PairLane lane)
         Items.Clear();
         Links.Clear();
         Bytes = 0;
-        HasWrites = false;
+        WriteItems = 0;
         _live = 0;
         _isOver = false;
         Connection = null;
@@ -68,7 +71,8 @@ internal sealed class PairCall(PairLane lane)
             return false;
         Items.Add((link, item.Retain()));
         Bytes += item.Length;
-        HasWrites |= LinkItem.HasMutations(item.Span);
+        if (LinkItem.HasMutations(item.Span))
+            WriteItems++;
         return true;
     }
 

@@ -16,6 +16,8 @@ internal sealed partial class ShardGrain : IShardOwner
 
     IFlushable IShardOwner.Links => _streams!.Calls;
 
+    bool IShardOwner.TrySendLater(Action send) => _streams!.Calls.Group.TryJoin(send);
+
     void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item) =>
         _host!.NoteSending(_streams!.SendAsync(silo, item), silo, attach);
 

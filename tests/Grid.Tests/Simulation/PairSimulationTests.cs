@@ -27,6 +27,12 @@ public sealed class PairSimulationTests(ITestOutputHelper output)
     public void A_slow_copy_delays_only_the_writes_of_its_own_shard() =>
         Pass(FaultProfile.SlowShard, RandomSeeds, "SlowPairCall", "DuplexRead");
 
+    [Theory]
+    [InlineData(FaultProfile.FrameTakeovers)]
+    [InlineData(FaultProfile.SlowShard)]
+    public void Group_commits_keep_the_invariants(string profile) =>
+        SeedRun.Pass(output, 2, plan => FrameWorkload.WithGroups(FaultProfile.For(profile, plan))).Expect(timesPerSeed: 1, "GroupCommit");
+
     [Fact]
     public void Links_survive_broken_connections_and_an_upgrade_among_silos_of_different_versions() =>
         Pass(FaultProfile.MixedVersions, RandomSeeds, "DuplexRead", "OneWayRead", "PairCall", "PairReset")

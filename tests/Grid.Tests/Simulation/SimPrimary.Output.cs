@@ -30,6 +30,8 @@ internal sealed partial class SimPrimary
 
     void IShardOwner.EndTurn() => _pairLinks!.EndTurn();
 
+    bool IShardOwner.TrySendLater(Action send) => !_gone && _pairLinks?.TrySendLater(send) == true;
+
     void IFlushable.Flush() => HasUnflushedItems = false;
 
     void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item)

@@ -56,6 +56,9 @@ internal sealed class FrameWorkload : IWorkload
     /// <summary>The same with four lanes on every other silo, and other numbers on the rest.</summary>
     public static SimPlan WithLanes(SimPlan plan) => WithTakeovers(plan) with { LanesOf = static silo => silo % 2 == 0 ? 4 : silo };
 
+    /// <summary>Gives each silo so many shards that it commits in groups.</summary>
+    public static SimPlan WithGroups(SimPlan plan) => plan with { Silos = 3, Shards = 45, ChaosMs = 700 };
+
     /// <summary>Gives one silo one-way connections or none, until it is upgraded. Only the network fails.</summary>
     public static SimPlan WithOlderSilo(SimPlan plan) => WithPairs(plan) with
     {

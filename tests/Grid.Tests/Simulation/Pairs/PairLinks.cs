@@ -10,6 +10,8 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
 {
     private readonly Dictionary<string, (long Attach, CommandLink Link)> _links = [];
     private int _expectedTurns;
+    private Action? _sendUnlessLost;
+    private bool _isLost;
 
     public PairFlush Flush => pairs.Sender.FlushOf(primary.Copy.Shard);
 
@@ -39,6 +41,19 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
             pairs.Sender.Close(open.Link);
     }
 
+    public bool TrySendLater(Action send)
+    {
+        return Flush.Group.TryJoin(_sendUnlessLost ??= SendUnlessLost);
+
+        void SendUnlessLost()
+        {
+            if (_isLost)
+                return;
+            primary.Silo.World.Count("GroupCommit");
+            send();
+        }
+    }
+
     public bool ExpectTurn()
     {
         bool isExpected = Flush.ExpectTurn();
@@ -55,6 +70,7 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
     /// <summary>Releases the lines from a lost activation, whose remaining turns never run.</summary>
     public void CloseAll()
     {
+        _isLost = true;
         foreach (string silo in _links.Keys.ToArray())
             Close(silo);
         while (_expectedTurns > 0)
