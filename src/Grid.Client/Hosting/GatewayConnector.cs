@@ -23,7 +23,9 @@ internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue wor
 {
     private readonly ConnectionDelegate _pipeline = Build(services);
     private readonly bool _isStandardConnection = !ClientMiddleware.HasApplicationMiddleware(services);
-    private readonly bool _pollsForReplies = services.GetService<IOptions<GridClientOptions>>()?.Value.PollForReplies is true;
+
+    /// <inheritdoc cref="GridClientOptions.PollForReplies"/>
+    public bool PollsForReplies { get; } = services.GetService<IOptions<GridClientOptions>>()?.Value.PollForReplies is true;
 
     public async Task<RequestConnection?> ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation)
     {
@@ -31,7 +33,7 @@ internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue wor
             return null;
         if (!(await gateways.GetGateways().ConfigureAwait(false)).Any(gateway => address.Equals(gateway.ToGatewayAddress()?.Endpoint)))
             return null;
-        SocketConnection socket = _pollsForReplies && SocketPoller.GetShared() is { } poller
+        SocketConnection socket = PollsForReplies && SocketPoller.GetShared() is { } poller
             ? await SocketConnection.ConnectAsync(address, SocketSettings.Default, poller, cancellation).ConfigureAwait(false)
             : await SocketConnection.ConnectAsync(address, cancellation).ConfigureAwait(false);
         ConnectionOpener opener = new(front.Silo, work, time, cancellation) { Lane = front.Lanes > 1 ? lane : null };

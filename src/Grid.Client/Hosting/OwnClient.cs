@@ -50,6 +50,7 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
             services.AddSingleton(time);
         services.AddSingleton<GatewayCountChangedHandler>(host.GetRequiredService<GatewayLossSignal>().OnCountChanged);
         services.AddSingleton(host.GetRequiredService<ClusterSecurity>());
+        services.AddSingleton(Options.Create(options));
         foreach (ServiceDescriptor setting in application.Where(IsOrleansSetting))
             services.Add(setting);
         ClientMiddleware.AddTo(services);
