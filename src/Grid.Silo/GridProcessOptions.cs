@@ -71,7 +71,7 @@ public sealed class GridProcessOptions
 
     /// <summary>
     /// Whether the silo commits the memory for its first full syncs while it joins a cluster with data. That delays its start by at most
-    /// 1.5 s. The default is true.
+    /// 1.5 s. With <see cref="StartGarbageCollections"/>, it then collects generation 0 once. The default is true.
     /// </summary>
     public bool PrepareFirstSync { get; set; } = true;
 }

@@ -43,6 +43,7 @@ internal sealed partial class JoinPreparation(
 
     private readonly TaskCompletionSource _storeStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _preparing = Task.CompletedTask;
+    private volatile bool _hasWaitEnded;
     private volatile bool _isStopping;
 
     public static void AddTo(IServiceCollection services) => services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinPreparation>();
@@ -78,6 +79,7 @@ internal sealed partial class JoinPreparation(
     {
         _storeStarted.SetResult();
         await _preparing.WaitAsync(MaxWait, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _hasWaitEnded = true;
     }
 
     private Task StopAsync(CancellationToken cancellation)
@@ -99,11 +101,19 @@ internal sealed partial class JoinPreparation(
             if (bytes < MinDataBytes)
                 return;
             await Task.WhenAll(ReserveAsync(bytes), FindPrimariesAsync()).ConfigureAwait(false);
+            PromoteStartupObjects();
         }
         catch (Exception failure)
         {
             LogFailed(failure);
         }
+    }
+
+    /// <summary>Most objects from the silo's startup survive, so the next collection would otherwise stall writes for about 20 ms.</summary>
+    private void PromoteStartupObjects()
+    {
+        if (process.Value.StartGarbageCollections && !_hasWaitEnded)
+            GC.Collect(0);
     }
 
     /// <summary>Without this map, each replica would read its shard's record and poll the copies to find its primary.</summary>
