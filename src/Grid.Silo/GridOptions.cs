@@ -68,7 +68,7 @@ public sealed partial class GridOptions
     public ReplicationCompression Compression { get; set; } = ReplicationCompression.Lz4;
 
     /// <summary>
-    /// Whether the primary only samples the blocks of an LZ4 snapshot while they are incompressible, or tries to compress all of them.
+    /// Whether the primary stores the blocks of an LZ4 snapshot when compression does not pay, or tries to compress all of them.
     /// </summary>
     [Setting]
     public CompressionEffort CompressionEffort { get; set; }

@@ -51,6 +51,7 @@ internal sealed class SnapshotJob : IDisposable
                 chunks.Current.Release();
             if (cohort.Count == 0)
                 await _cancel.CancelAsync();
+            producer.Effort = _setting.Effort();
         }
 
         await cohort.EndAsync(producer.Entries, _cancelled);
@@ -145,7 +146,8 @@ internal sealed class SnapshotJob : IDisposable
         return outcome;
     }
 
-    private SnapshotProducer NewProducer() => new(Plan, _setting.Shard, _setting.ChunkBytes, _setting.OnTurn) { Effort = _setting.Effort };
+    private SnapshotProducer NewProducer() =>
+        new(Plan, _setting.Shard, _setting.ChunkBytes, _setting.OnTurn) { Effort = _setting.Effort() };
 
     private CohortSender NewSender(IReadOnlyList<SyncMember> members, SnapshotItems items) =>
         new(members, items, _setting.RateLimiter, _setting.StallTime, (member, problem) => _setting.MemberFailed(member.Identity, problem), _setting.Time);
@@ -187,7 +189,8 @@ internal sealed record SnapshotJobSetting
 
     public required SyncRateLimiter RateLimiter { get; init; }
 
-    public required Lz4Effort Effort { get; init; }
+    /// <summary>Returns the effort for the next chunk.</summary>
+    public required Func<Lz4Effort> Effort { get; init; }
 
     public required SnapshotFiles Files { get; init; }
 

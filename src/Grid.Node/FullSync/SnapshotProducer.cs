@@ -60,10 +60,11 @@ internal sealed class SnapshotProducer : IDisposable
         _sink = new SliceSink(_writer);
     }
 
-    /// <summary>The effort for LZ4 blocks.</summary>
+    /// <summary>The effort for the following LZ4 blocks.</summary>
     public Lz4Effort Effort
     {
-        init => _encoder.Effort = value;
+        get => _encoder.Effort;
+        set => _encoder.Effort = value;
     }
 
     /// <summary>The number of entries so far.</summary>

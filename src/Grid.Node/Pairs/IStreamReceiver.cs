@@ -6,6 +6,6 @@ namespace Grid.Node.Pairs;
 internal interface IStreamReceiver
 {
     /// <summary>Queues the item of a frame without blocking.</summary>
-    /// <returns>A task that completes when the stream's subscribers have processed the item, and faults if the delivery fails.</returns>
-    Task ReceiveAsync(in Frame frame);
+    /// <returns>The reply, once the stream's subscribers have processed the item. The task faults if the delivery fails.</returns>
+    Task<byte[]> ReceiveAsync(in Frame frame);
 }

@@ -117,12 +117,12 @@ internal sealed partial class ServedSilo(
     }
 
     /// <summary>The stream provider limits the items in flight, and logs its failures.</summary>
-    private async Task ReplyWhenDeliveredAsync(int id, Task delivery)
+    private async Task ReplyWhenDeliveredAsync(int id, Task<byte[]> delivery)
     {
-        await delivery.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)delivery).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using FlushScope scope = FlushScope.Begin();
         if (delivery.IsCompletedSuccessfully)
-            Reply(id, []);
+            Reply(id, delivery.Result);
         else
             Fail(id, "the stream item was not delivered");
     }

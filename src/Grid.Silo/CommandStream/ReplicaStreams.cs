@@ -3,6 +3,7 @@ using Grid.Formats.Buffers;
 using Grid.Node.Pairs;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
+using Grid.Silo.FullSync;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Streams;
@@ -18,6 +19,7 @@ namespace Grid.Silo.CommandStream;
 /// <param name="provider">The stream provider.</param>
 /// <param name="control">The provider's flow control.</param>
 /// <param name="pairs">Sends the pair calls.</param>
+/// <param name="speeds">Detects fast links.</param>
 /// <param name="subscribers">Detects other subscribers to the command streams.</param>
 /// <param name="refused">Called on any thread with the silo, the attach number and the reason when a replica's silo rejects a link's
 /// items.</param>
@@ -26,6 +28,7 @@ internal sealed class ReplicaStreams(
     [FromKeyedServices(GridConstants.StreamProvider)] IStreamProvider provider,
     [FromKeyedServices(GridConstants.StreamProvider)] IGridStreamControl control,
     PairSender pairs,
+    LinkSpeeds speeds,
     CommandSubscribers subscribers,
     Action<string, long, string> refused)
 {
@@ -71,21 +74,26 @@ internal sealed class ReplicaStreams(
     /// <summary>Returns a function that sends snapshot items to a member.</summary>
     public Func<PooledBuffer, Task> SnapshotsTo(SnapshotMember member)
     {
-        Replica replica = Of(member.Silo);
-        IAsyncStream<PooledBuffer> stream = member.DualChannel ? replica.Snapshots : replica.Commands;
+        IAsyncStream<PooledBuffer> stream = Of(member.Silo).SnapshotsFor(member);
         return item => stream.OnNextAsync(item);
     }
 
     /// <summary>
-    /// Completes when at most the given number of the stream's currently queued bytes are unacknowledged. Callable from any thread.
+    /// Completes when at most the given number of the stream's currently queued bytes are unacknowledged. Callable from any thread,
+    /// after <see cref="SnapshotsTo"/>.
     /// </summary>
     public Task WhenHeldAtMostAsync(SnapshotMember member, long bytes) =>
-        control.WhenHeldAtMostAsync(StreamId.Create(member.DualChannel ? GridConstants.SnapshotStreams : GridConstants.CommandStreams, KeyOf(member.Silo)), bytes);
+        control.WhenHeldAtMostAsync(Find(member.Silo)!.SnapshotsFor(member).StreamId, bytes);
 
     /// <summary>
     /// Returns the size of a member's next snapshot piece, so that writes to its silo do not wait behind it. Callable from any thread.
     /// </summary>
-    public int NextPieceBytes(SnapshotMember member, int chunkBytes) => pairs.NextPieceBytes(member.Silo, chunkBytes);
+    /// <remarks>On a fast link, late writes wait for a CPU, and smaller pieces would take even more CPU time.</remarks>
+    public int NextPieceBytes(SnapshotMember member, int chunkBytes) =>
+        speeds.IsFast(member.Silo) ? chunkBytes : pairs.NextPieceBytes(member.Silo, chunkBytes);
+
+    /// <inheritdoc cref="LinkSpeeds.IsStoringFaster"/>
+    public bool IsStoringFaster(string silo) => speeds.IsStoringFaster(silo);
 
     /// <summary>Discards the items queued for a replica whose link has ended.</summary>
     public void Abandon(string silo)
@@ -134,7 +142,7 @@ internal sealed class ReplicaStreams(
 
         public IAsyncStream<PooledBuffer> Commands => commands;
 
-        public IAsyncStream<PooledBuffer> Snapshots => snapshots;
+        public IAsyncStream<PooledBuffer> SnapshotsFor(SnapshotMember member) => member.DualChannel ? snapshots : commands;
 
         /// <summary>The attach number of the link that last moved to the shared link.</summary>
         public long Attach { get; set; }

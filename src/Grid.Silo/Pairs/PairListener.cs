@@ -1,6 +1,8 @@
 using System.Net;
+using Grid.Node.FullSync;
 using Grid.Node.Pairs;
 using Grid.Security;
+using Grid.Silo.FullSync;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
 using Grid.Transport;
@@ -33,6 +35,7 @@ internal sealed partial class PairListener(
         services.AddSingleton<ControlCalls>();
         services.AddSingleton<ControlResponder>();
         services.AddSingleton<StreamFrames>();
+        services.AddSingleton(static provider => new LinkSpeeds(BackgroundThreads.Count, provider.GetRequiredService<TimeProvider>()));
         services.HandleSilos<PairListener>(static (handler, next, context) => handler.RunAsync(next, context));
     }
 

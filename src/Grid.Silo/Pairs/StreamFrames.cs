@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Grid.Client.Contracts;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -13,7 +14,8 @@ namespace Grid.Silo.Pairs;
 /// </summary>
 /// <param name="services">Provides the inbox. The provider sends on this silo's connections, so it is resolved on first use.</param>
 /// <param name="local">This silo.</param>
-internal sealed class StreamFrames(IServiceProvider services, ILocalSiloDetails local) : IStreamReceiver
+/// <param name="time">The clock.</param>
+internal sealed class StreamFrames(IServiceProvider services, ILocalSiloDetails local, TimeProvider time) : IStreamReceiver
 {
     /// <summary>The maximum encoded size of a replication stream's ID, whose key has a shard number and a silo's address.</summary>
     public const int MaxIdBytes = 128;
@@ -33,15 +35,31 @@ internal sealed class StreamFrames(IServiceProvider services, ILocalSiloDetails 
 
     /// <inheritdoc/>
     /// <exception cref="MalformedException">The frame ends within the stream's ID.</exception>
-    public Task ReceiveAsync(in Frame frame)
+    public Task<byte[]> ReceiveAsync(in Frame frame)
     {
-        SpanReader reader = new(frame.Payload);
+        long receivedAt = time.GetTimestamp();
+        Span<byte> head = stackalloc byte[Math.Min(frame.PayloadBytes, MaxIdBytes)];
+        frame.CopyPayload(0, head);
+        SpanReader reader = new(head);
         StreamId stream = frame.Kind == FrameKind.StreamItem
             ? StreamId.Create(reader.ReadBytes(), reader.ReadBytes())
             : SnapshotStreamOf((int)reader.ReadUInt32());
-        PooledBuffer item = PooledBuffer.Rent(reader.Remaining);
-        item.Write(reader.Read(reader.Remaining));
-        return Inbox.DeliverAsync(stream, item);
+        int idBytes = head.Length - reader.Remaining;
+        PooledBuffer item = PooledBuffer.Rent(frame.PayloadBytes - idBytes);
+        item.Advance(frame.PayloadBytes - idBytes);
+        frame.CopyPayload(idBytes, item.WritableSpan);
+        return ConfirmAsync(Inbox.DeliverAsync(stream, item), frame.Kind, receivedAt);
+    }
+
+    /// <summary>Returns the processing time, which the sender subtracts from the round trip to measure the link.</summary>
+    private async Task<byte[]> ConfirmAsync(Task delivery, FrameKind kind, long receivedAt)
+    {
+        await delivery.ConfigureAwait(false);
+        if (kind == FrameKind.SnapshotItem)
+            return [];
+        byte[] receipt = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(receipt, time.GetElapsedTime(receivedAt).Ticks);
+        return receipt;
     }
 
     /// <summary>A silo of version 0.4.0 sends only the shard's number.</summary>

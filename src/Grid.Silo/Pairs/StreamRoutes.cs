@@ -1,5 +1,7 @@
+using System.Buffers.Binary;
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
+using Grid.Silo.FullSync;
 using Grid.Streams.Queues;
 using Grid.Transport;
 using Grid.Transport.Connections;
@@ -15,7 +17,7 @@ namespace Grid.Silo.Pairs;
 /// Thread-safe. A stream falls back to Orleans messages if the other silo has version 0.4.0, the connection fails, or an item exceeds the
 /// size of a frame.
 /// </remarks>
-internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetails local) : IDirectRoutes
+internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetails local, LinkSpeeds speeds, TimeProvider time) : IDirectRoutes
 {
     /// <summary>How long an item waits for a connection that is being opened.</summary>
     private static readonly TimeSpan MaxConnectWait = TimeSpan.FromSeconds(1);
@@ -32,11 +34,11 @@ internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetail
         SiloAddress silo = SiloBoundKey.Parse(stream.GetKeyAsString()).Silo;
         if (silo.Equals(local.SiloAddress))
             return null;
-        return new Route(stream, () => connections.ForStreams(silo.ToParsableString(), name)).DeliverAsync;
+        return new Route(stream, silo.ToParsableString(), connections, speeds, time).DeliverAsync;
     }
 
     /// <summary>The route of one stream. It uses a single connection, because another one could skip an item that was lost.</summary>
-    private sealed class Route(StreamId stream, Func<ConnectionSlot?> findSlot)
+    private sealed class Route(StreamId stream, string silo, PairConnections connections, LinkSpeeds speeds, TimeProvider time)
     {
         private readonly byte[] _prefix = StreamFrames.WriteId(stream);
         private Task<RequestConnection?>? _sent;
@@ -44,11 +46,16 @@ internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetail
         public async Task<bool> DeliverAsync(PooledBuffer item)
         {
             ReplyTask reply = new();
+            int bytes = item.Length;
+            long sentAt = time.GetTimestamp();
             if (await (_sent = SendAsync(_sent ?? ConnectAsync(), item, reply)).ConfigureAwait(false) is null)
                 return false;
             try
             {
-                (await reply.Task.WaitAsync(MaxReplyWait).ConfigureAwait(false)).ReleaseReceived();
+                PooledBuffer receipt = await reply.Task.WaitAsync(MaxReplyWait).ConfigureAwait(false);
+                if (BinaryPrimitives.TryReadInt64LittleEndian(receipt.Span, out long processingTicks))
+                    speeds.OnTransferred(silo, bytes, time.GetElapsedTime(sentAt) - TimeSpan.FromTicks(processingTicks));
+                receipt.ReleaseReceived();
                 return true;
             }
             catch (Exception)
@@ -60,7 +67,7 @@ internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetail
 
         private async Task<RequestConnection?> ConnectAsync()
         {
-            if (findSlot() is not { } slot)
+            if (connections.ForStreams(silo, stream.GetNamespace()!) is not { } slot)
                 return null;
             await slot.Attempt.WaitAsync(MaxConnectWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return slot.Current is { AcceptsStreams: true } connection ? connection : null;

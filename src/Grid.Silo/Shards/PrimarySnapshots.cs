@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using Grid.Formats.Buffers;
-using Grid.Formats.Lz4;
 using Grid.Node.FullSync;
 using Grid.Replication.Delta;
 using Grid.Replication.FullSync;
 using Grid.Replication.Primary;
 using Grid.Silo.CommandStream;
+using Grid.Silo.FullSync;
 using Grid.Silo.Pairs;
 using Grid.Transport.Telemetry;
 
@@ -66,7 +66,7 @@ internal sealed class PrimarySnapshots(
             ChunkBytes = settings.Current.SnapshotChunkBytes - StreamFrames.MaxIdBytes,
             StallTime = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs),
             RateLimiter = syncs.RateLimiter,
-            Effort = settings.Current.CompressionEffort == CompressionEffort.Full ? Lz4Effort.Full : Lz4Effort.Normal,
+            Effort = () => SnapshotEffort.Choose(settings.Current, plan.Transport, plan.Members, streams.IsStoringFaster),
             Files = syncs.Files,
             Instruments = syncs.Instruments,
             StreamOf = streams.SnapshotsTo,

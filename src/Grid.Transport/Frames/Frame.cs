@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Grid.Formats.Buffers;
 
 namespace Grid.Transport.Frames;
@@ -75,13 +77,28 @@ public readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> payl
     /// <summary>Gets the id that the client chose for the request. It is unique among the requests in flight on the connection.</summary>
     public int Id { get; } = id;
 
+    /// <summary>Gets the payload. For a <see cref="FrameKind.StreamItem"/>, use <see cref="CopyPayload"/> instead.</summary>
     public ReadOnlySpan<byte> Payload { get; } = payload;
+
+    public int PayloadBytes => Segments is null ? Payload.Length : (int)Segments.Value.Length;
 
     /// <summary>Gets whether the frame is for the side that sends requests.</summary>
     public bool IsForCaller => Kind is FrameKind.Reply or FrameKind.Fault or FrameKind.Leaving or FrameKind.Pong or FrameKind.RoutesChanged;
 
     /// <summary>Gets the buffer that holds exactly the payload, if the reader had to assemble it.</summary>
     public PooledBuffer? Assembled { get; init; }
+
+    /// <summary>Gets the payload of a stream item that spans segments. It is boxed to keep all other frames small.</summary>
+    internal StrongBox<ReadOnlySequence<byte>>? Segments { get; init; }
+
+    /// <summary>Fills <paramref name="destination"/> with the payload's bytes from <paramref name="offset"/> on.</summary>
+    public void CopyPayload(int offset, Span<byte> destination)
+    {
+        if (Segments is null)
+            Payload.Slice(offset, destination.Length).CopyTo(destination);
+        else
+            BulkCopy.Copy(Segments.Value.Slice(offset, destination.Length), destination);
+    }
 
     /// <summary>Returns the payload in a buffer that outlives the frame. Release it with <see cref="PooledBuffer.ReleaseReceived"/>.</summary>
     public PooledBuffer Keep() => Assembled?.Retain() ?? Copy(Payload);

@@ -54,10 +54,20 @@ public ref struct FrameReader(ReadOnlySequence<byte> input, int maxPayloadBytes)
         if (available < length)
             return false;
 
-        Dispose();
-        _copy = PooledBuffer.RentReceived(length);
-        BulkCopy.Copy(input.Slice(Consumed + Frame.HeaderBytes, length), _copy.WritableSpan);
-        frame = new Frame(kind, id, _copy.Span) { Assembled = _copy };
+        ReadOnlySequence<byte> payload = input.Slice(Consumed + Frame.HeaderBytes, length);
+        if (kind == FrameKind.StreamItem)
+        {
+            // The receiver keeps only a part of the payload, so assembling it here would copy every snapshot twice.
+            frame = new Frame(kind, id, []) { Segments = new(payload) };
+        }
+        else
+        {
+            Dispose();
+            _copy = PooledBuffer.RentReceived(length);
+            BulkCopy.Copy(payload, _copy.WritableSpan);
+            frame = new Frame(kind, id, _copy.Span) { Assembled = _copy };
+        }
+
         Consumed += Frame.HeaderBytes + length;
         _segment = input.Slice(Consumed).FirstSpan;
         return true;

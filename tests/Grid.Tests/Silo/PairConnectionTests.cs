@@ -10,6 +10,7 @@ using Grid.Node.Telemetry;
 using Grid.Replication.Links;
 using Grid.Silo;
 using Grid.Silo.Contracts;
+using Grid.Silo.FullSync;
 using Grid.Silo.Pairs;
 using Grid.Streams.Queues;
 using Grid.Tests.Streams;
@@ -19,6 +20,7 @@ using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -38,6 +40,8 @@ public sealed class PairConnectionTests : IDisposable
     private readonly PairSender _sender;
     private readonly Inbox _inbox = new();
     private readonly PairEnd _far;
+    private readonly FakeTimeProvider _routeTime = new();
+    private readonly LinkSpeeds _speeds;
 
     public PairConnectionTests()
     {
@@ -55,6 +59,7 @@ public sealed class PairConnectionTests : IDisposable
             ThreadPoolWorkQueue.Instance,
             NullLogger<PairSender>.Instance);
 
+        _speeds = new LinkSpeeds(threads: 2, _routeTime);
         _far = new PairEnd(There, _members, _inbox);
         _peers.Port = _far.AcceptAsync;
     }
@@ -135,6 +140,24 @@ public sealed class PairConnectionTests : IDisposable
         // Nothing may overtake an item that does not fit in a frame.
         Assert.DoesNotContain(true, await Task.WhenAll(route(Item(4, Frame.MaxRequestBytes)), route(Item(5, 10))).WaitAsync(Limit, Ending));
         Assert.Equal(2, _inbox.Items.Count);
+    }
+
+    [Theory]
+    [InlineData(0.4, true)]
+    [InlineData(4, false)]
+    public async Task A_links_speed_excludes_the_time_that_the_subscriber_takes(double transferMs, bool isFast)
+    {
+        TimeSpan processing = TimeSpan.FromMilliseconds(50);
+        _inbox.OnItem = () =>
+        {
+            _far.StreamTime.Advance(processing);
+            _routeTime.Advance(processing + TimeSpan.FromMilliseconds(transferMs));
+        };
+        await _connections.ForStreams(Other, GridConstants.SnapshotStreams)!.Attempt;
+
+        Assert.True(await RouteOf(StreamOf(GridConstants.SnapshotStreams))(Item(1, 500_000)).WaitAsync(Limit, Ending));
+
+        Assert.Equal(isFast, _speeds.IsFast(Other));
     }
 
     [Fact]
@@ -288,7 +311,7 @@ public sealed class PairConnectionTests : IDisposable
 
     private static StreamId StreamOf(string name) => StreamId.Create(name, SiloBoundKey.ForReplica(7, Other));
 
-    private DirectRoute RouteOf(StreamId stream) => new StreamRoutes(_connections, new FakeSilo()).Find(stream)!;
+    private DirectRoute RouteOf(StreamId stream) => new StreamRoutes(_connections, new FakeSilo(), _speeds, _routeTime).Find(stream)!;
 
     private async Task ConnectAsync()
     {
@@ -327,8 +350,11 @@ public sealed class PairConnectionTests : IDisposable
 
         public List<(StreamId Stream, int First, int Length)> Items { get; } = [];
 
+        public Action? OnItem { get; set; }
+
         public Task DeliverAsync(StreamId stream, PooledBuffer item)
         {
+            OnItem?.Invoke();
             if (item.Span[0] == Undeliverable)
                 return Task.FromException(new IOException("The subscriber failed."));
             Items.Add((stream, item.Span[0], item.Length));

@@ -62,7 +62,7 @@ internal sealed class PairEnd : IDisposable
         Responder = new ControlResponder(Copies, membership, Control, ControlTime) { CountPendingWork = () => PendingWork };
         Listener = new PairListener(
             new PairReceiver(Copies), front, transport, null!, Connections, membership, NullLogger<PairListener>.Instance, Responder,
-            new StreamFrames(_services, silo))
+            new StreamFrames(_services, silo, StreamTime))
         {
             HandshakeTimeout = Limit,
         };
@@ -85,6 +85,9 @@ internal sealed class PairEnd : IDisposable
 
     /// <summary>The clock of <see cref="Control"/> and <see cref="Responder"/>.</summary>
     public FakeTimeProvider ControlTime { get; } = new();
+
+    /// <summary>The clock that measures the processing of stream items.</summary>
+    public FakeTimeProvider StreamTime { get; } = new();
 
     /// <summary>The length of the thread pool's queue, as <see cref="Responder"/> sees it.</summary>
     public long PendingWork { get; set; }

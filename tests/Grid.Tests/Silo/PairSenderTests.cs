@@ -86,7 +86,7 @@ public sealed class PairSenderTests : IDisposable
     public async Task Only_the_attach_that_has_handed_off_uses_the_shared_link()
     {
         CommandSubscribers none = CommandSubscribersTests.Create(new());
-        ReplicaStreams streams = new(3, new NoStreams(), null!, _sender, none, static (_, _, reason) => Assert.Fail(reason));
+        ReplicaStreams streams = new(3, new NoStreams(), null!, _sender, speeds: null!, none, static (_, _, reason) => Assert.Fail(reason));
         Assert.Null(streams.FindPairLink(Other, attach: 2));
 
         streams.UseSharedLink(Other, attach: 2);

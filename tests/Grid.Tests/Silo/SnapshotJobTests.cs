@@ -1,10 +1,12 @@
 using System.Diagnostics.Metrics;
 using Grid.Formats.Lz4;
+using Grid.Formats.Snapshots;
 using Grid.Node.FullSync;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Silo;
 using Grid.Tests.Client;
+using Grid.Tests.Formats.Snapshots;
 using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -30,6 +32,7 @@ public sealed class SnapshotJobTests : IDisposable
     private PrimaryRig _rig = new();
     private SnapshotJob? _job;
     private ReplicaCapabilities _capabilities = ReplicaCapabilities.DualChannel;
+    private Func<Lz4Effort> _effort = static () => Lz4Effort.Normal;
     private bool _holdsSlices;
     private int _slices;
     private int _failsAtSlice = int.MaxValue;
@@ -59,7 +62,7 @@ public sealed class SnapshotJobTests : IDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_is_compressed_however_fast_its_members_are()
+    public async Task A_snapshot_is_compressed_if_its_members_can_decode_it()
     {
         _capabilities |= ReplicaCapabilities.Lz4;
         SnapshotJob job = Begin(new Taker("b", _time, 0));
@@ -70,6 +73,24 @@ public sealed class SnapshotJobTests : IDisposable
             Assert.InRange(outcome.WireBytes, 1, outcome.RawBytes / 20);
         });
         Assert.True(job.Plan.Announcement.Compressed);
+    }
+
+    [Fact]
+    public async Task The_effort_can_change_within_a_snapshot()
+    {
+        Taker taker = new("b", _time, 0);
+        _capabilities |= ReplicaCapabilities.Lz4;
+        _effort = () => taker.Pieces.Count == 0 ? Lz4Effort.None : Lz4Effort.Normal;
+        SnapshotJob job = Begin(taker);
+
+        await _time.RunAsync(async () => await job.SendAsync());
+
+        using SnapshotReader reader = new(new SnapshotIgnorer());
+        foreach (byte[] piece in taker.Pieces)
+            reader.Feed(piece);
+        reader.Complete();
+        Assert.Equal(Entries, reader.Entries);
+        Assert.InRange(reader.WireBytes, reader.RawBytes / 8, reader.RawBytes / 2);
     }
 
     /// <summary>The snapshot is then no longer needed and is canceled, which must not affect online members.</summary>
@@ -190,7 +211,7 @@ public sealed class SnapshotJobTests : IDisposable
             ChunkBytes = 128 << 10,
             StallTime = TimeSpan.FromMilliseconds(StallMs),
             RateLimiter = new SyncRateLimiter(_settings, _time),
-            Effort = Lz4Effort.Normal,
+            Effort = _effort,
             Files = _files,
             Instruments = new SyncInstruments(_services.GetRequiredService<IMeterFactory>(), _places),
             StreamOf = member => _takers[member.Silo].Send,

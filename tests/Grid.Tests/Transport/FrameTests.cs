@@ -56,6 +56,26 @@ public sealed class FrameTests
         iter: 300);
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(70)]
+    [InlineData(1000)]
+    public void A_stream_item_is_copied_from_its_segments_without_being_assembled(int segmentBytes)
+    {
+        byte[] payload = [.. Enumerable.Range(0, 200).Select(static value => (byte)value)];
+        byte[] bytes = [.. new byte[Frame.HeaderBytes], .. payload];
+        Frame.WriteHeader(bytes, FrameKind.StreamItem, 1, payload.Length);
+        using FrameReader reader = new(Split(bytes, segmentBytes), Frame.MaxRequestBytes);
+        byte[] part = new byte[150];
+
+        Assert.True(reader.TryRead(out Frame frame));
+        frame.CopyPayload(30, part);
+
+        Assert.Null(frame.Assembled);
+        Assert.Equal(payload.Length, frame.PayloadBytes);
+        Assert.Equal(payload[30..180], part);
+    }
+
+    [Theory]
     [InlineData(-1, 1)]
     [InlineData(Frame.MaxRequestBytes + 1, 1)]
     [InlineData(int.MaxValue, 1)]
