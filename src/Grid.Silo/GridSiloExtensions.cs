@@ -122,7 +122,8 @@ public static class GridSiloExtensions
         services.AddLoop<SiloLiveness>();
         services.AddLoop<ClockWatch>();
         SteadyTime.AddTo(services);
-        PoolWatchTime.AddTo(services);
+        OrleansTime.AddTo(services);
+        services.AddLoop<ThreadPoolGuard>();
         services.AddLoop<FreedMemory>();
         services.AddLoop<PreparedMemory>();
         JoinPreparation.AddTo(services);

@@ -2,19 +2,14 @@ using System.Collections.Concurrent;
 
 namespace Grid.Node.Time;
 
-/// <summary>Adjusts the due time and the period of a timer, given the current value of <see cref="Environment.TickCount64"/>.</summary>
-internal delegate (TimeSpan DueTime, TimeSpan Period) TimerAlignment(TimeSpan dueTime, TimeSpan period, long nowMs);
-
 /// <summary>
 /// Runs the periodic timers of all silos in the process on a dedicated thread. The runtime's timers would wake its timer thread about four
 /// times for each beat, and a pool thread even for checks that cost a tenth of that wake-up.
 /// </summary>
-/// <remarks>
-/// Thread-safe. A periodic timer keeps its phase after a stall.
-/// </remarks>
+/// <remarks>Thread-safe.</remarks>
 internal static class BeatThread
 {
-    private const long Never = long.MaxValue;
+    private const long Never = BeatSchedule.Never;
 
     /// <summary>How long callbacks wait behind one that blocks its pool thread, before another thread takes them.</summary>
     private const int MaxBlockedMs = 100;
@@ -36,43 +31,13 @@ internal static class BeatThread
 
     static BeatThread() => new Thread(Run) { IsBackground = true, Name = "Grid beat" }.UnsafeStart();
 
-    /// <summary>Creates a timer whose callback runs on the beat thread. It must be short and must not block.</summary>
-    /// <param name="callback">The callback.</param>
-    /// <param name="state">The callback's argument.</param>
-    /// <param name="dueTime">The time until the timer first fires.</param>
-    /// <param name="period">The period.</param>
-    /// <param name="align">Adjusts the times of this call and of every change, in place of <see cref="FirstDueAtMs"/>.</param>
-    public static ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period, TimerAlignment? align = null)
+    /// <summary>Creates a timer. Its times, and those of every change, are aligned: see <see cref="BeatSchedule"/>.</summary>
+    public static ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period, CallbackThread thread)
     {
-        BeatTimer timer = new(callback, state, align);
+        BeatTimer timer = new(callback, state, thread);
         timer.Change(dueTime, period);
         return timer;
     }
-
-    /// <summary>
-    /// Creates a timer whose callback runs on the thread pool. Callbacks that are due together run in turn on one thread, because a work item
-    /// for each would wake several.
-    /// </summary>
-    public static ITimer CreatePoolTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period, TimerAlignment align)
-    {
-        BeatTimer timer = new(callback, state, align) { UsesPool = true };
-        timer.Change(dueTime, period);
-        return timer;
-    }
-
-    /// <summary>
-    /// Returns when a timer first fires. A periodic timer shortens its first period to end on a multiple of the period, so that timers with
-    /// the same period share one wake-up. Lengthening it would look like a stall.
-    /// </summary>
-    internal static long FirstDueAtMs(TimeSpan dueTime, TimeSpan period, long nowMs)
-    {
-        long dueMs = (long)Math.Ceiling(dueTime.TotalMilliseconds);
-        return dueTime == period && dueMs > 0 ? nowMs + dueMs - (nowMs % dueMs) : nowMs + dueMs;
-    }
-
-    /// <summary>Returns when a timer that fires now is due again. It skips the periods that it has missed.</summary>
-    internal static long NextDueAtMs(long dueAtMs, long periodMs, long nowMs) =>
-        periodMs <= 0 ? Never : dueAtMs + ((((nowMs - dueAtMs) / periodMs) + 1) * periodMs);
 
     private static void Run()
     {
@@ -81,13 +46,7 @@ internal static class BeatThread
         {
             long nextMs = TakeDue(due);
             foreach (BeatTimer timer in due)
-            {
-                if (!timer.UsesPool)
-                    timer.Fire();
-                else if (timer.TryMarkQueued())
-                    ForPool.Enqueue(timer);
-            }
-
+                timer.Dispatch();
             due.Clear();
             int maxWaitMs = int.MaxValue - ClockStepMs;
             if (!ForPool.IsEmpty)
@@ -106,7 +65,7 @@ internal static class BeatThread
     {
         Interlocked.Exchange(ref _isRunnerQueued, false);
         while (ForPool.TryDequeue(out BeatTimer? timer))
-            timer.Fire();
+            timer.Execute();
     }
 
     /// <returns>When the next timer is due.</returns>
@@ -130,21 +89,29 @@ internal static class BeatThread
     }
 
     /// <summary>A timer. Its schedule changes only under <see cref="Gate"/>.</summary>
-    private sealed class BeatTimer(TimerCallback callback, object? state, TimerAlignment? align) : ITimer
+    private sealed class BeatTimer(TimerCallback callback, object? state, CallbackThread thread) : ITimer, IThreadPoolWorkItem
     {
-        private long _periodMs;
+        private BeatSchedule _schedule = BeatSchedule.Stopped;
         private bool _isListed;
         private bool _isQueued;
         private volatile bool _isDisposed;
 
-        public bool UsesPool { get; init; }
+        public long DueAtMs => _schedule.DueAtMs;
 
-        public long DueAtMs { get; private set; } = Never;
+        /// <summary>Runs or queues the callback, unless it is already waiting for the thread pool.</summary>
+        public void Dispatch()
+        {
+            if (Interlocked.Exchange(ref _isQueued, true))
+                return;
+            if (thread == CallbackThread.Pool)
+                ForPool.Enqueue(this);
+            else if (thread == CallbackThread.BehindPendingWork && ThreadPool.PendingWorkItemCount > 0)
+                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            else
+                Execute();
+        }
 
-        /// <summary>Returns false if the callback is already waiting for the thread pool.</summary>
-        public bool TryMarkQueued() => !Interlocked.Exchange(ref _isQueued, true);
-
-        public void Fire()
+        public void Execute()
         {
             Interlocked.Exchange(ref _isQueued, false);
             if (!_isDisposed)
@@ -156,7 +123,7 @@ internal static class BeatThread
         {
             if (DueAtMs > nowMs)
                 return false;
-            DueAtMs = NextDueAtMs(DueAtMs, _periodMs, nowMs);
+            _schedule = _schedule.Advance(nowMs);
             return true;
         }
 
@@ -170,22 +137,19 @@ internal static class BeatThread
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
             long nowMs = Environment.TickCount64;
-            if (align is not null)
-                (dueTime, period) = align(dueTime, period, nowMs);
-            long dueAtMs = dueTime < TimeSpan.Zero ? Never
-                : align is null ? FirstDueAtMs(dueTime, period, nowMs)
-                : nowMs + (long)Math.Ceiling(dueTime.TotalMilliseconds);
+            BeatSchedule schedule = thread == CallbackThread.Pool
+                ? BeatSchedule.ForWork(dueTime, period, nowMs)
+                : BeatSchedule.ForCheck(dueTime, period, nowMs);
             bool isSooner;
             lock (Gate)
             {
                 if (_isDisposed)
                     return false;
-                _periodMs = (long)period.TotalMilliseconds;
-                DueAtMs = dueAtMs;
+                _schedule = schedule;
                 if (!_isListed)
                     Timers.Add(this);
                 _isListed = true;
-                isSooner = dueAtMs < _wakesAtMs;
+                isSooner = DueAtMs < _wakesAtMs;
             }
 
             if (isSooner)
@@ -198,7 +162,7 @@ internal static class BeatThread
             lock (Gate)
             {
                 _isDisposed = true;
-                DueAtMs = Never;
+                _schedule = BeatSchedule.Stopped;
             }
         }
 

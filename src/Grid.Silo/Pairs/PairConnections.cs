@@ -73,7 +73,7 @@ internal sealed class PairConnections(
 
     /// <summary>Sends this silo's requests on a connection that another silo has opened, for as long as it is open.</summary>
     public void AcceptDuplex(string silo, ServedSilo connection) =>
-        _accepted[new Route(silo, connection.Lane)] = connection.MakeDuplex(WatchdogTime.Of(time), isOpener: false);
+        _accepted[new Route(silo, connection.Lane)] = connection.MakeDuplex(AlignedTime.ForChecks(time), isOpener: false);
 
     protected override Task RunAsync(CancellationToken stopping) => RunConcurrentlyAsync(stopping, KeepAsync, WatchAsync);
 

@@ -1,8 +1,8 @@
 using System.Net;
 using Grid.Node.Pairs;
+using Grid.Node.Time;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
-using Grid.Silo.Time;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Sockets;
@@ -34,7 +34,7 @@ internal sealed class SiloConnector(
         // The listener's parts send on these connections, so it cannot be a constructor argument.
         PairListener? listener = lane is not null && OpensDuplex(silo) ? services.GetService<PairListener>() : null;
         string names = PairFrames.NameSilos(silo, membership.Local);
-        ConnectionOpener opener = new(names, ThreadPoolWorkQueue.Instance, WatchdogTime.Of(time), cancellation)
+        ConnectionOpener opener = new(names, ThreadPoolWorkQueue.Instance, AlignedTime.ForChecks(time), cancellation)
         {
             Serve = listener is null ? null : opened => listener.Serve(silo, opened),
             Lane = lane,

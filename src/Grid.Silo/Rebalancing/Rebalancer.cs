@@ -49,7 +49,7 @@ internal sealed partial class Rebalancer(
     private const long StaysMs = 3000;
 
     private readonly Dictionary<int, (long Epoch, long SinceMs)> _since = [];
-    private readonly WakeTimer _wake = new(time);
+    private readonly WakeTimer _wake = new(AlignedTime.Of(time));
     private readonly RebalancePlan _plan = new();
     private readonly AffinityWatch _affinity = new(siloFacts, events, time);
     private (MembershipVersion Members, long Suspensions) _seen;

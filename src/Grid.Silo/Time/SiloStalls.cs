@@ -1,3 +1,4 @@
+using Grid.Node.Time;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Time;
@@ -13,7 +14,7 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
     /// <summary>How long a stall is remembered.</summary>
     public static readonly TimeSpan Remembered = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(AlignedTime.CheckBeatMs);
     private static readonly TimeSpan Least = TimeSpan.FromMilliseconds(150);
     private static readonly TimeSpan Worrying = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan QuietTime = TimeSpan.FromMinutes(1);
@@ -72,7 +73,7 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
     protected override async Task RunAsync(CancellationToken stopping)
     {
         long before = time.GetTimestamp();
-        using ITimer timer = new PoolWatchTime(time).CreateTimer(
+        using ITimer timer = AlignedTime.ForChecks(time).CreateTimer(
             _ =>
             {
                 long since = before;

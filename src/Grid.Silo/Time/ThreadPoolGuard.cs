@@ -11,7 +11,7 @@ namespace Grid.Silo.Time;
 /// <remarks>The runtime refuses the change if <c>System.Threading.ThreadPool.MinThreads</c> is configured, which turns the guard off.</remarks>
 internal sealed partial class ThreadPoolGuard(IOptions<GridProcessOptions> process, ILogger<ThreadPoolGuard> logger) : SiloLoop
 {
-    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(AlignedTime.CheckBeatMs);
 
     /// <summary>The silos of a process share its pool, so only one of them guards it at a time.</summary>
     private static readonly SemaphoreSlim Turn = new(1);
@@ -36,7 +36,7 @@ internal sealed partial class ThreadPoolGuard(IOptions<GridProcessOptions> proce
         try
         {
             _isGuarding = true;
-            using ITimer timer = BeatThread.CreateTimer(static guard => ((ThreadPoolGuard)guard!).Tick(), this, Period, Period);
+            using ITimer timer = BeatThread.CreateTimer(_ => Tick(), null, Period, Period, CallbackThread.Beat);
             await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(false);
         }
         finally

@@ -1,5 +1,4 @@
 using Grid.Node.Time;
-using Grid.Silo.Time;
 using Grid.Tests.Client;
 using Xunit;
 
@@ -9,32 +8,35 @@ namespace Grid.Tests.Silo;
 public sealed class AlignedTimeTests
 {
     [Theory]
-    [InlineData(1000, 1000, 10_001, 1249, 1000)]
-    [InlineData(1000, 1000, 10_000, 1000, 1000)]
-    [InlineData(333, 333, 10_000, 500, 250)]
-    [InlineData(100, 100, 10_001, 100, 100)]
-    [InlineData(400, -1, 10_001, 400, -1)]
-    [InlineData(-1, -1, 10_001, -1, -1)]
-    public void Periodic_work_is_aligned_to_quarter_seconds(int dueMs, int periodMs, long nowMs, int alignedDueMs, int alignedPeriodMs) => Assert.Equal(
-        (TimeSpan.FromMilliseconds(alignedDueMs), TimeSpan.FromMilliseconds(alignedPeriodMs)),
-        AlignedTime.Align(TimeSpan.FromMilliseconds(dueMs), TimeSpan.FromMilliseconds(periodMs), nowMs));
+    [InlineData(1000, 1000, 10_001, 11_250, 1000)]
+    [InlineData(1000, 1000, 10_000, 11_000, 1000)]
+    [InlineData(333, 333, 10_000, 10_500, 250)]
+    [InlineData(100, 100, 10_001, 10_101, 100)]
+    [InlineData(400, -1, 10_001, 10_401, 0)]
+    [InlineData(999, -1, 10_004, 11_250, 0)]
+    [InlineData(-1, -1, 10_001, BeatSchedule.Never, 0)]
+    public void Work_is_postponed_to_a_quarter_second(int dueMs, int periodMs, long nowMs, long dueAtMs, int alignedPeriodMs) => Assert.Equal(
+        new BeatSchedule(dueAtMs, alignedPeriodMs),
+        BeatSchedule.ForWork(TimeSpan.FromMilliseconds(dueMs), TimeSpan.FromMilliseconds(periodMs), nowMs));
+
+    [Theory]
+    [InlineData(100, 100, 1030, 1100)]
+    [InlineData(100, 100, 1099, 1100)]
+    [InlineData(100, 100, 1100, 1200)]
+    [InlineData(200, -1, 1004, 1200)]
+    [InlineData(200, -1, 1254, 1400)]
+    [InlineData(100, -1, 1030, 1130)]
+    [InlineData(0, 0, 1030, 1030)]
+    public void Checks_share_their_ticks_and_none_is_late(int dueMs, int periodMs, long nowMs, long dueAtMs) =>
+        Assert.Equal(dueAtMs, BeatSchedule.ForCheck(TimeSpan.FromMilliseconds(dueMs), TimeSpan.FromMilliseconds(periodMs), nowMs).DueAtMs);
 
     [Theory]
     [InlineData(1000, 10_004, 11_000)]
     [InlineData(1000, 10_180, 11_000)]
     [InlineData(250, 10_430, 10_500)]
-    [InlineData(-1, 10_180, long.MaxValue)]
+    [InlineData(0, 10_180, BeatSchedule.Never)]
     public void A_timer_returns_to_the_beat_after_a_stall_without_lengthening_a_period(int periodMs, long nowMs, long dueAtMs) =>
-        Assert.Equal(dueAtMs, BeatThread.NextDueAtMs(dueAtMs: 10_000, periodMs, nowMs));
-
-    [Theory]
-    [InlineData(200, 10_004, 196)]
-    [InlineData(200, 10_254, 246)]
-    [InlineData(200, 10_249, 151)]
-    [InlineData(50, 10_004, 50)]
-    [InlineData(-1, 10_004, -1)]
-    public void A_watchdog_fires_with_the_nearest_stall_check(int dueMs, long nowMs, int alignedMs) => Assert.Equal(
-        TimeSpan.FromMilliseconds(alignedMs), WatchdogTime.Align(TimeSpan.FromMilliseconds(dueMs), Timeout.InfiniteTimeSpan, nowMs).DueTime);
+        Assert.Equal(dueAtMs, new BeatSchedule(DueAtMs: 10_000, periodMs).Advance(nowMs).DueAtMs);
 
     [Fact]
     public async Task An_aligned_timer_fires_repeatedly_on_the_thread_pool()

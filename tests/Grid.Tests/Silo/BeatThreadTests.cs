@@ -9,23 +9,14 @@ public sealed class BeatThreadTests
 {
     private static CancellationToken Ending => TestContext.Current.CancellationToken;
 
-    [Theory]
-    [InlineData(100, 100, 1030, 1100)]
-    [InlineData(100, 100, 1099, 1100)]
-    [InlineData(100, 100, 1100, 1200)]
-    [InlineData(100, -1, 1030, 1130)]
-    [InlineData(0, 0, 1030, 1030)]
-    public void Periodic_timers_share_their_ticks_and_none_starts_late(int dueMs, int periodMs, long nowMs, long expectedMs) =>
-        Assert.Equal(expectedMs, BeatThread.FirstDueAtMs(TimeSpan.FromMilliseconds(dueMs), TimeSpan.FromMilliseconds(periodMs), nowMs));
-
     [Fact]
     public async Task Timers_fire_in_turn_until_they_are_disposed_all_on_the_same_thread()
     {
         HashSet<Thread> threads = [];
         TaskCompletionSource some = new(TaskCreationOptions.RunContinuationsAsynchronously);
         int fired = 0;
-        using (BeatThread.CreateTimer(_ => threads.Add(Thread.CurrentThread), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(1)))
-        using (BeatThread.CreateTimer(
+        using (CreateTimer(_ => threads.Add(Thread.CurrentThread), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(1)))
+        using (CreateTimer(
             _ =>
             {
                 threads.Add(Thread.CurrentThread);
@@ -41,7 +32,7 @@ public sealed class BeatThreadTests
 
         // A timer created now fires after any remaining callbacks of the earlier ones.
         TaskCompletionSource last = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using ITimer once = BeatThread.CreateTimer(_ => last.SetResult(), null, TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+        using ITimer once = CreateTimer(_ => last.SetResult(), null, TimeSpan.Zero, Timeout.InfiniteTimeSpan);
         await last.Task.WaitAsync(TimeSpan.FromMinutes(2), Ending);
         Assert.False(Assert.Single(threads).IsThreadPoolThread);
     }
@@ -49,7 +40,7 @@ public sealed class BeatThreadTests
     [Fact]
     public async Task Pool_checks_repeat_and_infrequent_timers_stay_on_the_pool()
     {
-        PoolWatchTime time = new(TimeProvider.System);
+        OrleansTime time = new(TimeProvider.System, isMembership: true);
         int polls = 0;
         TaskCompletionSource some = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using ITimer often = time.CreateTimer(
@@ -73,13 +64,10 @@ public sealed class BeatThreadTests
         const int Count = 3;
         using CountdownEvent started = new(Count);
         TaskCompletionSource[] ended = [.. Enumerable.Range(0, Count).Select(static _ => new TaskCompletionSource())];
-        long dueAtMs = Environment.TickCount64 + 20;
-        ITimer[] timers = [.. ended.Select(end => BeatThread.CreatePoolTimer(Block, end, TimeSpan.Zero, TimeSpan.Zero, AlignTogether))];
+        TimeProvider time = AlignedTime.Of(TimeProvider.System);
+        ITimer[] timers = [.. ended.Select(end => time.CreateTimer(Block, end, TimeSpan.Zero, TimeSpan.FromHours(1)))];
         await Task.WhenAll(ended.Select(static end => end.Task)).WaitAsync(TimeSpan.FromMinutes(2), Ending);
         Array.ForEach(timers, static timer => timer.Dispose());
-
-        (TimeSpan, TimeSpan) AlignTogether(TimeSpan dueTime, TimeSpan period, long nowMs) =>
-            (TimeSpan.FromMilliseconds(Math.Max(0, dueAtMs - nowMs)), period);
 
         void Block(object? end)
         {
@@ -93,10 +81,13 @@ public sealed class BeatThreadTests
     public async Task A_timer_without_a_time_fires_once_it_has_one()
     {
         TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        ITimer timer = BeatThread.CreateTimer(_ => done.TrySetResult(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        ITimer timer = CreateTimer(_ => done.TrySetResult(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Assert.True(timer.Change(TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan));
         await done.Task.WaitAsync(TimeSpan.FromMinutes(2), Ending);
         timer.Dispose();
         Assert.False(timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan));
     }
+
+    private static ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        BeatThread.CreateTimer(callback, state, dueTime, period, CallbackThread.Beat);
 }
