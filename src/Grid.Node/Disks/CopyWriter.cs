@@ -44,6 +44,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
     private long _checkedFilesAt;
     private long _backlogBytes;
     private bool _isComplete;
+    private bool _isFlushRequested;
     private volatile bool _ends;
     private volatile bool _isLate;
 
@@ -140,7 +141,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
 
     private void Wake()
     {
-        if (!_wake.IsSet)
+        if (!Interlocked.Exchange(ref _isFlushRequested, true))
             _wake.Set();
     }
 
@@ -162,6 +163,10 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             // Checkpoints follow each other without a pause during a compaction, and while copies are not on disk, as after delta syncs.
             bool isNextBaseDue = bases.HasCompleted && (disk.CopiesMissing > 0 || _journal!.IsCompacting);
             bool isDue = Stopwatch.GetElapsedTime(_wroteAllAt) >= period || isNextBaseDue;
+
+            // A change only starts a period. A round now would split the requests of a scope that is still open.
+            if (!Interlocked.Exchange(ref _isFlushRequested, false) && !isDue)
+                continue;
             bool isWritten = TryWrite(all: isDue);
             RoundEnded?.Invoke();
             if (!isWritten && !_ends)
