@@ -36,6 +36,9 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     /// <summary>Set when a copy has something new for the journal.</summary>
     public ChangeSignal Changes { get; } = new();
 
+    /// <summary>The reads that use the copies in place of their primaries.</summary>
+    public RecentCopyReads Reads { get; } = new();
+
     /// <summary>Adds the copies to a list.</summary>
     public void CopyTo(List<HostedCopy> all) => all.AddRange(All);
 

@@ -48,6 +48,9 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
     /// <summary>Whether an event or unfinished work needs the next tick, even if nothing was written.</summary>
     public bool HasActivity { get; set; } = true;
 
+    /// <summary>Whether nothing reads the replicas, so that a commit can wait for the next write or heartbeat. This affects only latency.</summary>
+    public bool AreReplicasUnread { get; set; }
+
     /// <summary>The offset of the term's barrier.</summary>
     public long EpochStart { get; set; }
 

@@ -10,14 +10,17 @@ internal sealed class RestDetector(
     private long _logEndAtTick;
     private long _appendedAtTick;
 
-    /// <summary>Whether the shard is idle, so that a tick is needed only every <see cref="Ticks.RestMs"/>. Check this after every event.</summary>
-    public bool Rests =>
-        term.LogEnd == _logEndAtTick
-        && term.Committed == term.LogEnd
-        && replies.Count == 0
+    /// <summary>Whether a tick is needed only every <see cref="Ticks.RestMs"/>. Check this after every event.</summary>
+    public bool Rests => ((term.AreReplicasUnread && IsLightlyWritten) || IsIdle) && executor.Transactions.IsIdle;
+
+    private bool IsIdle =>
+        term.LogEnd == _logEndAtTick && term.Committed == term.LogEnd && replies.Count == 0 && HasOnlyPlainWrites && AreAllLevel();
+
+    private bool IsLightlyWritten =>
+        term.Copy.Log.AppendedBytes - _appendedAtTick < Ticks.MaxRestingBytes
         && HasOnlyPlainWrites
-        && executor.Transactions.IsIdle
-        && AreAllLevel();
+        && replies.AwaitOnlyCommits
+        && AreAllInSync();
 
     /// <summary>Whether nothing but ordinary replication is in progress, and the settings allow infrequent ticks.</summary>
     private bool HasOnlyPlainWrites =>
@@ -33,10 +36,8 @@ internal sealed class RestDetector(
     /// <summary>Returns whether the shard has only replicated a few writes since its last full tick, and no timed work is due.</summary>
     public bool AllowsLightTick(long tickedAtMs, Instant now)
     {
-        bool isTickDue = now.MonotonicMs - tickedAtMs >= Ticks.RestMs - (Ticks.EveryMs / 2)
-            || term.Copy.Log.AppendedBytes - _appendedAtTick >= Ticks.MaxRestingBytes
-            || term.InSync.IsLeaseDue(now);
-        return !isTickDue && HasOnlyPlainWrites && replies.AwaitOnlyCommits && AreAllInSync();
+        bool isTickDue = now.MonotonicMs - tickedAtMs >= Ticks.RestMs - (Ticks.EveryMs / 2) || term.InSync.IsLeaseDue(now);
+        return !isTickDue && IsLightlyWritten;
     }
 
     public void OnTick()

@@ -31,6 +31,13 @@ public sealed partial class ShardPrimary
         set => _inSync.Demotion = value;
     }
 
+    /// <inheritdoc cref="PrimaryTerm.AreReplicasUnread"/>
+    internal bool AreReplicasUnread
+    {
+        get => _term.AreReplicasUnread;
+        set => _term.AreReplicasUnread = value;
+    }
+
     internal LinkTable Links => _links;
 
     private LinkInspector LinkInspector => new(_copy.Log, _links, _replicas.Retention);

@@ -218,8 +218,8 @@ public sealed partial class ShardPrimary
 
     /// <summary>
     /// Takes the place of a <see cref="Tick"/> if the shard has only replicated a few writes since the last one. It then needs the timed
-    /// work no more often than an idle shard, except that its replicas must learn of the last commit, and that transactions
-    /// have timers.
+    /// work no more often than an idle shard, except that replicas with readers must learn of the last commit, and that
+    /// transactions have timers.
     /// </summary>
     /// <returns>False if the caller must call <see cref="Tick"/>.</returns>
     internal bool TryTickLightly(Instant now)
@@ -228,7 +228,8 @@ public sealed partial class ShardPrimary
             return false;
         _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
         _transactions.Tick(now);
-        _sender.SendLastCommit(now);
+        if (!AreReplicasUnread)
+            _sender.SendLastCommit(now);
         _rest.OnLightTick();
         return true;
     }

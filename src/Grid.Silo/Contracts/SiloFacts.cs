@@ -56,6 +56,9 @@ internal readonly record struct SiloFacts(
     /// <summary>The silo's report on slow peers and on its own demotion; null before version 0.5.0.</summary>
     [Id(18)] public SlownessFacts? Slowness { get; init; }
 
+    /// <summary>Whether nothing has read the silo's replicas recently; false before version 0.5.0.</summary>
+    [Id(19)] public bool AreReplicasUnread { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.
@@ -66,6 +69,7 @@ internal readonly record struct SiloFacts(
         && StallMs == other.StallMs
         && Offered == other.Offered
         && IsDebugged == other.IsDebugged
+        && AreReplicasUnread == other.AreReplicasUnread
         && Slowness == other.Slowness
         && Suspensions?.Silos.Contains(Silo) == other.Suspensions?.Silos.Contains(Silo)
         && Shards.AsSpan().SequenceEqual(other.Shards)

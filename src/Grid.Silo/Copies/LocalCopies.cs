@@ -24,6 +24,8 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
 {
     public bool TryRead(string keyspace, ReadOnlySpan<byte> key, long maxStalenessMs, IBufferWriter<byte>? value, out LocalEntry entry)
     {
+        host.Reads.Note();
+
         // The routing cannot change before this silo has frozen the keyspace.
         GridOptions options = settings.Current;
         int shard = options.Routing.ShardOf(keyspace, key, options.ShardCount);

@@ -50,7 +50,11 @@ internal sealed class ShardMessenger : IShardMessenger
             Receive(shard, message);
     }
 
-    public ShardCopy? FindLocalCopy(int shard) => _copies.Find(shard) is { IsFreed: false } hosted ? hosted.Copy : null;
+    public ShardCopy? FindLocalCopy(int shard)
+    {
+        _copies.Reads.Note();
+        return _copies.Find(shard) is { IsFreed: false } hosted ? hosted.Copy : null;
+    }
 
     /// <summary>Queues a message for a primary that is probably on this silo. It never uses a connection, so messages cannot circle.</summary>
     public void Receive(int shard, ReadOnlySpan<byte> message) => _queues[Environment.CurrentManagedThreadId % _queues.Length].Add(shard, message);

@@ -96,6 +96,7 @@ internal sealed class ClusterChanges(
     private void TickNow(ShardPrimary primary, Instant now)
     {
         primary.Demotion = siloFacts.Demotion;
+        primary.AreReplicasUnread = siloFacts.AreReplicasUnread;
         if (primary.NeedsMajority(now))
             heartbeat.KeepMajority(now.MonotonicMs);
         primary.OnMajorityAnswered(heartbeat.MajorityAtMs(now.MonotonicMs), now);

@@ -1,5 +1,6 @@
 using Grid.Formats.Links;
 using Grid.Formats.Operations;
+using Grid.Node.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 using Grid.Replication.Time;
@@ -90,6 +91,38 @@ public sealed class RestTests
         Assert.True(rig.Core.TryTickLightly(rig.Now));
         Assert.Equal(rig.Core.LogEnd, Assert.Single(rig.To("b", LinkItemKind.Heartbeat)).Head.Committed);
         Assert.True(rig.Core.Rests);
+    }
+
+    [Fact]
+    public void Without_readers_of_replicas_a_write_wakes_no_timer_and_its_commit_travels_with_the_heartbeat()
+    {
+        PrimaryRig rig = JustTicked();
+        rig.Core.AreReplicasUnread = true;
+        Ticket write = rig.Do(Op.Set("k"));
+        Assert.True(rig.Core.Rests);
+        rig.Acknowledge("b");
+        Assert.False(write.IsWaiting);
+        rig.PassTime(Ticks.EveryMs);
+        Assert.True(rig.Core.TryTickLightly(rig.Now));
+        Assert.Empty(rig.To("b", LinkItemKind.Heartbeat));
+
+        rig.PassTime(Ticks.RestMs - Ticks.EveryMs);
+        rig.Core.Tick(rig.Now);
+        Assert.Equal(rig.Core.LogEnd, Assert.Single(rig.To("b", LinkItemKind.Heartbeat)).Head.Committed);
+
+        rig.Do(Op.Set("k", new string('x', Ticks.MaxRestingBytes)));
+        Assert.False(rig.Core.Rests);
+    }
+
+    [Fact]
+    public void A_read_of_a_copy_counts_for_one_window()
+    {
+        RecentCopyReads reads = new();
+        Assert.False(reads.Any(nowMs: 0));
+        reads.Note();
+        Assert.True(reads.Any(nowMs: 1));
+        Assert.True(reads.Any(RecentCopyReads.WindowMs));
+        Assert.False(reads.Any(RecentCopyReads.WindowMs + 1));
     }
 
     [Fact]

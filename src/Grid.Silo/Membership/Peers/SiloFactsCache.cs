@@ -53,6 +53,7 @@ internal sealed partial class SiloFactsCache(
     private string[] _draining = [];
     private LatestDemotion? _demotion;
     private long _changes;
+    private volatile bool _areReplicasUnread;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -79,6 +80,7 @@ internal sealed partial class SiloFactsCache(
                 IsDebugged = Debugger.IsAttached,
                 SupportedFormatLevel = FormatLevels.Supported,
                 Slowness = role.Slowness,
+                AreReplicasUnread = !host.Reads.Any(time.NowMs),
             };
         }
     }
@@ -103,6 +105,9 @@ internal sealed partial class SiloFactsCache(
 
     /// <summary>The demoted silo, or null.</summary>
     public string? Demoted => Demotion is { IsActive: true } demotion ? demotion.Silo : null;
+
+    /// <summary>Whether all other silos report that nothing reads their replicas.</summary>
+    public bool AreReplicasUnread => _areReplicasUnread;
 
     /// <summary>Returns the facts about a live silo, or defaults if it has not responded yet.</summary>
     public SiloFacts Of(string silo) => silo == host.Silo ? Own : _known.TryGetValue(silo, out SiloFacts facts) ? facts : new SiloFacts(silo, "", 100, false, false, 0);
@@ -305,7 +310,8 @@ internal sealed partial class SiloFactsCache(
 
         if (facts.Suspensions is { } reported)
             membership.Learn(new Suspensions(reported.Version, [.. reported.Silos]), isStored: false);
-        if (facts.Draining || before?.Draining is true || facts.Slowness?.Cause != before?.Slowness?.Cause)
+        bool hasNewRole = facts.Slowness?.Cause != before?.Slowness?.Cause || facts.AreReplicasUnread != before?.AreReplicasUnread;
+        if (facts.Draining || before?.Draining is true || hasNewRole)
             UpdateRoles();
         if (facts.Revision != before?.Revision)
             Interlocked.Increment(ref _changes);
@@ -319,6 +325,7 @@ internal sealed partial class SiloFactsCache(
             string[] draining = [.. membership.Current.Alive.Where(silo => Of(silo).Draining)];
             if (!draining.SequenceEqual(Draining))
                 Volatile.Write(ref _draining, draining);
+            _areReplicasUnread = membership.Current.Alive.All(silo => silo == host.Silo || Of(silo).AreReplicasUnread);
             string? demoted = membership.Current.Alive.FirstOrDefault(ReportsDemotion);
             if (demoted != Demoted)
                 Volatile.Write(ref _demotion, new LatestDemotion(demoted ?? _demotion!.Silo, IsActive: demoted is not null));
