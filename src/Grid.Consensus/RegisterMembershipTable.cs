@@ -16,6 +16,7 @@ internal sealed class RegisterMembershipTable(RegisterNode node) : IMembershipTa
     public const string Key = "membership";
 
     private volatile RegisterValue? _last;
+    private volatile ParsedTable? _parsed;
 
     /// <summary>Parses the table in a register.</summary>
     public static MembershipRows Rows(RegisterValue? value) =>
@@ -50,7 +51,7 @@ internal sealed class RegisterMembershipTable(RegisterNode node) : IMembershipTa
     public Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken)
     {
         string silo = entry.SiloAddress.ToParsableString();
-        long inRow = Rows(_last).Rows.FirstOrDefault(row => row.Silo == silo)?.Alive.Ticks ?? 0;
+        long inRow = Parse(_last).Rows.FirstOrDefault(row => row.Silo == silo)?.Alive.Ticks ?? 0;
         return node.SendHeartbeatAsync(silo, Math.Max(entry.IAmAliveTime.Ticks, Math.Max(inRow, node.HeartbeatTicks.GetValueOrDefault(silo)) + 1), cancellationToken);
     }
 
@@ -98,7 +99,7 @@ internal sealed class RegisterMembershipTable(RegisterNode node) : IMembershipTa
     private async Task<(MembershipRows Rows, string Tag)> ReadAsync(CancellationToken cancellationToken)
     {
         RegisterValue? value = await ReadLastAsync(cancellationToken).ConfigureAwait(false);
-        MembershipRows rows = Rows(value);
+        MembershipRows rows = Parse(value);
         node.Peers.Know(rows.Rows.Select(static row => row.Silo));
         return (rows, Tag(value));
     }
@@ -132,5 +133,16 @@ internal sealed class RegisterMembershipTable(RegisterNode node) : IMembershipTa
         }
     }
 
+    /// <summary>Parses each version once, because Orleans polls the table and it rarely changes.</summary>
+    private MembershipRows Parse(RegisterValue? value)
+    {
+        ReadOnlyMemory<byte> data = value?.Data ?? default;
+        if (_parsed is not { } parsed || !parsed.Data.Span.SequenceEqual(data.Span))
+            _parsed = parsed = new ParsedTable(data, Rows(value));
+        return parsed.Rows;
+    }
+
     private static string Tag(RegisterValue? value) => (value?.Write ?? Guid.Empty).ToString("N");
+
+    private sealed record ParsedTable(ReadOnlyMemory<byte> Data, MembershipRows Rows);
 }
