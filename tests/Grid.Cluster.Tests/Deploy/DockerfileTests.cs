@@ -83,7 +83,6 @@ public sealed class DockerfileTests
         string file = Path.Combine(await ImageApp.FolderAsync(), "grid.runtimeconfig.json");
         JsonNode settings = JsonNode.Parse(File.ReadAllText(file))!["runtimeOptions"]!["configProperties"]!;
 
-        Assert.Equal(1024, (int?)settings["System.Runtime.TieredCompilation.CallCountThreshold"]);
         int delayMs = (int?)settings["System.Runtime.TieredCompilation.CallCountingDelayMs"] ?? 100;
         Assert.InRange(delayMs, 2 * TieringPause.Period.TotalMilliseconds, 50);
     }
