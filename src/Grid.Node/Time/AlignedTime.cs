@@ -29,7 +29,7 @@ internal sealed class AlignedTime : TimeProvider
     public static TimeProvider ForChecks(TimeProvider time) => time == System ? Checks : time;
 
     /// <summary>Uses the clock of the timers, which fire together if they are due in the same millisecond.</summary>
-    public override long GetTimestamp() => Environment.TickCount64;
+    public override long GetTimestamp() => BeatThread.NowMs;
 
     /// <inheritdoc/>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

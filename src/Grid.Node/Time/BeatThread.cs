@@ -17,6 +17,8 @@ internal static class BeatThread
     /// <summary>The clock usually advances in steps of this size. A wait that ends before the next step would need a second wake-up.</summary>
     private const int ClockStepMs = 4;
 
+    private static readonly long StartedAtMs = Environment.TickCount64;
+
     /// <summary>The callbacks that wait for the thread pool, at most one for each timer.</summary>
     private static readonly ConcurrentQueue<BeatTimer> ForPool = new();
 
@@ -30,6 +32,9 @@ internal static class BeatThread
     private static bool _isRunnerQueued;
 
     static BeatThread() => new Thread(Run) { IsBackground = true, Name = "Grid beat" }.UnsafeStart();
+
+    /// <summary>The clock of the timers. It starts with this thread, so that the processes on a machine do not all work at once.</summary>
+    public static long NowMs => Environment.TickCount64 - StartedAtMs;
 
     /// <summary>Creates a timer. Its times, and those of every change, are aligned: see <see cref="BeatSchedule"/>.</summary>
     public static ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period, CallbackThread thread)
@@ -56,7 +61,7 @@ internal static class BeatThread
                     ThreadPool.UnsafeQueueUserWorkItem(static _ => RunQueued(), null);
             }
 
-            int waitMs = (int)Math.Clamp(nextMs - Environment.TickCount64, 0, maxWaitMs);
+            int waitMs = (int)Math.Clamp(nextMs - NowMs, 0, maxWaitMs);
             Sooner.WaitOne(waitMs > 2 * ClockStepMs ? waitMs + ClockStepMs : waitMs);
         }
     }
@@ -71,7 +76,7 @@ internal static class BeatThread
     /// <returns>When the next timer is due.</returns>
     private static long TakeDue(List<BeatTimer> due)
     {
-        long nowMs = Environment.TickCount64;
+        long nowMs = NowMs;
         lock (Gate)
         {
             _wakesAtMs = Never;
@@ -136,7 +141,7 @@ internal static class BeatThread
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            long nowMs = Environment.TickCount64;
+            long nowMs = NowMs;
             BeatSchedule schedule = thread == CallbackThread.Pool
                 ? BeatSchedule.ForWork(dueTime, period, nowMs)
                 : BeatSchedule.ForCheck(dueTime, period, nowMs);

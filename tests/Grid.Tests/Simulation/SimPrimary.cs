@@ -281,6 +281,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
         }
 
         Core.Demotion = Silo.Demotion;
+        Core.AreReplicasUnread = Core.Record.Epoch % 2 == 0;
         Core.OnMajorityAnswered(MajorityAtMs, Now);
         Core.Tick(Now);
         return true;

@@ -93,7 +93,7 @@ public sealed partial class TidyTests
         // scripts' CPU limit. The in-process host keeps the real time beside a test's clock.
         string[] exempt =
         [
-            "AlignedTime", "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions",
+            "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions",
             "GridSiloServiceClient", "RespFeature", "SiloClock", "SnapshotFiles", "StoreAttempt", "SyncTraces", "TieringPause",
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
