@@ -47,7 +47,6 @@ public sealed class ReleaseScriptTests : IDisposable
     }
 
     [Theory]
-    [InlineData("git status")]
     [InlineData("dotnet pack")]
     [InlineData("dotnet tool")]
     [InlineData("grid config")]
@@ -65,6 +64,7 @@ public sealed class ReleaseScriptTests : IDisposable
     [Theory]
     [InlineData(2, "--image", "", "", "Usage:")]
     [InlineData(1, "", "docker info", "", "pass --no-image")]
+    [InlineData(1, "", "git status", "", "in a Git clone")]
     [InlineData(1, "", "", " M README.md", "uncommitted changes")]
     public async Task A_problem_is_reported_before_the_build(int exitCode, string option, string failing, string changes, string message)
     {
