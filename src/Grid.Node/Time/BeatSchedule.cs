@@ -13,9 +13,9 @@ internal readonly record struct BeatSchedule(long DueAtMs, long PeriodMs)
     public static BeatSchedule ForWork(TimeSpan dueTime, TimeSpan period, long nowMs) =>
         Align(dueTime, period, nowMs, AlignedTime.BeatMs, maxLateMs: AlignedTime.BeatMs - 1);
 
-    /// <summary>Schedules a check on the previous beat, because a late check would look like a stall.</summary>
+    /// <summary>Schedules a single check on the nearest beat. A periodic one is never late, because that would look like a stall.</summary>
     public static BeatSchedule ForCheck(TimeSpan dueTime, TimeSpan period, long nowMs) =>
-        Align(dueTime, period, nowMs, AlignedTime.CheckBeatMs, maxLateMs: 0);
+        Align(dueTime, period, nowMs, AlignedTime.CheckBeatMs, maxLateMs: period > TimeSpan.Zero ? 0 : AlignedTime.CheckBeatMs / 2);
 
     /// <summary>Returns the schedule of a timer that fires now. It skips the periods that it has missed, and so keeps its phase.</summary>
     public BeatSchedule Advance(long nowMs) =>

@@ -73,17 +73,26 @@ internal sealed partial class SiloStalls(TimeProvider time, ILogger<SiloStalls> 
     protected override async Task RunAsync(CancellationToken stopping)
     {
         long before = time.GetTimestamp();
-        using ITimer timer = AlignedTime.ForChecks(time).CreateTimer(
-            _ =>
+        Lock ticking = new();
+        using ITimer timer = AlignedTime.ForChecks(time).CreateTimer(_ => Tick(), null, Period, Period);
+        await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(false);
+
+        void Tick()
+        {
+            // A callback that is preempted can overlap the next one, which must not block.
+            if (!ticking.TryEnter())
+                return;
+            try
             {
                 long since = before;
                 before = time.GetTimestamp();
                 OnTick(time.GetElapsedTime(since, before));
-            },
-            null,
-            Period,
-            Period);
-        await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(false);
+            }
+            finally
+            {
+                ticking.Exit();
+            }
+        }
     }
 
     [LoggerMessage(EventId = 3002, Level = LogLevel.Warning,
