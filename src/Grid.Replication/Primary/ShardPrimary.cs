@@ -123,7 +123,7 @@ public sealed partial class ShardPrimary
     internal bool IsSteady => OwnsCopy && !_handOver.IsPending;
 
     /// <inheritdoc cref="RestDetector.Rests"/>
-    internal bool Rests => _rest.Rests;
+    internal bool Rests => _rest.Rests && !_transactions.HasUnsentResolution;
 
     /// <summary>Makes the shard share its limits with the others in a ledger. Call this before <see cref="Start"/>.</summary>
     /// <param name="ledger">The silo's ledger.</param>

@@ -22,7 +22,7 @@ internal sealed class TransactionDriver(
     /// Whether the changes of a committed transaction may not have been sent to the replicas. They already have the prepare record, so the
     /// changes leave with the next mutation, with the first read that needs them, or on the next tick.
     /// </summary>
-    private bool _hasUnsentResolution;
+    public bool HasUnsentResolution { get; private set; }
 
     /// <summary>
     /// Whether calls are running or batches wait for keys. A sealed primary lets them end for a while. Otherwise they would end with the
@@ -45,7 +45,7 @@ internal sealed class TransactionDriver(
         {
             end = term.LogEnd;
             waiting = replies.Count;
-            _hasUnsentResolution = true;
+            HasUnsentResolution = true;
         }
 
         executor.Transactions.Continue(now);
@@ -71,9 +71,9 @@ internal sealed class TransactionDriver(
 
     public void Tick(Instant now)
     {
-        if (_hasUnsentResolution)
+        if (HasUnsentResolution)
             sender.Flush(now);
-        _hasUnsentResolution = false;
+        HasUnsentResolution = false;
         if ((executor.Transactions.IsIdle && !executor.Transactions.CanContinue) || !MayAdvance(now))
             return;
         executor.Transactions.Tick(now);

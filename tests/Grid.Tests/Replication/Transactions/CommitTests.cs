@@ -193,6 +193,8 @@ public sealed class CommitTests
         shards.Deliver();
         participant.Acknowledge("b");
         shards.Deliver();
+        participant.Core.AreReplicasUnread = true;
+        Assert.False(participant.Core.Rests);
         Assert.True(participant.Core.TryTickLightly(participant.Now));
         Assert.Equal(participant.Core.LogEnd + 1, participant.Core.Links.Single().NextOffset);
     }
