@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Grid.Transport;
 
 /// <summary>Buffered output that is written on request.</summary>
@@ -37,20 +39,8 @@ public readonly ref struct FlushScope
 
     /// <summary>Flushes <paramref name="output"/> when the scope of the current thread ends.</summary>
     /// <returns>False if the thread has no scope; the caller must then arrange the flush.</returns>
-    public static bool TryDefer(IFlushable output)
-    {
-        if (_current is not { Depth: > 0 } pending)
-            return false;
-        Queue<Slot> outputs = output.FeedsOthers ? pending.Feeding : pending.Others;
-        foreach (Slot known in outputs)
-        {
-            if (ReferenceEquals(known.Output, output))
-                return true;
-        }
-
-        outputs.Enqueue(new Slot(output));
-        return true;
-    }
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryDefer(IFlushable output) => TryDefer(output, output.FeedsOthers);
 
     /// <summary>
     /// Flushes <paramref name="producer"/> as the last action inside the scope of the current thread, so that it can defer other flushes.
@@ -73,8 +63,30 @@ public readonly ref struct FlushScope
             return;
 
         // An in-memory connection runs its reader during the flush, and that reader opens a scope of its own.
-        while (_pending.Feeding.TryDequeue(out Slot next) || _pending.Others.TryDequeue(out next))
-            next.Output.Flush();
+        while (true)
+        {
+            if (_pending.Feeding.TryDequeue(out Slot feeding))
+                feeding.Output.Flush();
+            else if (_pending.Others.TryDequeue(out Slot other))
+                other.Output.Flush();
+            else
+                return;
+        }
+    }
+
+    private static bool TryDefer(IFlushable output, bool feedsOthers)
+    {
+        if (_current is not { Depth: > 0 } pending)
+            return false;
+        Queue<Slot> outputs = feedsOthers ? pending.Feeding : pending.Others;
+        foreach (Slot known in outputs)
+        {
+            if (ReferenceEquals(known.Output, output))
+                return true;
+        }
+
+        outputs.Enqueue(new Slot(output));
+        return true;
     }
 
     /// <summary>The deferred outputs. Each group keeps the order of its calls.</summary>

@@ -77,6 +77,9 @@ public abstract class ServedConnection
     /// <exception cref="InvalidDataException">The client sent an invalid frame.</exception>
     public async Task RunAsync()
     {
+        // Requests don't belong to the context that opened the connection, which every read would otherwise restore. An async method's
+        // change of the context doesn't reach its caller.
+        ExecutionContext.SuppressFlow();
         try
         {
             for (int readsInRow = 0; ;)

@@ -96,23 +96,29 @@ public sealed class SocketLoop : IDisposable
         _isLoopThread = true;
         long idleSince = Stopwatch.GetTimestamp();
         while (!_isDisposed)
-        {
-            int events = Wait(idleSince);
-            long busySince = Stopwatch.GetTimestamp();
-            _spin?.NotePause(Stopwatch.GetElapsedTime(idleSince, busySince));
-
-            // After a failure, the next scope performs the writes that the failed one left behind.
-            while (!TryHandle(events))
-                events = 0;
-            idleSince = Stopwatch.GetTimestamp();
-            _spin?.NoteRound(Stopwatch.GetElapsedTime(busySince, idleSince));
-            Volatile.Write(ref _busyTicks, _busyTicks + idleSince - busySince);
-        }
+            idleSince = RunRound(idleSince);
 
         lock (_lock)
             _epoll.Dispose();
         while (_posted.TryDequeue(out Action? work))
             ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
+    }
+
+    /// <summary>Waits for events and handles them. This is a separate method, because the JIT never replaces running precompiled code.</summary>
+    /// <returns>The timestamp of the round's end.</returns>
+    private long RunRound(long idleSince)
+    {
+        int events = Wait(idleSince);
+        long busySince = Stopwatch.GetTimestamp();
+        _spin?.NotePause(Stopwatch.GetElapsedTime(idleSince, busySince));
+
+        // After a failure, the next scope performs the writes that the failed one left behind.
+        while (!TryHandle(events))
+            events = 0;
+        long ended = Stopwatch.GetTimestamp();
+        _spin?.NoteRound(Stopwatch.GetElapsedTime(busySince, ended));
+        Volatile.Write(ref _busyTicks, _busyTicks + ended - busySince);
+        return ended;
     }
 
     private int Wait(long began)
