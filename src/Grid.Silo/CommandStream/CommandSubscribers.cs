@@ -1,3 +1,4 @@
+using Grid.Node.Copies;
 using Orleans.Metadata;
 using Orleans.Streams;
 
@@ -8,21 +9,36 @@ namespace Grid.Silo.CommandStream;
 /// subscribe to it, all mutations must stay on the streams.
 /// </summary>
 /// <remarks>Thread-safe. Subscriptions are implicit, so Orleans knows a silo's subscribers as soon as it joins.</remarks>
-internal sealed class CommandSubscribers(
-    GrainBindingsResolver bindings, IEnumerable<IStreamNamespacePredicateProvider> patterns, GridSettings settings)
+internal sealed class CommandSubscribers
 {
     private static readonly GrainType Replicas = GrainType.Create("grid-replica");
 
+    private readonly GrainBindingsResolver _bindings;
+    private readonly IEnumerable<IStreamNamespacePredicateProvider> _patterns;
+    private readonly GridSettings _settings;
     private Poll? _latest;
+    private volatile bool _requiredStreams;
+
+    public CommandSubscribers(
+        GrainBindingsResolver bindings, IEnumerable<IStreamNamespacePredicateProvider> patterns, GridSettings settings, CopyClock clock)
+    {
+        _bindings = bindings;
+        _patterns = patterns;
+        _settings = settings;
+        clock.RestPeriodElapsed += () => _ = RequireStreams;
+    }
 
     /// <summary>Whether links must use the command streams, because of a setting or of other subscribers.</summary>
-    public bool RequireStreams => settings.Current.ReplicateOverStreams || Latest.HasCommandSubscribers;
+    public bool RequireStreams => _requiredStreams = _settings.Current.ReplicateOverStreams || Latest.HasCommandSubscribers;
+
+    /// <summary>The value of <see cref="RequireStreams"/> at the last idle tick or later. It is cheap enough to check for every item.</summary>
+    public bool RequiredStreamsRecently => _requiredStreams;
 
     private Poll Latest
     {
         get
         {
-            (MajorMinorVersion version, var all) = bindings.GetAllBindings();
+            (MajorMinorVersion version, var all) = _bindings.GetAllBindings();
             Poll? latest = Volatile.Read(ref _latest);
             if (latest is null || latest.Version != version)
                 Volatile.Write(ref _latest, latest = new Poll(version, all.Values.Any(Follows)));
@@ -39,7 +55,7 @@ internal sealed class CommandSubscribers(
     {
         try
         {
-            return patterns.Any(provider =>
+            return _patterns.Any(provider =>
                 provider.TryGetPredicate(pattern, out IStreamNamespacePredicate? names) && names.IsMatch(GridConstants.CommandStreams));
         }
         catch (Exception)

@@ -63,7 +63,7 @@ internal sealed class ReplicaStreams(
 
     /// <summary>Returns a link that uses pair calls, on which items can be sent outside a turn. Call under the copy's lock.</summary>
     public CommandLink? FindPairLink(string silo, long attach) =>
-        Find(silo) is { } replica && replica.Attach == attach && !subscribers.RequireStreams ? replica.Link : null;
+        Find(silo) is { } replica && replica.Attach == attach && !subscribers.RequiredStreamsRecently ? replica.Link : null;
 
     /// <summary>
     /// The flush control for pair calls. Notify it of turns, and flush it after each turn that may have sent items, outside the copy's

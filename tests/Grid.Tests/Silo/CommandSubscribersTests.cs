@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
+using Grid.Node.Copies;
 using Grid.Silo;
 using Grid.Silo.CommandStream;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Time.Testing;
 using Orleans.Metadata;
 using Orleans.Streams;
 using Xunit;
@@ -26,8 +29,26 @@ public sealed class CommandSubscribersTests
         Assert.Equal(others, subscribers.RequireStreams);
     }
 
-    internal static CommandSubscribers Create(Manifests manifests) =>
-        new(new GrainBindingsResolver(manifests), [new DefaultStreamNamespacePredicateProvider()], new(Options.Create(new GridOptions())));
+    [Fact]
+    public void Open_links_learn_of_a_new_subscriber_on_the_next_idle_tick()
+    {
+        Manifests manifests = new();
+        FakeTimeProvider time = new();
+        using CopyClock clock = new(time, NullLogger<CopyClock>.Instance);
+        using CopyWaker copy = clock.Wake(TaskScheduler.Default, static () => { });
+        CommandSubscribers subscribers = Create(manifests, clock);
+
+        manifests.Current = Manifests.With("audit", new ImplicitStreamSubscriptionAttribute(GridConstants.CommandStreams));
+        time.Advance(TimeSpan.FromMilliseconds(300));
+
+        Assert.True(subscribers.RequiredStreamsRecently);
+    }
+
+    internal static CommandSubscribers Create(Manifests manifests, CopyClock? clock = null) => new(
+        new GrainBindingsResolver(manifests),
+        [new DefaultStreamNamespacePredicateProvider()],
+        new(Options.Create(new GridOptions())),
+        clock ?? new(new FakeTimeProvider(), NullLogger<CopyClock>.Instance));
 
     internal sealed class Manifests : IClusterManifestProvider
     {
