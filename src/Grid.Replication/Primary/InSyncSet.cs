@@ -136,10 +136,7 @@ internal sealed partial class InSyncSet
     /// <returns>The record to write, or null if no change is needed or one is already in flight.</returns>
     public ShardRecord? Propose(long mustHave, bool hasWrites, IEntropy entropy, Instant now)
     {
-        if (Proposed is not null)
-            return null;
-        Guid nonce = entropy.NextGuid();
-        if (IsSettled(now))
+        if (Proposed is not null || IsSettled(now))
             return null;
         List<CopyName> desired = [_own, .. MembersToKeep(mustHave, now)];
         foreach (PrimaryLink link in _links)
@@ -148,7 +145,7 @@ internal sealed partial class InSyncSet
                 desired.Add(link.Copy);
         }
 
-        ShardRecord next = WithDisks(Record.WithInSync(desired, nonce), now);
+        ShardRecord next = WithDisks(Record.WithInSync(desired, entropy.NextGuid()), now);
         bool isSame = next.InSync.SequenceEqual(Record.InSync) && (Record.Unwritten || next.OnDisk.SequenceEqual(Record.OnDisk));
         if (isSame && !(Record.Unwritten && (_takesFirstWrite || hasWrites)))
             return null;

@@ -20,9 +20,16 @@ internal sealed class LinkTable : IEnumerable<PrimaryLink>
 
     public bool TryFind(string silo, [NotNullWhen(true)] out PrimaryLink? link)
     {
-        int place = PlaceOf(silo);
-        link = place >= 0 ? _links[place] : null;
-        return link is not null;
+        foreach (PrimaryLink candidate in _links)
+        {
+            if (candidate.Silo != silo)
+                continue;
+            link = candidate;
+            return true;
+        }
+
+        link = null;
+        return false;
     }
 
     /// <summary>Finds a silo's link, unless it belongs to another attach.</summary>

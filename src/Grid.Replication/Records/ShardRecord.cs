@@ -11,6 +11,9 @@ public readonly record struct CopyName(string Silo, Guid CopyId)
     /// <summary>The silo's address and generation, which changes when the silo restarts.</summary>
     public string Silo { get; init; } = SiloNames.Share(Silo);
 
+    /// <summary>Hashes only the random ID, which is much cheaper than hashing the address.</summary>
+    public override int GetHashCode() => CopyId.GetHashCode();
+
     /// <inheritdoc/>
     public override string ToString() => $"{Silo}/{CopyId.ToString()[..8]}";
 }
