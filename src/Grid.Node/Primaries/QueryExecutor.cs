@@ -54,7 +54,7 @@ internal sealed class QueryExecutor(
         {
             BatchTally tally = new(arrivedAt);
             tally.Add(new BatchTally.Group(meter.TallyOf(query.Keyspace), OperationKind.ReadCommand, OperationStatus.Ok, 1));
-            meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
+            meter.Count(tally, BatchStatus.Ok);
         }
 
         return result;

@@ -45,7 +45,7 @@ internal sealed class ReadExecutor(
     public static bool IsCurrent(KeyspaceRouting routing, long version, string keyspace) =>
         routing.AgreesWith(version, keyspace) && routing.AllowsDirectReads(keyspace);
 
-    /// <summary>Executes a request. Call this inside a <see cref="Transport.FlushScope"/>.</summary>
+    /// <summary>Executes a request.</summary>
     /// <param name="request">The request.</param>
     /// <param name="mayRead">The connection's permissions.</param>
     /// <param name="arrivedAt">The timestamp of the request's arrival.</param>
@@ -78,8 +78,8 @@ internal sealed class ReadExecutor(
             Execute(scratch.Window.AsSpan(0, count), request, now, reply, ref tally);
         }
 
-        if (tally.Count > 0 && !MergedTally.TryAdd(meter, tally, Environment.CurrentManagedThreadId))
-            meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
+        if (tally.Count > 0)
+            meter.Count(tally, BatchStatus.Ok);
         return reply.Span;
     }
 
@@ -99,7 +99,7 @@ internal sealed class ReadExecutor(
             return false;
         keyspace?.CountSharedRead(hash, status == OperationStatus.Ok);
         tally.Add(new BatchTally.Group(meter.TallyOf(keyspace?.Name ?? ""), kind, status, 1));
-        meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
+        meter.Count(tally, BatchStatus.Ok);
         return true;
     }
 

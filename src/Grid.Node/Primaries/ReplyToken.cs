@@ -31,8 +31,7 @@ internal abstract class ReplyToken(long arrivedAt)
     /// <summary>Delivers the reply and transfers its ownership to the caller. The caller's code does not run inline.</summary>
     /// <param name="reply">The reply.</param>
     /// <param name="meter">Counts the request's operations, or null if its primary is on another silo.</param>
-    /// <param name="shard">The request's shard.</param>
-    public void Complete(PooledBuffer reply, OperationMeter? meter = null, int shard = 0)
+    public void Complete(PooledBuffer reply, OperationMeter? meter = null)
     {
         if (Interlocked.Exchange(ref _answered, 1) != 0)
         {
@@ -41,8 +40,7 @@ internal abstract class ReplyToken(long arrivedAt)
         }
 
         BatchStatus status = ReplyHeader.ReadStatus(reply.Span);
-        if (meter is not null && (status != BatchStatus.Ok || !MergedTally.TryAdd(meter, _tally, shard)))
-            meter.Count(_tally, status, shard);
+        meter?.Count(_tally, status);
         Trace?.End(status);
         Answer(reply.HandOver());
     }

@@ -18,7 +18,11 @@ internal struct BatchTally(long arrivedAt)
     public readonly long ArrivedAt => arrivedAt;
 
     /// <summary>Operations with the same keyspace, kind and outcome.</summary>
-    public readonly record struct Group(OperationTally Tally, OperationKind Kind, OperationStatus Status, int Count);
+    public readonly record struct Group(OperationTally Tally, OperationKind Kind, OperationStatus Status, int Count)
+    {
+        /// <summary>Returns whether another group differs only in its count.</summary>
+        public bool IsLike(in Group other) => Tally == other.Tally && Kind == other.Kind && Status == other.Status;
+    }
 
     /// <summary>The time since the batch arrived.</summary>
     public readonly TimeSpan Elapsed => Stopwatch.GetElapsedTime(arrivedAt);
@@ -35,7 +39,7 @@ internal struct BatchTally(long arrivedAt)
         for (int i = 0; i < Math.Min(_count, GroupsInline); i++)
         {
             Group there = _first[i];
-            if (there.Tally != group.Tally || there.Kind != group.Kind || there.Status != group.Status)
+            if (!there.IsLike(group))
                 continue;
             _first[i] = there with { Count = there.Count + group.Count };
             return;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using System.Numerics;
 using Grid.Formats.Operations;
 using Grid.Node.Telemetry;
 using Grid.Transport.Telemetry;
@@ -13,16 +14,13 @@ namespace Grid.Silo.Telemetry;
 /// available in-process through <see cref="Snapshot"/>. Resolve it from the host's services.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Recording costs a few atomic additions per batch and group of equal operations, and does not allocate. Counters are read at
-/// collection time; the histogram is updated per batch, and only while it has a listener.
+/// Thread-safe. Recording does not allocate. Measurements are buffered until the next collection or snapshot at the latest, and a silo takes
+/// a snapshot every second.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OperationMeter
 {
     private const int Stripes = 8;
-
-    /// <summary>The number of batch outcomes, rounded up to whole cache lines.</summary>
-    private const int BatchCells = 16;
 
     private static readonly OperationKind[] AllKinds = Enum.GetValues<OperationKind>();
     private static readonly OperationStatus[] AllStatuses = Enum.GetValues<OperationStatus>();
@@ -30,11 +28,12 @@ public sealed class OperationMeter
     private readonly ConcurrentDictionary<string, OperationTally> _tallies = new(StringComparer.Ordinal);
     private readonly OperationTally _others = new(TelemetryNames.OtherKeyspaces);
     private readonly long[] _durations = new long[Stripes * DurationCounts.Buckets];
-    private readonly long[] _batches = new long[Stripes * BatchCells];
+    private readonly OperationBuffer[] _buffers;
     private readonly Histogram<double>? _duration;
 
     /// <param name="meters">The factory that creates the meter.</param>
     public OperationMeter(IMeterFactory meters)
+        : this()
     {
         ArgumentNullException.ThrowIfNull(meters);
         Meter meter = meters.Create(TelemetryNames.Meter);
@@ -54,19 +53,23 @@ public sealed class OperationMeter
 
     private OperationMeter()
     {
+        // Several buffers for each CPU, so that running threads rarely share one.
+        _buffers = new OperationBuffer[BitOperations.RoundUpToPowerOf2(4 * (uint)Environment.ProcessorCount)];
+        for (int i = 0; i < _buffers.Length; i++)
+            _buffers[i] = new OperationBuffer(Publish);
     }
 
     /// <summary>A shared meter without instruments, for hosts that publish no metrics.</summary>
     internal static OperationMeter Unpublished { get; } = new();
 
     /// <summary>The number of answered batches and requests with direct reads.</summary>
-    internal long BatchCount => _batches.Sum();
+    internal long BatchCount => _buffers.Sum(static buffer => buffer.BatchCount);
 
     /// <summary>Returns the current totals across all keyspaces.</summary>
     public OperationSnapshot Snapshot()
     {
         long[] counts = OperationTally.NewCells();
-        foreach (OperationTally tally in All())
+        foreach (OperationTally tally in ReadTallies())
             tally.AddTo(counts);
         long[] durations = new long[DurationCounts.Buckets];
         for (int i = 0; i < _durations.Length; i++)
@@ -75,6 +78,7 @@ public sealed class OperationMeter
     }
 
     /// <summary>Returns a keyspace's tally. Keyspaces beyond the limit on names share one tally.</summary>
+    /// <remarks>It may lack the latest operations; see <see cref="ReadTally"/>.</remarks>
     internal OperationTally TallyOf(string keyspace)
     {
         if (_tallies.TryGetValue(keyspace, out OperationTally? tally))
@@ -84,31 +88,39 @@ public sealed class OperationMeter
         return _tallies.GetOrAdd(keyspace, static name => new OperationTally(name));
     }
 
-    /// <summary>Counts an answered batch.</summary>
-    /// <param name="batch">The outcomes of its operations.</param>
-    /// <param name="status">The batch status. Operations of a batch that did not succeed count as indeterminate.</param>
-    /// <param name="stripe">A number that differs between threads, such as the shard.</param>
-    /// <param name="batches">The number of batches that were merged into the tally.</param>
-    internal void Count(in BatchTally batch, BatchStatus status, int stripe, int batches = 1)
+    /// <inheritdoc cref="OperationBuffer.Add(in BatchTally, BatchStatus, TimeSpan)"/>
+    internal void Count(in BatchTally batch, BatchStatus status) =>
+        _buffers[Environment.CurrentManagedThreadId & (_buffers.Length - 1)].Add(batch, status, batch.Elapsed);
+
+    /// <summary>Returns a keyspace's tally, with all operations that have been counted.</summary>
+    internal OperationTally ReadTally(string keyspace)
     {
-        Interlocked.Add(ref _batches[((stripe & (Stripes - 1)) * BatchCells) + Math.Min((int)status, BatchCells - 1)], batches);
-        if (batch.Count == 0)
-            return;
-        TimeSpan elapsed = batch.Elapsed;
-        int bucket = ((stripe & (Stripes - 1)) * DurationCounts.Buckets) + DurationCounts.BucketOf(elapsed.Ticks / TimeSpan.TicksPerMicrosecond);
-        bool observed = _duration is { Enabled: true };
-        int operations = 0;
-        for (int i = 0; i < batch.Count; i++)
+        Flush();
+        return TallyOf(keyspace);
+    }
+
+    private void Flush()
+    {
+        foreach (OperationBuffer buffer in _buffers)
+            buffer.Flush();
+    }
+
+    private void Publish(ReadOnlySpan<OperationBuffer.Entry> entries)
+    {
+        // The caller's trace must not become the exemplar of other requests.
+        Activity? unrelated = Activity.Current;
+        Activity.Current = null;
+        int stripe = Environment.CurrentManagedThreadId & (Stripes - 1);
+        foreach ((BatchTally.Group group, TimeSpan elapsed) in entries)
         {
-            BatchTally.Group group = batch[i];
-            OperationStatus outcome = status == BatchStatus.Ok ? group.Status : OperationStatus.Indeterminate;
-            group.Tally.Add(group.Kind, outcome, group.Count, stripe);
-            operations += group.Count;
-            if (observed)
-                _duration!.Record(elapsed.TotalSeconds, Tags(group.Tally, group.Kind, outcome));
+            group.Tally.Add(group.Kind, group.Status, group.Count, stripe);
+            int bucket = DurationCounts.BucketOf(elapsed.Ticks / TimeSpan.TicksPerMicrosecond);
+            Interlocked.Add(ref _durations[(stripe * DurationCounts.Buckets) + bucket], group.Count);
+            if (_duration is { Enabled: true })
+                _duration.Record(elapsed.TotalSeconds, Tags(group.Tally, group.Kind, group.Status));
         }
 
-        Interlocked.Add(ref _durations[bucket], operations);
+        Activity.Current = unrelated;
     }
 
     private static TagList Tags(OperationTally tally, OperationKind kind, OperationStatus outcome) => new(
@@ -118,11 +130,15 @@ public sealed class OperationMeter
         new(GridAttributes.Outcome, GridAttributes.NameOf(outcome)),
     ]);
 
-    private IEnumerable<OperationTally> All() => _tallies.Values.Append(_others);
+    private IEnumerable<OperationTally> ReadTallies()
+    {
+        Flush();
+        return _tallies.Values.Append(_others);
+    }
 
     private IEnumerable<Measurement<long>> Operations()
     {
-        foreach (OperationTally tally in All())
+        foreach (OperationTally tally in ReadTallies())
         {
             foreach (OperationKind kind in AllKinds)
             {
@@ -139,22 +155,20 @@ public sealed class OperationMeter
     {
         foreach (BatchStatus status in Enum.GetValues<BatchStatus>())
         {
-            long count = 0;
-            for (int at = (int)status; at < _batches.Length; at += BatchCells)
-                count += Volatile.Read(ref _batches[at]);
+            long count = _buffers.Sum(buffer => buffer.CountBatches(status));
             yield return new Measurement<long>(count, GridAttributes.Tag(GridAttributes.Outcome, GridAttributes.NameOf(status)));
         }
     }
 
     private IEnumerable<Measurement<long>> Lookups(OperationStatus status)
     {
-        foreach (OperationTally tally in All())
+        foreach (OperationTally tally in ReadTallies())
             yield return new Measurement<long>(tally.Of(OperationKind.Get, status) + tally.Of(OperationKind.Peek, status), GridAttributes.Tag(GridAttributes.Keyspace, tally.Keyspace));
     }
 
     private IEnumerable<Measurement<long>> Gone(Func<OperationTally, long> entries)
     {
-        foreach (OperationTally tally in All())
+        foreach (OperationTally tally in ReadTallies())
             yield return new Measurement<long>(entries(tally), GridAttributes.Tag(GridAttributes.Keyspace, tally.Keyspace));
     }
 }

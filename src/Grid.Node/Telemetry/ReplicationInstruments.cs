@@ -24,10 +24,10 @@ internal sealed class ReplicationInstruments
     private readonly Counter<long> _linksEnded;
     private readonly Counter<long> _inSyncChanges;
     private readonly Counter<long> _becamePrimary;
-    private readonly Counter<long> _calls;
-    private readonly Counter<long> _direct;
-    private readonly Counter<long> _items;
-    private readonly Counter<long> _io;
+    private long _calls;
+    private long _direct;
+    private long _items;
+    private long _io;
 
     public ReplicationInstruments(IMeterFactory meters)
     {
@@ -47,10 +47,14 @@ internal sealed class ReplicationInstruments
         _linksEnded = meter.CreateCounter<long>("grid.replication.links.ended", "{link}", "Links that a primary ended, by reason.");
         _inSyncChanges = meter.CreateCounter<long>("grid.replication.in_sync_changes", "{change}", "Changes of in-sync sets.");
         _becamePrimary = meter.CreateCounter<long>("grid.replication.reigns", "{reign}", "Times that a copy on this silo became primary.");
-        _calls = meter.CreateCounter<long>("grid.replication.calls", "{call}", "Answered replication calls to other silos.");
-        _direct = meter.CreateCounter<long>("grid.replication.direct", "{call}", "Replication calls sent on a direct connection rather than as grain calls.");
-        _items = meter.CreateCounter<long>("grid.replication.items", "{item}", "Items in replication calls.");
-        _io = meter.CreateCounter<long>("grid.replication.io", "By", "Size of the items in replication calls.");
+        meter.CreateObservableCounter("grid.replication.calls", () => Volatile.Read(ref _calls), "{call}",
+            "Answered replication calls to other silos.");
+        meter.CreateObservableCounter("grid.replication.direct", () => Volatile.Read(ref _direct), "{call}",
+            "Replication calls sent on a direct connection rather than as grain calls.");
+        meter.CreateObservableCounter("grid.replication.items", () => Volatile.Read(ref _items), "{item}",
+            "Items in replication calls.");
+        meter.CreateObservableCounter("grid.replication.io", () => Volatile.Read(ref _io), "By",
+            "Size of the items in replication calls.");
     }
 
     /// <summary>Initializes the failure series to 0, because an increase cannot be detected in a series that starts at 1.</summary>
@@ -73,13 +77,13 @@ internal sealed class ReplicationInstruments
     /// <summary>Counts an answered replication call.</summary>
     public void CountCall(int items, long bytes)
     {
-        _calls.Add(1);
-        _items.Add(items);
-        _io.Add(bytes);
+        Interlocked.Increment(ref _calls);
+        Interlocked.Add(ref _items, items);
+        Interlocked.Add(ref _io, bytes);
     }
 
     /// <summary>Counts a call on a direct connection.</summary>
-    public void CountDirect() => _direct.Add(1);
+    public void CountDirect() => Interlocked.Increment(ref _direct);
 
     /// <summary>Counts a replica's event.</summary>
     public void Count(ReplicaEvent what)

@@ -57,7 +57,7 @@ internal sealed class PortPrimaries(
             int executed = run.Execute(shards, hasCalls, routing, window, replies, clock());
             run.AddTo(ref tally, meter);
             if (tally.Count > 0)
-                meter.Count(tally, BatchStatus.Ok, Environment.CurrentManagedThreadId);
+                meter.Count(tally, BatchStatus.Ok);
             return executed;
         }
         finally

@@ -36,7 +36,7 @@ internal static class KeyspaceCensus
             }
         }
 
-        return [.. found.Values.Select(report => WithOperations(report, operations.TallyOf(report.Name)))];
+        return [.. found.Values.Select(report => WithOperations(report, operations.ReadTally(report.Name)))];
     }
 
     /// <summary>Merges the reports of all silos by keyspace name.</summary>

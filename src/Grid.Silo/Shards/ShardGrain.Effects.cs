@@ -29,7 +29,7 @@ internal sealed partial class ShardGrain : IShardOwner
         return true;
     }
 
-    void IPrimaryOutput.Reply(object token, PooledBuffer reply) => ((ReplyToken)token).Complete(reply, operations, _shard);
+    void IPrimaryOutput.Reply(object token, PooledBuffer reply) => ((ReplyToken)token).Complete(reply, operations);
 
     void IPrimaryOutput.WriteRecord(ShardRecord record) => _ = _record!.WriteAsync(record);
 

@@ -1,7 +1,6 @@
 using Grid.Client;
 using Grid.Cluster.Tests.Replication;
 using Grid.Formats.Operations;
-using Grid.Node.Telemetry;
 using Grid.Silo.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
@@ -64,8 +63,7 @@ public sealed class DirectQueryTests(StableSilos silos)
     {
         GridCluster cluster = await silos.HealthyAsync();
         IKeyspace<string, Score> scores = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>().GetKeyspace<string, Score>(name);
-        OperationTally[] tallies =
-            [.. cluster.Silos.Select(silo => cluster.ServicesOf(silo).GetRequiredService<OperationMeter>().TallyOf(name))];
+        OperationMeter[] meters = [.. cluster.Silos.Select(silo => cluster.ServicesOf(silo).GetRequiredService<OperationMeter>())];
         await Until.AnswersAsync("a query is one request for each silo", async () =>
         {
             long[] before = Requests();
@@ -74,7 +72,7 @@ public sealed class DirectQueryTests(StableSilos silos)
         });
         return scores;
 
-        long[] Requests() => [.. tallies.Select(static tally => tally.Of(OperationKind.ReadCommand, OperationStatus.Ok))];
+        long[] Requests() => [.. meters.Select(meter => meter.ReadTally(name).Of(OperationKind.ReadCommand, OperationStatus.Ok))];
     }
 
     public sealed record Score(int Points, int Luck);

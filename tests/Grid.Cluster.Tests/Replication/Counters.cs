@@ -13,7 +13,7 @@ internal sealed class Counters : IMeterFactory
     private readonly ConcurrentDictionary<string, long> _values = new();
     private readonly ConcurrentQueue<Meter> _meters = new();
     private readonly MeterListener _listener = new();
-    private ConcurrentDictionary<string, long> _observed = new();
+    private ConcurrentQueue<(string Key, long Value)> _observed = new();
 
     public Counters()
     {
@@ -25,7 +25,7 @@ internal sealed class Counters : IMeterFactory
         _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) =>
         {
             if (instrument.IsObservable)
-                _observed.AddOrUpdate(Key(instrument.Name, tags), value, (_, other) => Math.Max(value, other));
+                _observed.Enqueue((Key(instrument.Name, tags), value));
 
             // Ignore the initial zero measurement of each series.
             else if (value != 0)
@@ -51,12 +51,10 @@ internal sealed class Counters : IMeterFactory
     /// <summary>
     /// Returns the highest current value of a gauge across all silos for these tag values, in order, or null if no silo reports it.
     /// </summary>
-    public long? Gauge(string name, params string[] tags)
-    {
-        _observed = new();
-        _listener.RecordObservableInstruments();
-        return _observed.TryGetValue(string.Join(' ', [name, .. tags]), out long value) ? value : null;
-    }
+    public long? Gauge(string name, params string[] tags) => Observe(string.Join(' ', [name, .. tags])).Max();
+
+    /// <summary>Returns the total of an observable counter without tags across all silos.</summary>
+    public long Total(string name) => Observe(name).Sum() ?? 0;
 
     /// <summary>Gets a counter's value for these tag values, in order.</summary>
     public long this[string name, params string[] tags] => _values.GetValueOrDefault(string.Join(' ', [name, .. tags]));
@@ -80,6 +78,13 @@ internal sealed class Counters : IMeterFactory
         _listener.Dispose();
         while (_meters.TryDequeue(out Meter? meter))
             meter.Dispose();
+    }
+
+    private long?[] Observe(string key)
+    {
+        _observed = new();
+        _listener.RecordObservableInstruments();
+        return [.. _observed.Where(series => series.Key == key).Select(static series => series.Value)];
     }
 
     private static string Key(string name, ReadOnlySpan<KeyValuePair<string, object?>> tags)

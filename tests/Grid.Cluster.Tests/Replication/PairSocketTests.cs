@@ -43,9 +43,9 @@ public sealed class PairSocketTests
         {
             for (int i = 0; i < 20; i++)
                 await keyspace.SetAsync(++key, key, options: longTimeout, cancellationToken: Token);
-            return counters["grid.replication.calls"] > 100 && (isBlocked || counters["grid.replication.direct"] > 100);
+            return counters.Total("grid.replication.calls") > 100 && (isBlocked || counters.Total("grid.replication.direct") > 100);
         });
-        Assert.Equal(isBlocked, counters["grid.replication.direct"] == 0);
+        Assert.Equal(isBlocked, counters.Total("grid.replication.direct") == 0);
         await EmbeddedHost.StopAsync(second);
         Assert.True((await keyspace.GetAsync(key, longTimeout, Token)).Found);
         await EmbeddedHost.StopAsync(first);

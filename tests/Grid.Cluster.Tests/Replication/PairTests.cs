@@ -97,10 +97,10 @@ public sealed class PairTests
         return cluster;
     }
 
-    private static (long Calls, long Items) Carried(GridCluster cluster) => (cluster.Counters["grid.replication.calls"], cluster.Counters["grid.replication.items"]);
+    private static (long Calls, long Items) Carried(GridCluster cluster) => (cluster.Counters.Total("grid.replication.calls"), cluster.Counters.Total("grid.replication.items"));
 
     /// <summary>Returns the number of calls on direct connections.</summary>
-    private static long Direct(GridCluster cluster) => cluster.Counters["grid.replication.direct"];
+    private static long Direct(GridCluster cluster) => cluster.Counters.Total("grid.replication.direct");
 
     private static void Cut(GridCluster cluster)
     {

@@ -129,7 +129,7 @@ public sealed partial class UserTests : IAsyncLifetime
         Task CountAsync(string name) => EmbeddedHost.GridOf(host).GetKeyspace<string, Sale>(name).Query().CountAsync(Token).AsTask();
 
         long Requests() => ((IHost[])[_first, _second]).Sum(static silo =>
-            silo.Services.GetRequiredService<OperationMeter>().TallyOf("a").Of(OperationKind.ReadCommand, OperationStatus.Ok));
+            silo.Services.GetRequiredService<OperationMeter>().ReadTally("a").Of(OperationKind.ReadCommand, OperationStatus.Ok));
     }
 
     [Fact]

@@ -4,7 +4,6 @@ using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
 using Grid.Node.Telemetry;
 using Grid.Silo.Telemetry;
-using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
@@ -40,28 +39,57 @@ public sealed class OperationMeterTests : IDisposable
     public void An_executed_but_unconfirmed_operation_counts_as_indeterminate()
     {
         Count(BatchStatus.Indeterminate, ("a", OperationKind.Set, OperationStatus.Ok, 3));
-        Assert.Equal(3, _meter.TallyOf("a").Of(OperationKind.Set, OperationStatus.Indeterminate));
+        Assert.Equal(3, _meter.ReadTally("a").Of(OperationKind.Set, OperationStatus.Indeterminate));
         Assert.Equal(0, _meter.TallyOf("a").Of(OperationKind.Set, OperationStatus.Ok));
     }
 
     [Fact]
-    public void Batches_of_one_read_are_counted_when_the_scope_ends()
+    public void Operations_share_a_measurement_only_if_they_arrived_together_and_took_about_as_long()
     {
-        OperationTally tally = _meter.TallyOf("a");
-        BatchTally first = new(arrivedAt: 1), second = new(arrivedAt: 2);
-        first.Add(new BatchTally.Group(tally, OperationKind.Get, OperationStatus.Ok, 2));
-        second.Add(new BatchTally.Group(tally, OperationKind.Get, OperationStatus.Ok, 10));
-        Assert.False(MergedTally.TryAdd(_meter, first, stripe: 0));
-        using (FlushScope.Begin())
-        {
-            Assert.True(MergedTally.TryAdd(_meter, first, stripe: 0) && MergedTally.TryAdd(_meter, first, stripe: 1));
-            Assert.Equal(0, tally.Of(OperationKind.Get, OperationStatus.Ok));
-            Assert.True(MergedTally.TryAdd(_meter, second, stripe: 0));
-            Assert.Equal(4, tally.Of(OperationKind.Get, OperationStatus.Ok));
-        }
+        List<OperationBuffer.Entry> published = [];
+        OperationBuffer buffer = new(entries => published.AddRange(entries));
+        Add(arrivedAt: 1, OperationKind.Get, elapsedMs: 10);
+        Add(arrivedAt: 1, OperationKind.Set, elapsedMs: 10);
+        Add(arrivedAt: 1, OperationKind.Get, elapsedMs: 11);
+        Add(arrivedAt: 1, OperationKind.Get, elapsedMs: 50);
+        Add(arrivedAt: 2, OperationKind.Get, elapsedMs: 50);
+        buffer.Flush();
 
-        Assert.Equal(14, tally.Of(OperationKind.Get, OperationStatus.Ok));
-        Assert.False(MergedTally.TryAdd(_meter, second, stripe: 0));
+        Assert.Equal([(4, 10), (2, 10), (2, 50), (2, 50)], published.Select(entry => (entry.Group.Count, entry.Elapsed.Milliseconds)));
+        Assert.Equal(5, buffer.CountBatches(BatchStatus.Ok));
+
+        void Add(long arrivedAt, OperationKind kind, int elapsedMs)
+        {
+            BatchTally batch = new(arrivedAt);
+            batch.Add(new BatchTally.Group(_meter.TallyOf("a"), kind, OperationStatus.Ok, 2));
+            buffer.Add(batch, BatchStatus.Ok, TimeSpan.FromMilliseconds(elapsedMs));
+        }
+    }
+
+    [Fact]
+    public void A_collection_receives_the_duration_of_every_earlier_batch()
+    {
+        const int Batches = (3 * OperationBuffer.Capacity) + 1;
+        int durations = 0;
+        IMeterFactory meters = _services.GetRequiredService<IMeterFactory>();
+        using MeterListener listener = new();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Meter.Scope == meters)
+                listener.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<double>((_, _, _, _) => Interlocked.Increment(ref durations));
+        listener.Start();
+
+        Parallel.For(0, Batches, arrivedAt =>
+        {
+            BatchTally batch = new(arrivedAt);
+            batch.Add(new BatchTally.Group(_meter.TallyOf("a"), OperationKind.Get, OperationStatus.Ok, 1));
+            _meter.Count(batch, BatchStatus.Ok);
+        });
+        listener.RecordObservableInstruments();
+
+        Assert.Equal(Batches, durations);
     }
 
     [Fact]
@@ -133,7 +161,7 @@ public sealed class OperationMeterTests : IDisposable
         {
             BatchTally batch = new(Stopwatch.GetTimestamp());
             batch.Add(new BatchTally.Group(tally, OperationKind.Get, OperationStatus.Ok, 10));
-            _meter.Count(batch, BatchStatus.Ok, 3);
+            _meter.Count(batch, BatchStatus.Ok);
         }
     }
 
@@ -142,6 +170,6 @@ public sealed class OperationMeterTests : IDisposable
         BatchTally batch = new(Stopwatch.GetTimestamp());
         foreach ((string keyspace, OperationKind kind, OperationStatus outcome, int count) in groups)
             batch.Add(new BatchTally.Group(_meter.TallyOf(keyspace), kind, outcome, count));
-        _meter.Count(batch, status, stripe: 1);
+        _meter.Count(batch, status);
     }
 }

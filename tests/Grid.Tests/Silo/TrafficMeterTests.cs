@@ -40,7 +40,7 @@ public sealed class TrafficMeterTests
         tally.Add(new BatchTally.Group(operations.TallyOf("default"), OperationKind.Set, OperationStatus.Ok, 3));
         tally.Add(new BatchTally.Group(operations.TallyOf("default"), OperationKind.Get, OperationStatus.NotFound, 4));
         tally.Add(new BatchTally.Group(operations.TallyOf("default"), OperationKind.Statistics, OperationStatus.Ok, 1024));
-        operations.Count(tally, BatchStatus.Ok, stripe: 0);
+        operations.Count(tally, BatchStatus.Ok);
 
         SiloTraffic traffic = meter.Read();
 
