@@ -57,17 +57,17 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
             linked += alive.Contains(link.Silo) ? 1 : 0;
 
         // A cluster with too few silos has no target for the missing replicas.
-        if (linked < Math.Min(replicas, alive.Count - (alive.Contains(own) ? 1 : 0)))
+        if (linked < replicas && linked < alive.Count - (alive.Contains(own) ? 1 : 0))
             return false;
         foreach (CopyName member in record.InSync)
         {
-            if (member != record.Primary && alive.Contains(member.Silo) && !links.TryFind(member.Silo, out _))
+            if (member != record.Primary && !links.TryFind(member.Silo, out _) && alive.Contains(member.Silo))
                 return false;
         }
 
         foreach (string silo in _named ?? [])
         {
-            if (alive.Contains(silo) && !links.TryFind(silo, out _))
+            if (!links.TryFind(silo, out _) && alive.Contains(silo))
                 return false;
         }
 

@@ -39,10 +39,11 @@ internal sealed class ControlResponder(CopyHost host, SiloMembership membership,
     /// <returns>Whether the lease is granted, or null if the copy's lock stayed taken.</returns>
     private static bool? TryGrant(CopyHost host, LeaseCall request, long nowMs, TimeSpan maxWait)
     {
-        return host.Find(request.Shard) is { } hosted ? hosted.TryUse(Grants, maxWait) : false;
+        return host.Find(request.Shard) is { } hosted ? hosted.TryUse((request, nowMs), Grants, maxWait) : false;
 
-        bool Grants(ShardCopy copy) =>
-            copy.Name.CopyId == request.CopyId && copy.TryGrant(request.Epoch, request.RecordVersion, request.LeaseMs, nowMs);
+        static bool Grants(ShardCopy copy, (LeaseCall Request, long NowMs) call) =>
+            copy.Name.CopyId == call.Request.CopyId
+            && copy.TryGrant(call.Request.Epoch, call.Request.RecordVersion, call.Request.LeaseMs, call.NowMs);
     }
 
     /// <remarks>Repeating a grant is harmless, because it only makes the copy wait longer before it takes over.</remarks>

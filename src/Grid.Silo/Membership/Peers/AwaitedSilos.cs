@@ -110,8 +110,12 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     {
         SiloMembership.View view = membership.Current;
         bool mayChange = _hasNews || _isAny || view.Suspended.Count > 0 || _suspended.AreAwaited(nowMs);
-        if (ReferenceEquals(view, _seen) && (!mayChange || nowMs - _polledAtMs < PollPeriodMs))
-            return;
+        if (!ReferenceEquals(view, _seen) || (mayChange && nowMs - _polledAtMs >= PollPeriodMs))
+            Poll(view, nowMs);
+    }
+
+    private void Poll(SiloMembership.View view, long nowMs)
+    {
         _seen = view;
         _polledAtMs = nowMs;
         _hasNews = false;
