@@ -21,7 +21,8 @@ public sealed class GridProcessOptions
 
     /// <summary>
     /// Whether the silo starts background garbage collections to return the memory of removed data and idle buffers to the operating
-    /// system. It starts none if concurrent garbage collection is disabled. The default is true.
+    /// system. It starts none if concurrent garbage collection is disabled. On Linux, it also returns the free memory of the C library.
+    /// The default is true.
     /// </summary>
     public bool StartGarbageCollections { get; set; } = true;
 

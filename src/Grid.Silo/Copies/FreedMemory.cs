@@ -79,6 +79,10 @@ internal sealed partial class FreedMemory(
         {
             pages.GiveBackIdle();
             bufferBytes = Buffers.Trim();
+
+            // This does not pause the process, and the JIT compiler uses the native heap for minutes after the start.
+            if (options.Value.StartGarbageCollections || options.Value.CompactHeapWhenIdle)
+                Process.TrimNativeHeap();
         }
 
         UseHugePagesUnlessLoading();

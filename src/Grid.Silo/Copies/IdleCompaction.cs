@@ -34,11 +34,6 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
 
     private const int SecondsPerCompaction = 60;
 
-    /// <summary>
-    /// Trimming the native heap does not pause the process, and the JIT compiler uses that heap for minutes after the start.
-    /// </summary>
-    private const int SecondsPerNativeTrim = 10;
-
     /// <summary>Heartbeats allocate slowly, and would fill a budget that the garbage collector has sized for a busy process.</summary>
     private const long CollectYoungFromBytes = 1 << 20;
 
@@ -58,7 +53,6 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
     private long _leastOverheadBytes;
     private long _leastHeapBytes;
     private int _shortCollections;
-    private long _idleSeconds;
     private bool _hasCollected;
 
     /// <summary>The resident memory that holds neither data nor program files.</summary>
@@ -79,8 +73,6 @@ internal sealed class IdleCompaction(PagePool pages, IProcessMemory process)
             return null;
         }
 
-        if (_idleSeconds++ % SecondsPerNativeTrim == 0)
-            process.TrimNativeHeap();
         long overheadBytes = OverheadBytes;
         long heapBytes = process.HeapBytes;
         _leastOverheadBytes = Math.Min(_leastOverheadBytes, overheadBytes);

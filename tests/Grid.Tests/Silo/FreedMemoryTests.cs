@@ -43,7 +43,7 @@ public sealed class FreedMemoryTests : IDisposable
         Run(seconds: 600);
 
         Assert.Equal(collections, _process.FullCollections);
-        Assert.Equal(0, _process.YoungCollections + _process.Compactions + _process.NativeTrims);
+        Assert.Equal(0, _process.YoungCollections + _process.Compactions);
     }
 
     [Fact]
@@ -75,7 +75,14 @@ public sealed class FreedMemoryTests : IDisposable
         _options.StartGarbageCollections = false;
         RemoveData(300 * MiB);
         Run(seconds: 90);
-        Assert.Equal(0, _process.FullCollections);
+        Assert.Equal(0, _process.FullCollections + _process.NativeTrims);
+    }
+
+    [Fact]
+    public void A_busy_process_returns_its_free_native_memory()
+    {
+        Run(seconds: 60, cpuPercent: 20);
+        Assert.Equal(6, _process.NativeTrims);
     }
 
     [Fact]
@@ -84,7 +91,6 @@ public sealed class FreedMemoryTests : IDisposable
         _options.CompactHeapWhenIdle = true;
         Run(seconds: 600);
         Assert.Equal(1, _process.Compactions);
-        Assert.Equal(60, _process.NativeTrims);
 
         RemoveData(300 * MiB);
         Run(seconds: 10);
@@ -111,7 +117,7 @@ public sealed class FreedMemoryTests : IDisposable
     {
         _options.CompactHeapWhenIdle = true;
         Run(seconds: 600, cpuPercent: 20);
-        Assert.Equal(0, _process.YoungCollections + _process.Compactions + _process.NativeTrims);
+        Assert.Equal(0, _process.YoungCollections + _process.Compactions);
     }
 
     [Fact]
