@@ -27,8 +27,7 @@ internal sealed class Lz4BlockEncoder : IDisposable
     private const int FirstPauseBytes = 1 << 20;
     private const int LongestPauseBytes = 8 << 20;
 
-    private readonly Lz4BlockCompressor _compressor = new();
-    private byte[] _window = BytePool.Instance.Rent(WindowBytes);
+    private byte[] _window = [];
     private int _start;
     private int _end;
     private int _trialLeft = FirstTrialBytes;
@@ -40,6 +39,9 @@ internal sealed class Lz4BlockEncoder : IDisposable
 
     /// <summary>The number of bytes in the current block.</summary>
     public int BytesReady => _end - _start;
+
+    /// <summary>Created on first use, like the window, because a frame of stored blocks needs neither.</summary>
+    private Lz4BlockCompressor Compressor => field ??= new();
 
     /// <summary>Appends as much of <paramref name="content"/> as fits in the current block.</summary>
     /// <returns>The number of bytes taken, at least 1 unless the block is full.</returns>
@@ -68,7 +70,7 @@ internal sealed class Lz4BlockEncoder : IDisposable
         }
         else if (effort != Lz4Effort.None)
         {
-            length = _compressor.Encode(_window, _start, raw, target);
+            length = Compressor.Encode(_window, _start, raw, target);
             if (effort == Lz4Effort.Normal)
                 NoteSaving(raw, length);
         }
@@ -84,7 +86,7 @@ internal sealed class Lz4BlockEncoder : IDisposable
     public void ForgetHistory()
     {
         if (_end > 0)
-            _compressor.Reset();
+            Compressor.Reset();
         _start = 0;
         _end = 0;
     }
@@ -129,7 +131,7 @@ internal sealed class Lz4BlockEncoder : IDisposable
     {
         int gone = _start - Lz4BlockCompressor.HistoryBytes;
         _window.AsSpan(gone, _end - gone).CopyTo(_window);
-        _compressor.OnSlid(gone);
+        Compressor.OnSlid(gone);
         _start -= gone;
         _end -= gone;
     }
