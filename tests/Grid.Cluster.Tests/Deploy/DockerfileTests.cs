@@ -18,10 +18,10 @@ namespace Grid.Cluster.Tests.Deploy;
 public sealed class DockerfileTests
 {
     /// <summary>
-    /// The maximum number of methods that a silo may JIT-compile at startup: 1.5 times the usual number, and fewer than without ReadyToRun.
-    /// Only a full run precompiles the framework's generics; see <see cref="ImageApp"/>.
+    /// The maximum number of methods that a silo may JIT-compile at startup: more than usual, but fewer than without ReadyToRun.
+    /// Only a full run precompiles the framework's generics, and fails if the JIT profile has no effect; see <see cref="ImageApp"/>.
     /// </summary>
-    private static readonly int MethodsMax = Suite.IsFullRun ? 5500 : 12_500;
+    private static readonly int MethodsMax = Suite.IsFullRun ? 3000 : 12_500;
 
     private static readonly IReadOnlyList<DockerInstruction> All = Dockerfile.Read();
 
