@@ -19,9 +19,10 @@ public sealed partial class SecureOperationsTests
 
         await Secure.Admin.Grid.GetKeyspace("sales").GetHash<string, string>("3").SetAsync("zip", "007", cancellationToken: Token);
         await Secure.Admin.Grid.GetKeyspace("sales").GetSet<string>("tags").AddAsync("new", cancellationToken: Token);
-        Assert.Contains("'tags' is a set", (await Secure.RunAsync("export", "sales.jsonl", "-k", "sales")).Expect(ExitCode.Failed).Errors);
+        string errors = (await Secure.RunAsync("export", "sales.jsonl", "--format", "jsonl", "-k", "sales")).Expect(ExitCode.Failed).Errors;
+        Assert.Contains("'tags' is a set", errors);
         Assert.Empty(Directory.GetFiles(Secure.AdminDirectory, "sales.*"));
-        (await Secure.RunAsync("export", "sales.csv", "-k", "sales", "--skip-unsupported")).Expect(ExitCode.Done);
+        (await Secure.RunAsync("export", "sales.csv", "--format", "csv", "-k", "sales", "--skip-unsupported")).Expect(ExitCode.Done);
         (await Secure.RunAsync("import", "sales.csv", "-k", "sales-copy")).Expect(ExitCode.Done);
 
         IKeyspace<int, Sale> copy = Secure.Admin.Grid.GetKeyspace<int, Sale>("sales-copy");

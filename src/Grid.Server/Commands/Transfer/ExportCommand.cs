@@ -46,7 +46,7 @@ internal static class ExportCommand
             HelpName = "redis|valkey|none",
             DefaultValueFactory = _ => FieldExpiryEncoding.Redis,
         };
-        FormatOption formats = new();
+        FormatOption formats = new() { Description = "The format of the file. Default: rdb, whatever the extension." };
         Option<bool> skipUnsupported = new(RowExport.SkipOption)
         {
             Description = "CSV and JSON Lines: leave out binary entries and collections other than hashes, instead of failing.",
@@ -62,7 +62,7 @@ internal static class ExportCommand
         connect.AddTo(export);
         export.SetAction(async (parsed, cancellation) =>
         {
-            FileFormat format = formats.FormatOf(parsed, parsed.GetValue(file)!);
+            FileFormat format = formats.OutputFormatOf(parsed, parsed.GetValue(file)!, Terminal.Note);
             FormatOption.Reject(parsed, format, format == FileFormat.Rdb ? [skipUnsupported] : [compression, newListpacks, fieldExpiry]);
             string[] chosen = parsed.GetValue(keyspace) ?? [];
             if (format != FileFormat.Rdb && chosen.Length != 1)

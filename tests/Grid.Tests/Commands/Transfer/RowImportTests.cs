@@ -184,7 +184,7 @@ public sealed class RowImportTests
         Array.ForEach(options.All, command.Add);
         ParseResult parsed = command.Parse(arguments);
         Assert.Empty(parsed.Errors);
-        FileFormat format = formats.FormatOf(parsed, "file.CSV");
+        FileFormat format = parsed.GetValue(formats) ?? FileFormat.Csv;
         RowImport import = new(new MemoryStream(file), format, options.Read(parsed, format));
         import.Examine(static _ => { }, CancellationToken.None);
         return import;

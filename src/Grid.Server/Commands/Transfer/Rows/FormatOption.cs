@@ -34,26 +34,39 @@ internal sealed partial class FormatOption : Option<FileFormat?>
         if (options.FirstOrDefault(option => parsed.GetResult(option) is { Implicit: false }) is { } ignored)
         {
             throw new CommandException(ExitCode.Usage,
-                $"{ignored.Name} does not apply to the format {format.ToString().ToLowerInvariant()}. Omit it, or specify another --format.");
+                $"{ignored.Name} does not apply to the format {NameOf(format)}. Omit it, or specify another --format.");
         }
     }
 
-    public FileFormat FormatOf(ParseResult parsed, string path) => parsed.GetValue(this) ?? Path.GetExtension(path).ToUpperInvariant() switch
+    /// <summary>Returns the format of an export. The file's name does not select it, because scripts rely on RDB under any name.</summary>
+    public FileFormat OutputFormatOf(ParseResult parsed, string path, Action<string> warn)
+    {
+        if (parsed.GetValue(this) is { } chosen)
+            return chosen;
+        if (FormatOfExtension(path) is not FileFormat.Rdb and var named)
+            warn($"warning: {path} will be an RDB file. For rows, add --format {NameOf(named)}. To hide this warning, add --format rdb.");
+        return FileFormat.Rdb;
+    }
+
+    /// <summary>Returns the format of a file to import. Its content overrides its extension, because an RDB export can have any name.</summary>
+    /// <exception cref="CommandException">The file cannot be read.</exception>
+    public FileFormat InputFormatOf(ParseResult parsed, string path)
+    {
+        if (parsed.GetValue(this) is { } chosen)
+            return chosen;
+        FileFormat named = FormatOfExtension(path);
+        return named != FileFormat.Rdb && HasRdbSignature(GivenPath.Full(path, "FILE")) ? FileFormat.Rdb : named;
+    }
+
+    private static string NameOf(FileFormat format) => format.ToString().ToLowerInvariant();
+
+    private static FileFormat FormatOfExtension(string path) => Path.GetExtension(path).ToUpperInvariant() switch
     {
         ".CSV" => FileFormat.Csv,
         ".TSV" => FileFormat.Tsv,
         ".JSONL" or ".NDJSON" => FileFormat.Jsonl,
         _ => FileFormat.Rdb,
     };
-
-    /// <summary>Returns the format of a file to import. Its content overrides its extension, because an RDB export can have any name.</summary>
-    /// <exception cref="CommandException">The file cannot be read.</exception>
-    public FileFormat InputFormatOf(ParseResult parsed, string path)
-    {
-        FileFormat named = FormatOf(parsed, path);
-        bool isRowsByExtension = named != FileFormat.Rdb && parsed.GetValue(this) is null;
-        return isRowsByExtension && HasRdbSignature(GivenPath.Full(path, "FILE")) ? FileFormat.Rdb : named;
-    }
 
     private static bool HasRdbSignature(string path)
     {

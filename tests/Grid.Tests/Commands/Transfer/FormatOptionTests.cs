@@ -7,8 +7,8 @@ using Xunit;
 
 namespace Grid.Tests.Commands.Transfer;
 
-/// <summary>Tests how <c>grid import</c> chooses the format of a file.</summary>
-public sealed class InputFormatTests
+/// <summary>Tests how <c>grid import</c> and <c>grid export</c> choose the format of a file.</summary>
+public sealed class FormatOptionTests
 {
     [Theory]
     [InlineData("dump.csv")]
@@ -39,7 +39,21 @@ public sealed class InputFormatTests
     [InlineData("VCS\turl\ngit\ta\n")]
     [InlineData("*id,name\r\n$1,a\r\n")]
     public void Text_that_resembles_a_signature_is_read_as_rows(string text) =>
-        Assert.Equal(FileFormat.Csv, FormatOf("rows.csv", Encoding.UTF8.GetBytes(text)));
+        Assert.Equal(FileFormat.Csv, FormatOf("rows.CSV", Encoding.UTF8.GetBytes(text)));
+
+    [Theory]
+    [InlineData("dump.csv", "", "Rdb", 1)]
+    [InlineData("dump.ndjson", "", "Rdb", 1)]
+    [InlineData("dump.rdb", "", "Rdb", 0)]
+    [InlineData("dump.csv", "--format rdb", "Rdb", 0)]
+    [InlineData("dump.csv", "--format csv", "Csv", 0)]
+    public void Only_the_option_makes_an_export_write_rows(string name, string arguments, string format, int warningCount)
+    {
+        FormatOption option = new();
+        List<string> warnings = [];
+        Assert.Equal(format, option.OutputFormatOf(new Command("export") { option }.Parse(arguments), name, warnings.Add).ToString());
+        Assert.Equal(warningCount, warnings.Count);
+    }
 
     private static FileFormat FormatOf(string name, byte[] content, params string[] arguments)
     {
