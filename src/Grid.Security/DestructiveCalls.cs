@@ -13,7 +13,7 @@ internal static class DestructiveCalls
     {
         return call.MethodName switch
         {
-            nameof(IKeyspaceGrain.ClearAsync) => DestructiveOperations.DescribeClear($"{call.TargetId.Key}"),
+            nameof(IKeyspaceGrain.ClearAsync) => IAuditLog.DescribeClear($"{call.TargetId.Key}"),
             nameof(IGridOperatorGrain.DropReplicaAsync) => $"drop the replica of shard {Argument(0)} on {Argument(1)}",
             nameof(IGridOperatorGrain.AcceptLossAsync) => $"accept the loss of shard {Argument(0)}",
             nameof(IGridOperatorGrain.SetDrainingAsync) when Argument(1) is true => $"drain silo {Argument(0)}",

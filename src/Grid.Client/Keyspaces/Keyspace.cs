@@ -139,7 +139,7 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
 
     public async ValueTask<long> ClearAsync(CallOptions options, CancellationToken cancellationToken)
     {
-        Audit?.Destroys(IAuditLog.SiloUser, from: null, DestructiveOperations.DescribeClear(Name));
+        Audit?.Destroys(IAuditLog.SiloUser, from: null, IAuditLog.DescribeClear(Name));
         long all = 0;
         foreach (long removed in await calls.OnAllShards(OperationKind.Clear, Readers.Number, options, cancellationToken).ConfigureAwait(false))
             all += removed;

@@ -8,6 +8,9 @@ internal interface IAuditLog
     /// <summary>The user name for code in a silo's own process.</summary>
     const string SiloUser = "(silo)";
 
+    /// <summary>Returns the text for <see cref="Destroys"/> that describes the clearing of a keyspace.</summary>
+    static string DescribeClear(string keyspace) => $"clear keyspace '{keyspace}'";
+
     /// <summary>Logs a connection that was rejected or closed.</summary>
     void Refused(string user, EndPoint? from, string why);
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Grid.Client;
-using Grid.Client.Security;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;

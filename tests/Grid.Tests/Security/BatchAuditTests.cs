@@ -99,7 +99,7 @@ public sealed class BatchAuditTests
             OperationKind kind = kinds[random.Next(kinds.Length)];
             writer.Write(keyspace, new Operation { Kind = kind, Key = new byte[random.Next(1, 300)], Value = new byte[random.Next(20_000)] });
             if (kind == OperationKind.Clear)
-                clears.Add((DestructiveOperations.DescribeClear(keyspace), number));
+                clears.Add((IAuditLog.DescribeClear(keyspace), number));
         }
 
         RequestHeader.PatchCount(batch, Count);

@@ -1,9 +1,10 @@
 using System.Text;
+using Grid.Client.Security;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 
-namespace Grid.Client.Security;
+namespace Grid.Security;
 
 /// <summary>A destructive operation in a batch.</summary>
 /// <param name="What">The description for the audit log.</param>
@@ -19,8 +20,6 @@ internal static class DestructiveOperations
     private static ReadOnlySpan<byte> StoreDiscard => "\u0012GRID.STORE.DISCARD"u8;
 
     private static ReadOnlySpan<byte> StreamDelete => "\u0004XDEL"u8;
-
-    public static string DescribeClear(string keyspace) => $"clear keyspace '{keyspace}'";
 
     /// <summary>Returns the destructive operations that are not marked as refused. Allocates nothing if there are none.</summary>
     public static List<DestructiveOperation>? Find(PooledBuffer batch)
@@ -47,7 +46,7 @@ internal static class DestructiveOperations
     /// <summary>Returns the text for the audit log, or null if the operation is not destructive.</summary>
     public static string? Describe(in Operation operation) => operation.Kind switch
     {
-        OperationKind.Clear => DescribeClear(Encoding.UTF8.GetString(operation.Keyspace)),
+        OperationKind.Clear => IAuditLog.DescribeClear(Encoding.UTF8.GetString(operation.Keyspace)),
         OperationKind.WriteCommand => DescribeCommand(operation),
         _ => null,
     };
