@@ -22,6 +22,22 @@ internal readonly record struct HostPort(string Host, int Port)
         return Uri.CheckHostName(host) == UriHostNameType.Unknown ? null : new HostPort(host, port);
     }
 
+    /// <summary>Parses a comma-separated list, and returns its valid entries. Blank entries are ignored.</summary>
+    public static List<HostPort> ParseList(string text, int defaultPort, out List<string> invalid)
+    {
+        List<HostPort> valid = [];
+        invalid = [];
+        foreach (string entry in text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        {
+            if (Parse(entry, defaultPort) is { } address)
+                valid.Add(address);
+            else
+                invalid.Add(entry);
+        }
+
+        return valid;
+    }
+
     /// <inheritdoc/>
     public override string ToString() => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }
@@ -94,15 +110,9 @@ internal sealed record ConnectionText
 
     private static List<HostPort> List(string value, int defaultPort, int part, ref string? problem)
     {
-        List<HostPort> list = [];
-        foreach (string entry in value.Split(',', StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (HostPort.Parse(entry, defaultPort) is { } there)
-                list.Add(there);
-            else
-                problem = $"has an address in part {part + 1} that is not HOST:PORT; {Form}";
-        }
-
+        List<HostPort> list = HostPort.ParseList(value, defaultPort, out List<string> invalid);
+        if (invalid.Count > 0)
+            problem = $"has an address in part {part + 1} that is not HOST:PORT; {Form}";
         return list;
     }
 

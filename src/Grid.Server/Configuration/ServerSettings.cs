@@ -18,6 +18,7 @@ internal sealed class ServerSettings
     public const string ProviderKey = $"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Provider)}";
 
     private const string ServerSilosKey = $"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Silos)}";
+    private const string FirstSiloKey = $"{ClusteringSettings.Section}:{nameof(ClusteringSettings.FirstSilo)}";
     private const string ConnectionStrings = "ConnectionStrings";
     private const string HttpPortKey = $"{SiloSection.Section}:{nameof(SiloSettings.HttpPort)}";
 
@@ -51,14 +52,11 @@ internal sealed class ServerSettings
     /// <summary>The first silo's endpoint, for the Development provider.</summary>
     public required IPEndPoint FirstSilo { get; init; }
 
-    /// <summary>The configured seed silos, for the Embedded provider.</summary>
-    public IReadOnlyList<string> Silos => SilosOf(Clustering);
-
     /// <summary>The gateways in the connection string, to which commands connect by default.</summary>
     public IReadOnlyList<HostPort> Gateways { get; init; } = [];
 
     /// <summary>Whether the configuration only connects to a cluster and describes no silo.</summary>
-    public bool IsClient => Gateways.Count > 0 && Silos.Count == 0;
+    public bool IsClient => Gateways.Count > 0 && Host.Seeds.Count == 0;
 
     /// <summary>The warnings to log at startup.</summary>
     public List<string> Warnings { get; } = [];
@@ -137,25 +135,31 @@ internal sealed class ServerSettings
             silo.HttpPort = 0;
         CheckPorts(errors, silo, grid);
         errors.AddRange(RespSettingRules.Check(grid));
-        IPAddress? address = silo.ResolveAddress(SeedsOf(clustering), errors);
+        bool mayBeDevelopment = clustering.Provider == ClusteringProvider.Development || (!joins && configuration.Omits(ProviderKey));
+        bool usesSeeds = clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Embedded);
+        IReadOnlyList<HostPort> seeds = ReadSeeds(ServerSilosKey, clustering.Silos, errors);
+
+        // Development clustering has stricter rules for its first silo, which are checked below.
+        if (clustering.FirstSilo.Length > 0)
+            seeds = ReadSeeds(FirstSiloKey, clustering.FirstSilo, usesSeeds && !mayBeDevelopment ? errors : []);
+        IPAddress? address = silo.ResolveAddress(seeds, errors);
         HostSettings host = new(configuration.Root, reader)
         {
             Silo = silo,
             Grid = grid,
             Address = address,
-            Seeds = [.. SeedsOf(clustering)],
+            Seeds = seeds,
             SeedsKey = clustering.FirstSilo.Length > 0 ? "Clustering:FirstSilo (--first), which overrides Clustering:Silos" : ServerSilosKey,
             OverridesOptions = true,
         };
 
         // A port that is not configured explicitly must not expose the admin page to other machines.
-        IPAddress? http = silo.HttpAddress.Length > 0 ? OwnHostName.ResolveAmong(silo.HttpAddress, SeedsOf(clustering))
+        IPAddress? http = silo.HttpAddress.Length > 0 ? OwnHostName.ResolveAmong(silo.HttpAddress, seeds)
             : isHttpOptional ? IPAddress.Loopback : address;
         if (http is null && silo.HttpAddress.Length > 0)
             errors.Add($"Silo:HttpAddress is '{silo.HttpAddress}', which is not an IP address or a known host name. Omit it to listen on " +
                 $"Silo:Address.");
         IPEndPoint? first = address is null ? null : new IPEndPoint(address, Math.Clamp(silo.SiloPort, 1, 65535));
-        bool mayBeDevelopment = clustering.Provider == ClusteringProvider.Development || (!joins && configuration.Omits(ProviderKey));
         if (mayBeDevelopment && clustering.FirstSilo.Length > 0)
         {
             first = Endpoints.Parse(clustering.FirstSilo);
@@ -239,9 +243,6 @@ internal sealed class ServerSettings
                 $"handed over its shards. Increase the grace period or lower Grid:DrainMs.");
     }
 
-    private static string[] SilosOf(ClusteringSettings clustering) => (clustering.FirstSilo.Length > 0 ? clustering.FirstSilo : clustering.Silos)
-        .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-
     /// <summary>Reads <c>gateways=</c> from the connection string. A connection string without it has no effect and causes a warning.</summary>
     private static IReadOnlyList<HostPort> ReadGateways(ServerConfiguration configuration, SettingsReader reader)
     {
@@ -267,8 +268,12 @@ internal sealed class ServerSettings
             errors.Add($"Silo:HttpPort is {silo.HttpPort}, the same as another port of the silo; they must differ.");
     }
 
-    private static IEnumerable<HostPort> SeedsOf(ClusteringSettings clustering) =>
-        SilosOf(clustering).Select(static seed => HostPort.Parse(seed, ConnectionText.SiloPort)).OfType<HostPort>();
+    private static List<HostPort> ReadSeeds(string key, string text, List<string> errors)
+    {
+        List<HostPort> seeds = HostPort.ParseList(text, ConnectionText.SiloPort, out List<string> invalid);
+        errors.AddRange(invalid.Select(entry => $"{key} contains '{entry}'; expected HOST:PORT of a silo port, for example 127.0.0.1:11111."));
+        return seeds;
+    }
 
     /// <summary>Locates the certificate files and validates the <c>Security</c> section.</summary>
     internal static void CheckSecurity(
@@ -296,8 +301,6 @@ internal sealed class ServerSettings
 
     private static void CheckVoters(List<string> errors, ClusteringSettings clustering)
     {
-        foreach (string silo in clustering.Silos.Split(',', StringSplitOptions.RemoveEmptyEntries).Where(static silo => HostPort.Parse(silo, ConnectionText.SiloPort) is null))
-            errors.Add($"Clustering:Silos contains '{silo.Trim()}'; expected HOST:PORT of a silo port, for example 127.0.0.1:11111.");
         if (clustering.Voters % 2 == 0)
             errors.Add($"Clustering:Voters is {clustering.Voters}; expected an odd number, because {clustering.Voters} voters tolerate no " +
                 $"more failures than {clustering.Voters - 1}.");

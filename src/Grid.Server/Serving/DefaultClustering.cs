@@ -69,7 +69,7 @@ internal sealed class DefaultClustering(ServerSettings settings)
             return;
         }
 
-        settings.Clustering.Silos = seed.ToString();
+        settings.Host.Seeds = [new HostPort(seed.Address.ToString(), seed.Port)];
     }
 
     /// <summary>Joins a running cluster that uses <c>Development</c>. Two probes rule out a silo that is just stopping.</summary>

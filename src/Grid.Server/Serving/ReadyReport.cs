@@ -14,6 +14,10 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Server.Serving;
 
 /// <summary>Waits until the cluster serves every shard and then prints the banner. Logs the reason if the wait is long.</summary>
+/// <remarks>
+/// An application's <c>HostedStart</c> has another job: it delays the startup, for a limited time, until the application's own client is
+/// ready. This report delays nothing, has no time limit, and needs no client.
+/// </remarks>
 internal sealed partial class ReadyReport(IHost host, ServerSettings settings, TextWriter output)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);

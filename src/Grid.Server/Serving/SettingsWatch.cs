@@ -1,6 +1,7 @@
 using Grid.Node.Time;
 using Grid.Server.Configuration;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -13,6 +14,8 @@ namespace Grid.Server.Serving;
 internal sealed partial class SettingsWatch(ServerSettings settings, GridSettings grid, TimeProvider time, ILogger<SettingsWatch> logger) : BackgroundService
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(1);
+
+    private readonly SettingsReload _reload = new(grid);
 
     /// <summary>The state of the file when it was last applied or rejected, or null if it must be read again.</summary>
     private FileState? _known;
@@ -73,10 +76,9 @@ internal sealed partial class SettingsWatch(ServerSettings settings, GridSetting
         try
         {
             SettingsReader reader = new(settings.Configuration.Reload());
-            GridOptions next = reader.Read(GridConstants.ConfigurationSection, new GridOptions());
-            IReadOnlyList<string> faults = reader.Errors.Count > 0 ? reader.Errors : grid.Replace(next);
-            if (faults.Count > 0)
-                return string.Join(" ", faults);
+            _reload.Apply(reader);
+            if (reader.Errors.Count > 0)
+                return string.Join(" ", reader.Errors);
             foreach (string warning in reader.Warnings)
                 LogWarning(warning);
             LogApplied(file);

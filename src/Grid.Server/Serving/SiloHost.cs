@@ -105,12 +105,8 @@ internal static class SiloHost
                 UsePostgreSql(silo, store.Connection, storage);
                 break;
             case ClusteringProvider.Embedded:
-                silo.Configure<EmbeddedClusteringOptions>(options =>
-                {
-                    foreach (string one in settings.Silos)
-                        options.Silos.Add(one);
-                    options.Voters = settings.Clustering.Voters;
-                });
+                silo.Configure<EmbeddedClusteringOptions>(settings.Host.ApplyTo);
+                silo.Configure<EmbeddedClusteringOptions>(options => options.Voters = settings.Clustering.Voters);
                 RegisterClustering.AddTo(silo.Services, storage);
                 break;
             default:

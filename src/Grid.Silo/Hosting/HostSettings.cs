@@ -28,8 +28,8 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// <summary>The advertised address, or null if its setting is invalid.</summary>
     public required IPAddress? Address { get; init; }
 
-    /// <summary>The configured seed silos.</summary>
-    public required IReadOnlyList<HostPort> Seeds { get; init; }
+    /// <summary>The seed silos. A host can replace them until it is built.</summary>
+    public required IReadOnlyList<HostPort> Seeds { get; set; }
 
     /// <summary>The setting that lists <see cref="Seeds"/>, for messages.</summary>
     public required string SeedsKey { get; init; }
@@ -98,6 +98,14 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
             endpoints.SiloPort = Silo.SiloPort;
         if (Applies(nameof(Silo.GatewayPort)) || (replacesDefaults && endpoints.GatewayPort == EndpointOptions.DEFAULT_GATEWAY_PORT))
             endpoints.GatewayPort = Silo.GatewayPort;
+    }
+
+    /// <summary>Adds the seed silos.</summary>
+    public void ApplyTo(EmbeddedClusteringOptions clustering)
+    {
+        foreach (HostPort seed in Seeds)
+            clustering.Silos.Add(seed.ToString());
+        clustering.HasAnyPort = HasAnyPort;
     }
 
     /// <summary>Sets the silo's name.</summary>

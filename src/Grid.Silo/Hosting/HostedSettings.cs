@@ -1,4 +1,3 @@
-using System.Reflection;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -11,12 +10,14 @@ namespace Grid.Silo.Hosting;
 /// Applies the <c>Grid</c> section to an embedded silo whenever the configuration is reloaded. Invalid settings are logged and the silo
 /// keeps its current ones. Settings made in code still take precedence.
 /// </summary>
-internal sealed partial class HostedSettings(IConfiguration configuration, IOptionsFactory<GridOptions> factory, GridSettings settings, ILogger<HostedSettings> logger) : IHostedService, IDisposable
+internal sealed partial class HostedSettings(
+    IConfiguration configuration,
+    IOptionsFactory<GridOptions> factory,
+    GridSettings settings,
+    ILogger<HostedSettings> logger) : IHostedService, IDisposable
 {
-    private static readonly PropertyInfo[] All = typeof(GridOptions).GetProperties();
-
     private readonly Lock _lock = new();
-    private GridOptions _seen = settings.Current;
+    private readonly SettingsReload _reload = new(settings, factory);
     private IDisposable? _watch;
 
     public Task StartAsync(CancellationToken cancellationToken)
@@ -33,32 +34,19 @@ internal sealed partial class HostedSettings(IConfiguration configuration, IOpti
 
     public void Dispose() => _watch?.Dispose();
 
-    /// <summary>Runs on the configuration reload thread and must not throw.</summary>
+    /// <summary>Runs on the configuration reload thread, so invalid settings must not throw.</summary>
     private void Apply()
     {
         lock (_lock)
         {
-            try
-            {
-                GridOptions next = factory.Create(Options.DefaultName);
-                string[] changed = [.. All.Where(property => !Equals(next.ValueOf(property), _seen.ValueOf(property))).Select(static property => property.Name)];
-                if (changed.Length == 0)
-                    return;
-                IReadOnlyList<string> faults = settings.Replace(next);
-                if (faults.Count > 0)
-                {
-                    LogRefused(string.Join(' ', faults));
-                    return;
-                }
-
-                _seen = next;
-                string names = string.Join(", ", changed);
-                LogChanged(names);
-            }
-            catch (OptionsValidationException wrong)
-            {
-                LogRefused(string.Join(' ', wrong.Failures));
-            }
+            SectionReader reader = new(configuration);
+            string changed = string.Join(", ", _reload.Apply(reader));
+            if (reader.Errors.Count > 0)
+                LogRefused(string.Join(' ', reader.Errors));
+            else if (changed.Length > 0)
+                LogChanged(changed);
+            foreach (string warning in reader.Warnings)
+                LogWarning(warning);
         }
     }
 
@@ -68,4 +56,7 @@ internal sealed partial class HostedSettings(IConfiguration configuration, IOpti
     [LoggerMessage(EventId = 1902, Level = LogLevel.Warning,
         Message = "The changed configuration is invalid; the silo keeps its current settings. {Faults}")]
     private partial void LogRefused(string faults);
+
+    [LoggerMessage(EventId = 1900, Level = LogLevel.Warning, Message = "{Warning}")]
+    private partial void LogWarning(string warning);
 }

@@ -1,4 +1,3 @@
-using Grid.Client.Hosting;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
@@ -55,12 +54,7 @@ internal static class HostedSilo
         if (!clustersItself)
         {
             silo.UseEmbeddedClustering();
-            services.AddOptions<EmbeddedClusteringOptions>().Configure<HostSettings>(static (clustering, settings) =>
-            {
-                foreach (HostPort one in settings.Seeds)
-                    clustering.Silos.Add(one.ToString());
-                clustering.HasAnyPort = settings.HasAnyPort;
-            });
+            services.AddOptions<EmbeddedClusteringOptions>().Configure<HostSettings>(static (options, settings) => settings.ApplyTo(options));
         }
 
         AddStorage(services, LastTable(services)!);

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Grid.Server;
 using Grid.Server.Configuration;
 using Grid.Server.Serving;
 using Xunit;
@@ -51,7 +52,7 @@ public sealed class OmittedSettingsTests : IDisposable
         ServerSettings settings = await ResolveAsync(SharedFile, "Silo:SiloPort=1");
 
         Assert.Equal(ClusteringProvider.Embedded, settings.Clustering.Provider);
-        Assert.Equal([$"127.0.0.1:{OtherPort}"], settings.Silos);
+        Assert.Equal($"127.0.0.1:{OtherPort}", Assert.Single(settings.Host.Seeds).ToString());
     }
 
     [Theory]
@@ -59,7 +60,16 @@ public sealed class OmittedSettingsTests : IDisposable
     [InlineData("Clustering:FirstSilo=127.0.0.1:1")]
     [InlineData("Silo:ClusterId=other")]
     public async Task Explicit_settings_disable_the_default_seed(string setting) =>
-        Assert.Empty((await ResolveAsync(SharedFile, "Silo:SiloPort=1", setting)).Clustering.Silos);
+        Assert.DoesNotContain((await ResolveAsync(SharedFile, "Silo:SiloPort=1", setting)).Host.Seeds, seed => seed.Port == OtherPort);
+
+    [Theory]
+    [InlineData("Clustering:Silos")]
+    [InlineData("Clustering:FirstSilo")]
+    public void A_malformed_seed_is_an_error_rather_than_omitted(string key)
+    {
+        CommandException refused = Assert.Throws<CommandException>(() => Read("{}", "Clustering:Provider=Embedded", $"{key}=127.0.0.1:x"));
+        Assert.Contains($"{key} contains '127.0.0.1:x'", refused.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task Without_the_silo_of_the_file_a_silo_starts_alone_and_warns()
@@ -69,7 +79,7 @@ public sealed class OmittedSettingsTests : IDisposable
 
         ServerSettings settings = await ResolveAsync(file, "Silo:SiloPort=1");
 
-        Assert.Empty(settings.Silos);
+        Assert.Empty(settings.Host.Seeds);
         Assert.Contains("--join", Assert.Single(settings.Warnings), StringComparison.Ordinal);
     }
 

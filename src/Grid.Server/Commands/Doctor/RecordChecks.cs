@@ -14,13 +14,13 @@ internal static class RecordChecks
     {
         if (settings.Clustering.Provider != ClusteringProvider.Embedded)
             return;
-        string[] unknown = [.. settings.Silos.Where(static silo => HostPort.Parse(silo, ConnectionText.SiloPort) is not { } at || HostNames.Resolve(at.Host) is null)];
-        if (settings.Silos.Count == 0 && !IPAddress.IsLoopback(settings.Address))
+        HostPort[] unknown = [.. settings.Host.Seeds.Where(static seed => HostNames.Resolve(seed.Host) is null)];
+        if (settings.Host.Seeds.Count == 0 && !IPAddress.IsLoopback(settings.Address))
             findings.Warn("records.alone",
                 $"{settings.Host.SeedsKey} is empty, but the silo listens on {settings.Address}. Each silo with these settings would bootstrap its own cluster.",
                 $"List the seed silos (HOST:PORT of their silo ports) in {settings.Host.SeedsKey}, and use the same list on all silos.");
         else if (unknown.Length > 0)
-            findings.Add(unknown.Length == settings.Silos.Count ? Severity.Error : Severity.Warning, "records.names",
+            findings.Add(unknown.Length == settings.Host.Seeds.Count ? Severity.Error : Severity.Warning, "records.names",
                 $"{settings.Host.SeedsKey} contains {string.Join(", ", unknown)}, which cannot be resolved on this machine.",
                 "Correct the names, or add them to DNS before the silos start.");
         CheckFolder(settings.Grid.DataDirectory, findings);

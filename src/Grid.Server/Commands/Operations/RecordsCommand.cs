@@ -71,7 +71,7 @@ internal static class RecordsCommand
     private static IEnumerable<HostPort> SilosOf(ServerSettings settings, string[] named)
     {
         if (named.Length == 0)
-            named = settings.Silos.Count > 0 ? [.. settings.Silos] : [new HostPort(settings.Address.ToString(), settings.Silo.SiloPort).ToString()];
+            return settings.Host.Seeds.DefaultIfEmpty(new HostPort(settings.Address.ToString(), settings.Silo.SiloPort));
         return named.Select(static silo => HostPort.Parse(silo, ConnectionText.SiloPort) ??
             throw new CommandException(ExitCode.Usage, $"--silo {silo}: expected HOST:PORT of a silo port, for example 127.0.0.1:11111."));
     }
