@@ -117,6 +117,9 @@ internal sealed class KeyspaceContents
     }
 
     /// <summary>The fast path for a small string of a snapshot, whose entries arrive in hash order. Its version is 0.</summary>
+    /// <remarks>
+    /// It is inlined into code that is optimized from its first call. A new silo loads before the JIT optimizes the general path.
+    /// </remarks>
     /// <returns>False, with nothing changed, if the fast path does not apply.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryAppend(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiry, out ulong address)

@@ -1,6 +1,4 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Grid.Formats.Mutations;
 
 namespace Grid.Replication.Sessions;
 
@@ -87,19 +85,6 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
             Array.Copy(_entries, _start + at, _entries, _start + at + 1, Count - at);
         _entries[_start + at] = operation;
         Count++;
-    }
-
-    /// <summary>Does what <see cref="Record"/> does if that only appends the operation. Otherwise returns false.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool TryAppend(in AppliedOperation operation, long floor)
-    {
-        int end = _start + Count;
-        if (floor > Floor || Count == 0 || end == _entries.Length || end < _frozenTo || _entries[end - 1].Number >= operation.Number)
-            return false;
-        _entries[end] = operation;
-        UsedAt = EntryVersion.Offset(operation.Version);
-        Count++;
-        return true;
     }
 
     /// <summary>Finds the operation with this number.</summary>

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
 
@@ -62,13 +61,14 @@ public sealed class SessionTable
     }
 
     /// <summary>Records that an operation of <paramref name="session"/> took effect, and drops those below <paramref name="floor"/>.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal void Record(ClientSession session, in AppliedOperation operation, long floor)
     {
-        if (session.TryAppend(operation, floor))
-            Entries++;
-        else
-            Insert(session, operation, floor);
+        int countBefore = session.Count;
+        long bytesBefore = session.Replies?.Bytes ?? 0;
+        session.Record(operation, floor, EntryVersion.Offset(operation.Version));
+        Entries += session.Count - countBefore;
+        if (bytesBefore != 0)
+            ReplyBytes += session.Replies!.Bytes - bytesBefore;
     }
 
     /// <summary>Records the reply to an operation that has been recorded.</summary>
@@ -174,13 +174,4 @@ public sealed class SessionTable
     internal void NoteEvicted(ulong client) => EvictedUpTo = Math.Max(EvictedUpTo, client);
 
     private static InvalidOperationException UnknownSession(int id) => new($"The mutation refers to session {id}, which this copy does not have.");
-
-    private void Insert(ClientSession session, in AppliedOperation operation, long floor)
-    {
-        (int before, long bytesBefore) = (session.Count, session.Replies?.Bytes ?? 0);
-        session.Record(operation, floor, EntryVersion.Offset(operation.Version));
-        Entries += session.Count - before;
-        if (bytesBefore != 0)
-            ReplyBytes += session.Replies!.Bytes - bytesBefore;
-    }
 }

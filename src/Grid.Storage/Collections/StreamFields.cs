@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
+using Grid.Formats.Binary;
 
 namespace Grid.Storage.Collections;
 
@@ -49,7 +50,7 @@ internal static class StreamFields
                 continue;
             }
 
-            valuesLength = WriteVarInt(values, valuesLength, FirstTextTag + length);
+            valuesLength = BufferFields.WriteVarLong(values, valuesLength, FirstTextTag + length);
             Copy(ref text, ref At(values, valuesLength), length, fields.Length - valueEnd + length);
             valuesLength += length;
         }
@@ -84,7 +85,7 @@ internal static class StreamFields
             }
 
             int textLength = tag - FirstTextTag;
-            length = WriteVarInt(fields, length, textLength);
+            length = BufferFields.WriteVarLong(fields, length, textLength);
             Copy(ref At(values, position), ref At(fields, length), textLength, values.Length - position);
             length += textLength;
             position += textLength;
@@ -106,20 +107,6 @@ internal static class StreamFields
         int high = position + 1 < bytes.Length ? At(bytes, position + 1) : 0;
         length = (length & 0x7F) | (high << 7);
         return high is > 0 and < 0x80 ? position + 2 + length : int.MaxValue;
-    }
-
-    /// <summary>Writes one or two bytes without checks. <c>BufferFields.WriteVarLong</c> makes splitting 5 to 10% slower.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int WriteVarInt(Span<byte> destination, int position, int value)
-    {
-        if (value >= 0x80)
-        {
-            At(destination, position++) = (byte)(value | 0x80);
-            value >>= 7;
-        }
-
-        At(destination, position) = (byte)value;
-        return position + 1;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
