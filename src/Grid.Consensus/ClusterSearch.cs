@@ -133,8 +133,9 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     private string WhyNot(bool isFirst, int missing, HostPort? silent) => silent is { } silo
         ? $"silo {silo} from this silo's previous cluster does not respond and is not known to have stopped. Wait until it responds, or stop it to start a new cluster; if its machine is permanently gone, delete {remembered.Place}"
         : isFirst
-            ? $"{missing} more of the silos {string.Join(", ", settings.Silos)} (Clustering:Silos) must confirm that they know no cluster before this silo bootstraps one"
-            : $"silo {settings.Silos[0]} (Clustering:Silos) bootstraps it on startup. Start that silo, or list a running silo of the cluster; a silo that uses another metadata store (Clustering:Provider) does not respond";
+            ? $"{missing} more of the seed silos {string.Join(", ", settings.Silos)} must confirm that they know no cluster before this silo bootstraps one"
+            : $"the first seed silo, {settings.Silos[0]}, bootstraps it on startup. Start that silo, or list a running silo of the " +
+                "cluster in Clustering:Silos or ConnectionStrings:grid; a silo that uses another metadata store does not respond";
 
     /// <summary>Contacts the silos that were members when this silo last ran.</summary>
     /// <returns>A silo that may know the cluster but does not respond, or null if there is none.</returns>
