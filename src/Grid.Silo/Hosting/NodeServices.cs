@@ -83,6 +83,10 @@ internal static class NodeServices
     {
         SiloAddress silo = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         string directory = services.GetRequiredService<GridSettings>().Current.SnapshotDirectory;
+
+        // Only its owner can enter the directory, so the users of a machine cannot share one.
+        if (string.IsNullOrEmpty(directory))
+            directory = Path.Combine(Path.GetTempPath(), $"grid-snapshots-{Environment.UserName}");
         return new SnapshotFiles(directory, silo.Endpoint, silo.Generation, services.GetRequiredService<ILogger<SnapshotFiles>>());
     }
 
