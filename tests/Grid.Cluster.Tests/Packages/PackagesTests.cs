@@ -84,6 +84,16 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         Assert.All(dependencies, dependency => Assert.Equal($"[{version}]", dependency.Attribute("version")!.Value));
     }
 
+    /// <summary>With an older OpenIdConnect than JsonWebTokens, an application's bearer authentication finds no signing keys.</summary>
+    [Fact]
+    public void The_IdentityModel_packages_of_an_application_are_raised_together()
+    {
+        XElement security = Metadata(Directory.GetFiles(workshop.Packages, "Grid.Security.*.nupkg").Single());
+        Assert.Equal(VersionOf("Microsoft.IdentityModel.JsonWebTokens"), VersionOf("Microsoft.IdentityModel.Protocols.OpenIdConnect"));
+
+        string VersionOf(string id) => security.Descendants().Single(one => one.Attribute("id")?.Value == id).Attribute("version")!.Value;
+    }
+
     [Theory]
     [InlineData("lib/net10.0", false)]
     [InlineData("runtimes/linux-x64/lib/net10.0", true)]
