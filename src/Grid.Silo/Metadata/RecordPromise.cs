@@ -19,7 +19,10 @@ internal sealed partial class RecordPromise(IEnumerable<IRecordStorageWarnings> 
     {
         lock (_lock)
         {
-            if (time.NowMs - _askedAtMs >= AgeMsMax)
+            // The embedded store answers from memory, and its warning about a new cluster's only voter is outdated within seconds.
+            bool isRechecked = _asked is { IsCompletedSuccessfully: true, Result.Count: > 0 }
+                && stores.All(static store => store is RegisterWarnings);
+            if (isRechecked || time.NowMs - _askedAtMs >= AgeMsMax)
             {
                 _askedAtMs = time.NowMs;
                 _asked = AskAllAsync();
