@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Grid.Node.Copies;
+using Grid.Node.Files;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
@@ -37,11 +38,13 @@ internal sealed partial class BacklogArchiver(CopyHost host, TimeProvider time, 
     private long _retryAtMs = long.MinValue;
     private long _lastNumber;
     private Thread? _thread;
+    private FileFolder? _folder;
 
-    /// <summary>Starts archiving to a directory, whose files are deleted now and at the end.</summary>
+    /// <summary>Starts archiving to a subdirectory of the silo's directory. Its archive files are deleted now and at the end.</summary>
     public void Start(string path)
     {
-        _thread = new Thread(() => Run(path)) { IsBackground = true, Name = "grid backlog" };
+        PathInUse parent = new(Path.GetDirectoryName(path)!);
+        _thread = new Thread(() => Run(path, parent)) { IsBackground = true, Name = "grid backlog" };
         _thread.Start();
     }
 
@@ -71,32 +74,69 @@ internal sealed partial class BacklogArchiver(CopyHost host, TimeProvider time, 
         Interlocked.Exchange(ref _thread, null)?.Join(StopTimeout);
     }
 
-    private void Run(string path)
+    private void Run(string path, PathInUse parent)
     {
         try
         {
-            using FileFolder folder = FileFolder.Open(path);
-            DeleteAll(folder);
+            Sweep(path, parent);
             while (WaitForWork(out bool isSweepDue))
             {
                 LoadRequested();
                 if (isSweepDue && time.NowMs >= _retryAtMs)
-                    Sweep(folder);
+                    Sweep(path, parent);
             }
 
             foreach (CopyArchiver archiver in _archivers)
                 archiver.Dispose();
-            DeleteAll(folder);
+            if (_folder is { IsInPlace: true })
+                DeleteAll(_folder);
         }
         catch (Exception failure)
         {
             LogStopped(failure, path);
         }
+        finally
+        {
+            _folder?.Dispose();
+        }
+    }
+
+    /// <summary>Returns the open directory, and recreates it if an operator has deleted it, for example to free disk space.</summary>
+    private FileFolder OpenFolder(string path, PathInUse parent)
+    {
+        if (_folder is { IsInPlace: true })
+            return _folder;
+
+        // A data directory that was moved or unmounted must be able to return, so nothing is created in its place.
+        parent.Check();
+        FileFolder opened = OpenEmpty(path);
+        if (_folder is not null)
+            LogRecreated(path);
+        _folder?.Dispose();
+        _folder = opened;
+        foreach (CopyArchiver archiver in _archivers)
+            archiver.ContinueIn(opened);
+        return opened;
+    }
+
+    private static FileFolder OpenEmpty(string path)
+    {
+        FileFolder folder = FileFolder.Open(path);
+        try
+        {
+            DeleteAll(folder);
+            return folder;
+        }
+        catch
+        {
+            folder.Dispose();
+            throw;
+        }
     }
 
     private static void DeleteAll(FileFolder folder)
     {
-        foreach (string name in folder.List())
+        foreach (string name in folder.List().Where(static name => name.StartsWith(CopyArchiver.FilePrefix, StringComparison.Ordinal)))
             folder.Delete(name);
     }
 
@@ -112,11 +152,11 @@ internal sealed partial class BacklogArchiver(CopyHost host, TimeProvider time, 
         }
     }
 
-    private void Sweep(FileFolder folder)
+    private void Sweep(string path, PathInUse parent)
     {
         try
         {
-            AddArchivers(folder);
+            AddArchivers(OpenFolder(path, parent));
             TrimArchivers();
             StoreChunks();
         }
@@ -224,4 +264,8 @@ internal sealed partial class BacklogArchiver(CopyHost host, TimeProvider time, 
     [LoggerMessage(EventId = 1742, Level = LogLevel.Warning,
         Message = "Cannot use {Path}. Backlogs stay in memory until the silo restarts, up to Grid:MaxBacklogMemory")]
     private partial void LogStopped(Exception failure, string path);
+
+    [LoggerMessage(EventId = 1743, Level = LogLevel.Warning,
+        Message = "{Path} was deleted or replaced; starting new backlog files. No data is lost, but readers that are behind start over")]
+    private partial void LogRecreated(string path);
 }

@@ -24,6 +24,9 @@ internal sealed class FileFolder : IDiskFolder, IDisposable
     /// <summary>The full path.</summary>
     public string Path { get; }
 
+    /// <summary>Whether the path still names the directory that was opened.</summary>
+    public bool IsInPlace => _directory.IsInPlace;
+
     /// <inheritdoc/>
     public long? FreeBytes => DiskSpace.FreeBytes(Path);
 

@@ -16,6 +16,7 @@ internal sealed class ArchiveFiles(IDiskFolder folder, string prefix) : IDisposa
     private const long MinFreeBytes = 512 << 20;
 
     private readonly List<(string Name, long LastOffset)> _files = [];
+    private volatile IDiskFolder _folder = folder;
     private IDiskFile? _open;
     private long _sequence;
 
@@ -45,7 +46,7 @@ internal sealed class ArchiveFiles(IDiskFolder folder, string prefix) : IDisposa
     /// <exception cref="IOException">The file is missing, unreadable or corrupt.</exception>
     public void Read(in ArchiveEntry entry, Span<byte> mutations)
     {
-        using Stream stream = folder.OpenRead(entry.File!);
+        using Stream stream = _folder.OpenRead(entry.File!);
         stream.Position = entry.Position;
         stream.ReadExactly(mutations);
         if (XxHash3.HashToUInt64(mutations) != entry.Checksum)
@@ -60,9 +61,17 @@ internal sealed class ArchiveFiles(IDiskFolder folder, string prefix) : IDisposa
         {
             if (_files.Count == 1)
                 Close();
-            folder.Delete(_files[0].Name);
+            _folder.Delete(_files[0].Name);
             _files.RemoveAt(0);
         }
+    }
+
+    /// <summary>Abandons the files, and writes the next ones to another folder. Reads of the earlier entries fail.</summary>
+    public void ContinueIn(IDiskFolder replacement)
+    {
+        _folder = replacement;
+        _files.Clear();
+        Close();
     }
 
     /// <summary>Closes the file that is being written.</summary>
@@ -70,10 +79,10 @@ internal sealed class ArchiveFiles(IDiskFolder folder, string prefix) : IDisposa
 
     private IDiskFile Create()
     {
-        if (folder.FreeBytes < MinFreeBytes)
+        if (_folder.FreeBytes < MinFreeBytes)
             throw new IOException($"The disk has less than {MinFreeBytes >> 20} MiB free, which are left to the journal.");
         string name = $"{prefix}-{++_sequence}";
-        IDiskFile file = folder.Create(name);
+        IDiskFile file = _folder.Create(name);
         _files.Add((name, 0));
         return file;
     }

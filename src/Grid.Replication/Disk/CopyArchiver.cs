@@ -10,6 +10,9 @@ namespace Grid.Replication.Disk;
 /// </remarks>
 internal sealed class CopyArchiver : IDisposable
 {
+    /// <summary>The start of every archive file's name.</summary>
+    public const string FilePrefix = "backlog-";
+
     private readonly ShardCopy _copy;
     private readonly MutationLog _log;
     private readonly LogArchive _archive;
@@ -23,7 +26,7 @@ internal sealed class CopyArchiver : IDisposable
     {
         _copy = copy;
         _log = copy.Log;
-        _files = new ArchiveFiles(folder, $"backlog-{copy.Shard}-{number}");
+        _files = new ArchiveFiles(folder, $"{FilePrefix}{copy.Shard}-{number}");
         _archive = new LogArchive(_log, () => requested(this), Read);
         _log.Archive = _archive;
     }
@@ -88,6 +91,9 @@ internal sealed class CopyArchiver : IDisposable
         _files.DeleteBefore(firstOffset);
         return isInUse;
     }
+
+    /// <inheritdoc cref="ArchiveFiles.ContinueIn"/>
+    public void ContinueIn(IDiskFolder replacement) => _files.ContinueIn(replacement);
 
     /// <summary>Closes the files without deleting them.</summary>
     public void Dispose() => _files.Dispose();
