@@ -3,6 +3,9 @@ namespace Grid.Replication.Layout;
 /// <summary>Selects each shard's primary among its copies while a layout is being planned.</summary>
 internal sealed class LayoutPrimaries : ILayoutLoad
 {
+    /// <summary>The largest default number of lanes. The other defaults divide it, so a balance for this number serves them too.</summary>
+    private const int LaneCount = 8;
+
     private readonly LayoutGrid _copies;
     private readonly int[] _primary;
     private readonly List<int>[] _shardsOf;
@@ -62,11 +65,17 @@ internal sealed class LayoutPrimaries : ILayoutLoad
     }
 
     /// <summary>Moves a primary between two silos, preferably one whose copy already exists on the target.</summary>
+    /// <remarks>One thread executes the requests of a lane, so the next preference is the lane in which the source leads most.</remarks>
     public void Move(int from, int to)
     {
+        int[] surplus = new int[LaneCount];
+        foreach (int shard in _shardsOf[from])
+            surplus[shard % LaneCount]++;
+        foreach (int shard in _shardsOf[to])
+            surplus[shard % LaneCount]--;
         int best = _shardsOf[from]
             .Where(shard => _copies.Has(to, shard) && !_copies.IsPinned(from, shard))
-            .MaxBy(shard => (_copies.Had(to, shard), _copies.TieBreak(to, shard)));
+            .MaxBy(shard => (_copies.Had(to, shard), surplus[shard % LaneCount], _copies.TieBreak(to, shard)));
         Set(best, to);
     }
 

@@ -1,5 +1,6 @@
 using CsCheck;
 using Grid.Replication.Layout;
+using Grid.Transport;
 using Xunit;
 
 namespace Grid.Tests.Layout;
@@ -175,6 +176,23 @@ public sealed class LayoutPlannerTests
         ShardPlaces[] plan = LayoutPlanner.Plan(piled, 1, silos);
         Assert.All(silos, silo => Assert.Equal(16, plan.Count(shard => shard.Primary == silo.Silo)));
         Assert.All(silos, silo => Assert.Equal(32, plan.Count(shard => shard.Copies.Contains(silo.Silo))));
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void Moved_primaries_are_spread_over_the_lanes_of_each_silo(int count)
+    {
+        Lanes lanes = Lanes.ForCpus(int.MaxValue);
+        string[] names = [.. Enumerable.Range(0, count).Select(static i => $"s{i}")];
+        LayoutSilo[] silos = [.. names.Select(static name => new LayoutSilo(name, "", 100, false))];
+
+        ShardPlaces[] plan = LayoutPlanner.Plan([.. Enumerable.Repeat(new ShardPlaces("s0", [.. names]), 64)], count - 1, silos);
+
+        int most = plan.Index().CountBy(shard => (shard.Item.Primary, lanes.Of(shard.Index))).Max(static lane => lane.Value);
+        int share = plan.Length / count / lanes.Count;
+        Assert.InRange(most, share, share + 1);
     }
 
     [Fact]
