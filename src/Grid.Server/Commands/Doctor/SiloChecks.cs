@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Terminals;
 using Grid.Silo;
+using Grid.Silo.Hosting;
 using Grid.Silo.Operators;
 
 namespace Grid.Server.Commands.Doctor;
@@ -73,7 +74,8 @@ internal static class SiloChecks
     {
         if (!silo.ServerGc)
             findings.Warn("memory.gc", $"{name} uses workstation garbage collection.",
-                "Remove DOTNET_gcServer=0 from its environment, or System.GC.Server from its runtimeconfig.json.");
+                "Give it at least 2 CPUs, which server garbage collection needs. Remove DOTNET_gcServer=0 from its environment, and set " +
+                "ServerGarbageCollection to true in the project of an application that hosts it.");
         if (silo.MemoryLimitBytes > 0 && silo.HeapLimitBytes > silo.MemoryLimitBytes)
             findings.Error("memory.limit",
                 $"The GC heap limit of {name} is {Amounts.Bytes(silo.HeapLimitBytes)}, but its process is limited to " +
@@ -86,6 +88,12 @@ internal static class SiloChecks
                 "Give it more memory, or start more silos.");
         if (silo.HeapLimitBytes <= 0)
             return;
+        string memoryMax = silo.Settings.GetValueOrDefault(nameof(GridOptions.MemoryMax), "");
+        if (MemoryAmount.Parse(memoryMax, silo.HeapLimitBytes) > silo.HeapLimitBytes)
+            findings.Warn("memory.limit",
+                $"Grid:MemoryMax is {memoryMax} on {name}, but its heap can use only {Amounts.Bytes(silo.HeapLimitBytes)}. " +
+                "It will run out of memory before it reaches that setting.",
+                "Set Grid:MemoryMax to a share such as 80%, or give the silo more memory.");
         long held = silo.DataBytes + silo.LogBytes;
         int others = all.Length - 1;
         double growth = others < 1 ? 1 : (double)all.Length / others;

@@ -70,6 +70,7 @@ public sealed partial class DoctorTests
         ("settings.differ", Severity.Warning, all => Silos(all, Silo("a"), Silo("b", new GridOptions { LeaseMs = 2000 }))),
         ("memory.gc", Severity.Warning, all => Silos(all, Silo("a") with { ServerGc = false }, Silo("b"))),
         ("memory.limit", Severity.Error, all => Silos(all, Silo("a") with { HeapLimitBytes = 5 * GiB }, Silo("b"))),
+        ("memory.limit", Severity.Warning, all => Silos(all, Silo("a", new GridOptions { MemoryMax = "4GiB" }))),
         ("memory.resident", Severity.Error, all => Silos(all, Silo("a") with { ResidentBytes = 4 * GiB - 1 }, Silo("b"))),
         ("memory.full", Severity.Error, all => Silos(all, Silo("a") with { DataBytes = 2800L << 20 }, Silo("b"), Silo("c"))),
         ("memory.max", Severity.Warning, all =>
