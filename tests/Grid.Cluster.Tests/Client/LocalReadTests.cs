@@ -93,6 +93,24 @@ public sealed class LocalReadTests(StableSilos live)
         Assert.Fail("No silo has a primary.");
     }
 
+    [Fact]
+    public async Task The_primary_learns_that_its_replica_is_read()
+    {
+        await using GridCluster cluster = await GridCluster.StartAsync(2, GridCluster.Small(Shards));
+        await cluster.UntilHealthyAsync(copies: 2);
+        (InProcessSiloHandle silo, byte[] key, HostedCopy replica) = AnyReplica(cluster);
+        IKeyspace keyspace = cluster.ServicesOf(silo).GetRequiredService<IGrid>().GetKeyspace("k");
+        await keyspace.SetAsync(key, "value"u8, cancellationToken: TestContext.Current.CancellationToken);
+        await Until.TrueAsync("the primary defers its commit messages", () => HasPrimary(areReplicasUnread: true));
+
+        await keyspace.GetAsync(key, HoweverOld, TestContext.Current.CancellationToken);
+
+        await Until.TrueAsync("the primary sends its commits promptly", () => HasPrimary(areReplicasUnread: false));
+
+        bool HasPrimary(bool areReplicasUnread) =>
+            cluster.CopiesOf(replica.Copy.Shard).Any(copy => copy.Primary?.AreReplicasUnread == areReplicasUnread);
+    }
+
     /// <summary>Performs a read and returns whether a local copy served it.</summary>
     private static bool Answered(LocalReadCounters counters, Func<ValueTask<byte[]?>> read, out byte[]? value)
     {

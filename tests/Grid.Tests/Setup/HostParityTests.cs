@@ -50,6 +50,18 @@ public sealed class HostParityTests
     }
 
     [Fact]
+    public void A_server_neither_spins_nor_compacts_by_default_and_knows_the_retired_setting()
+    {
+        const string Retired = "Silo:ReleaseUnusedCode";
+        Dictionary<string, string?> settings = new() { [Retired] = "true" };
+        using IHost host = SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, settings)));
+
+        Assert.NotNull(SettingsCatalog.Find(Retired));
+        Assert.Equal(TimeSpan.Zero, Get<GridProcessOptions>(host).MaxSpinTime);
+        Assert.False(Get<GridProcessOptions>(host).CompactHeapWhenIdle);
+    }
+
+    [Fact]
     public void An_omitted_key_keeps_the_option_that_the_application_set()
     {
         using IHost host = BuildApplication([]);
