@@ -36,6 +36,9 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
     /// <summary>Set when a copy has something new for the journal.</summary>
     public ChangeSignal Changes { get; } = new();
 
+    /// <summary>Wakes the backups that wait for the archived part of a copy's log.</summary>
+    public ArchiveReads ArchiveReads { get; } = new();
+
     /// <summary>The reads that use the copies in place of their primaries.</summary>
     public RecentCopyReads Reads { get; } = new();
 

@@ -247,6 +247,7 @@ internal sealed partial class BacklogArchiver(CopyHost host, TimeProvider time, 
 
         if (hasMore)
             Request(archiver);
+        host.ArchiveReads.OnRead();
         if (host.Find(archiver.Shard) is not { } hosted)
             return;
         lock (hosted.Copy.Gate)

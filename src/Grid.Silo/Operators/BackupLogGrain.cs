@@ -23,6 +23,7 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
 
     private const int MaxLoadWaitMs = 250;
 
+    private readonly ArchiveWait _archive = new(host.ArchiveReads, time);
     private SnapshotCodec? _codec;
 
     /// <summary>Returns a unique key for a reader on <paramref name="silo"/>.</summary>
@@ -49,7 +50,7 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
     {
         IEnumerable<LogHead?> found = gaps?.Select(gap => LogHead.Find(host.Find(gap.Shard), gap.BacklogStart!)) ?? host.All.Select(HeadOf);
         LogHead[] heads = [.. found.OfType<LogHead>().Where(head => head.Copy.Shard < cursors.Length)];
-        await ArchiveWait.UntilLoadedAsync(() => FindLoading(heads, cursors), time, MaxLoadWaitMs);
+        await _archive.UntilLoadedAsync(() => FindLoading(heads, cursors), MaxLoadWaitMs);
         using LogTail tail = new(codec);
         BackupLogReply reply = tail.Read(heads, cursors);
 

@@ -1,3 +1,4 @@
+using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
@@ -5,20 +6,21 @@ using Grid.Replication.Log;
 namespace Grid.Silo.Snapshots;
 
 /// <summary>Lets a backup wait for mutations that are in files, without holding a copy's lock.</summary>
-internal static class ArchiveWait
+internal sealed class ArchiveWait(ArchiveReads reads, TimeProvider time)
 {
-    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(2);
+    /// <summary>A stalled disk sends no signal, so the wait also wakes at this interval.</summary>
+    private const int StallCheckMs = 1000;
 
     /// <summary>
-    /// Polls until no copy is loading. A load that stalls for <see cref="LogArchive.LoadTimeoutMs"/> drops the archived part of its log,
+    /// Waits until no copy is loading. A load that stalls for <see cref="LogArchive.LoadTimeoutMs"/> drops the archived part of its log,
     /// which also ends the wait.
     /// </summary>
     /// <param name="findLoading">Requests the mutations, and returns the copies that still have them only in files.</param>
-    /// <param name="time">The silo's clock.</param>
     /// <param name="maxWaitMs">Ends the wait sooner, for a reader that returns later. The loads continue.</param>
-    public static async ValueTask UntilLoadedAsync(Func<ShardCopy[]> findLoading, TimeProvider time, long maxWaitMs = long.MaxValue)
+    public async ValueTask UntilLoadedAsync(Func<ShardCopy[]> findLoading, long maxWaitMs = long.MaxValue)
     {
         long beganMs = time.NowMs;
+        Task nextRead = reads.Next;
         while (findLoading() is { Length: > 0 } loading)
         {
             foreach (ShardCopy copy in loading)
@@ -27,9 +29,12 @@ internal static class ArchiveWait
                     copy.Log.Archive?.DropIfStalled(time.NowMs);
             }
 
-            if (time.NowMs - beganMs >= maxWaitMs)
+            long remainingMs = maxWaitMs - (time.NowMs - beganMs);
+            if (remainingMs <= 0)
                 return;
-            await Task.Delay(PollPeriod, time);
+            await nextRead.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(remainingMs, StallCheckMs)), time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            nextRead = reads.Next;
         }
     }
 }

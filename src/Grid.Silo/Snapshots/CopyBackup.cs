@@ -29,6 +29,7 @@ internal sealed class CopyBackup(
     private const int PieceBytes = 1 << 20;
     private static readonly TimeSpan RatePeriod = TimeSpan.FromSeconds(1);
 
+    private readonly ArchiveWait _archive = new(host.ArchiveReads, time);
     private readonly CopyReading _reading = new(host, shard, keptBytesMax);
     private readonly CancellationTokenSource _stop = new();
     private SnapshotProducer? _producer;
@@ -57,7 +58,7 @@ internal sealed class CopyBackup(
         else if (at.Content == BackupContent.Mutations)
         {
             LogPosition since = new(known!.Epoch, known.Offset);
-            _mutations = new MutationPieces(_reading, new MutationFileHead(shard, at.Point.Lineage, since), at.Point.Offset, codec, time);
+            _mutations = new MutationPieces(_reading, new MutationFileHead(shard, at.Point.Lineage, since), at.Point.Offset, codec, _archive);
         }
 
         return new BackupStart

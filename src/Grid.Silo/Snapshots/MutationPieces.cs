@@ -9,7 +9,7 @@ using Grid.Replication.Log;
 namespace Grid.Silo.Snapshots;
 
 /// <summary>Reads mutations from a copy's log as the pieces of a mutation file.</summary>
-internal sealed class MutationPieces(CopyReading reading, MutationFileHead head, long last, SnapshotCodec codec, TimeProvider time)
+internal sealed class MutationPieces(CopyReading reading, MutationFileHead head, long last, SnapshotCodec codec, ArchiveWait archive)
     : IDisposable
 {
     private const int StepBytes = 256 << 10;
@@ -48,7 +48,7 @@ internal sealed class MutationPieces(CopyReading reading, MutationFileHead head,
     private async ValueTask<(long Epoch, int Count)> TakeAsync()
     {
         (long Epoch, int Count)? taken = null;
-        await ArchiveWait.UntilLoadedAsync(() => reading.Use(TakeOrRequest), time);
+        await archive.UntilLoadedAsync(() => reading.Use(TakeOrRequest));
         return taken!.Value;
 
         // The mutations are taken under the same lock that finds them loaded, because they can be evicted again.

@@ -36,7 +36,7 @@ public sealed class BacklogArchiverTests : IDisposable
     public async Task A_backup_reads_the_same_from_the_archive_which_is_deleted_at_the_start_and_the_end()
     {
         (ShardCopy copy, LogPosition since) = Fill();
-        byte[] expected = await BackUpAsync(copy, since);
+        byte[] expected = await BackUpAsync(copy, since, _time);
 
         // A crash has left a file with the name that the archive uses first.
         await File.WriteAllTextAsync(Path.Combine(_folder, "backlog-0-1-1"), "stale", TestContext.Current.CancellationToken);
@@ -45,7 +45,9 @@ public sealed class BacklogArchiverTests : IDisposable
             archiver.Start(_folder);
             archiver.OnJournaled();
             Assert.True(SpinWait.SpinUntil(IsArchived, TimeSpan.FromMinutes(1)));
-            Assert.Equal(expected, await BackUpAsync(copy, since));
+
+            // No timer fires on this clock, so only the archiver can wake the backup.
+            Assert.Equal(expected, await BackUpAsync(copy, since, _time));
         }
 
         Assert.True(SpinWait.SpinUntil(() => Directory.GetFiles(_folder, "backlog-*").Length == 0, TimeSpan.FromMinutes(1)));
@@ -58,10 +60,10 @@ public sealed class BacklogArchiverTests : IDisposable
         using CopyArchiver stalled = new(copy, new SimFolder(new SimRandom(1)), 1, static _ => { });
         Assert.True(stalled.StoreNext());
         long next = since.Offset + 1;
-        await ArchiveWait.UntilLoadedAsync(() => copy.Log.TryLoad(next) ? [] : [copy], _time, maxWaitMs: 0);
+        await new ArchiveWait(_host.ArchiveReads, _time).UntilLoadedAsync(() => copy.Log.TryLoad(next) ? [] : [copy], maxWaitMs: 0);
         Assert.True(copy.Log.Holds(next));
 
-        Task backup = BackUpAsync(copy, since).WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+        Task backup = BackUpAsync(copy, since, new RealTimers(_time));
         Assert.False(backup.IsCompleted);
         _time.Advance(TimeSpan.FromMilliseconds(LogArchive.LoadTimeoutMs));
         Assert.Contains("no longer has the mutations", (await Assert.ThrowsAsync<InvalidOperationException>(() => backup)).Message);
@@ -82,12 +84,12 @@ public sealed class BacklogArchiverTests : IDisposable
         Directory.Move(path, Path.Combine(_folder, "removed"));
         SweepUntil(archiver, () => Directory.Exists(path));
         LogPosition since = Write(rig);
-        byte[] expected = await BackUpAsync(rig.Copy, since);
+        byte[] expected = await BackUpAsync(rig.Copy, since, new RealTimers(_time));
         lock (rig.Copy.Gate)
             rig.Persisted();
         SweepUntil(archiver, IsArchived);
 
-        Assert.Equal(expected, await BackUpAsync(rig.Copy, since));
+        Assert.Equal(expected, await BackUpAsync(rig.Copy, since, new RealTimers(_time)));
     }
 
     [Fact]
@@ -166,12 +168,13 @@ public sealed class BacklogArchiverTests : IDisposable
         }
     }
 
-    private async Task<byte[]> BackUpAsync(ShardCopy copy, LogPosition since)
+    private async Task<byte[]> BackUpAsync(ShardCopy copy, LogPosition since, TimeProvider time)
     {
         using CopyReading reading = new(_host, 0, static () => long.MaxValue);
         await reading.BeginAsync(static copy => copy);
-        using MutationPieces pieces = new(reading, new(0, copy.Lineage, since), copy.Applied, codec: default, new RealTimers(_time));
-        PooledBuffer piece = (await pieces.NextAsync(4 << 20)).Bytes!;
+        ArchiveWait archive = new(_host.ArchiveReads, time);
+        using MutationPieces pieces = new(reading, new(0, copy.Lineage, since), copy.Applied, codec: default, archive);
+        PooledBuffer piece = (await pieces.NextAsync(4 << 20).WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken)).Bytes!;
         byte[] bytes = piece.Span.ToArray();
         piece.Release();
         return bytes;
