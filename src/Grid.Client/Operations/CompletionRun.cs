@@ -118,7 +118,9 @@ internal sealed class CompletionRun : IContinuations, IThreadPoolWorkItem
     public void Start()
     {
         Prepare();
-        if (SocketLoop.IsCurrentThread)
+
+        // The runs of the Redis port are usually empty. Ending them here keeps its loops away from the shared pool.
+        if (_count > 0 && SocketLoop.IsCurrentThread)
             _queue.Queue(this);
         else
             ((IThreadPoolWorkItem)this).Execute();

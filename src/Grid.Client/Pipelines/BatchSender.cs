@@ -22,7 +22,7 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
 
     private bool IsHeld => _retry.IsPaused || _epoch.IsRenumbering;
 
-    private bool IsClientBusy => state.Dispatcher.Capacity.Used.Operations >= BusyBatches * state.Settings.BatchOperationsMin;
+    private bool IsClientBusy => state.Dispatcher.Capacity.RecentOperations >= BusyBatches * state.Settings.BatchOperationsMin;
 
     /// <summary>Returns the attempt to start next, or null. Resends come first.</summary>
     public Attempt? NextAttempt()

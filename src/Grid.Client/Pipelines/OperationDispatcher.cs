@@ -28,7 +28,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         IWorkQueue work,
         Random random,
         ILocalCopies? localCopies = null,
-        ClientMeter? meter = null)
+        ClientMeter? meter = null,
+        int capacityStripes = 1)
     {
         (Options, Router, LocalCopies, _random, _source) = (options, router, localCopies, random, source);
         _freeBatches = [.. Enumerable.Range(0, router.LaneCount).Select(static _ => new FreeBatches())];
@@ -36,7 +37,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         Clock = new MonotonicClock(time);
         HeldLocks = new HeldLockTimes(Clock);
         Calls = new ClientCalls(work, meter ?? ClientMeter.Off);
-        Capacity = new OutstandingCapacity(options.OperationsOutstandingMax, options.BytesOutstandingMax);
+        Capacity = new OutstandingCapacity(options.OperationsOutstandingMax, options.BytesOutstandingMax, capacityStripes);
         Admission = new AdmissionQueue(this, Capacity, options.OperationsWaitingMax);
         Cluster = new ClusterTracker(this, source, random);
         Detours = new ReadDetours(this);
@@ -109,7 +110,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     public bool HasWaitingCalls => !Admission.IsEmpty || Admission.IsActive;
 
     /// <summary>Whether the operation that is being started is the only one, and no other is about to follow on this thread.</summary>
-    public bool IsOnlyOperation => Capacity.Used.Operations == 1 && !CompletionRun.IsResumingSeveral && !Admission.IsActive;
+    public bool IsOnlyOperation => Capacity.RecentOperations == 1 && !CompletionRun.IsResumingSeveral && !Admission.IsActive;
 
     /// <summary>Waits until the shard count is known.</summary>
     /// <exception cref="GridUnavailableException">The cluster did not respond within <paramref name="timeoutMs"/>.</exception>

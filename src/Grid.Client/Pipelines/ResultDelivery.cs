@@ -44,7 +44,7 @@ internal static class ResultDelivery
         if (misrouted is not null)
             Reroute(dispatcher.Rerouting, pipeline, batch, misrouted);
         dispatcher.Admission.Release(batch.Count, batch.Bytes);
-        completed.NoteOutstanding(dispatcher.Capacity.Used.Operations);
+        completed.NoteOutstanding(dispatcher.Capacity.RecentOperations);
     }
 
     /// <summary>Hands over the operations at the given positions, which are in ascending order.</summary>

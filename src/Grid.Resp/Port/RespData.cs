@@ -43,7 +43,11 @@ internal sealed partial class RespData : IRespData, IAsyncDisposable
         IsPersisted = host.Settings.RespPersistedWrites || application.Durability == Durability.Persisted;
         GridClientOptions options = RespCalls.OptionsOf(application.Timeout, IsPersisted ? Durability.Persisted : Durability.Replicated);
         Work = new ReaderWorkQueue(silo.Lanes, silo.Loops.TryPost, FindShard);
-        _dispatcher = new OperationDispatcher(options, silo.CreateRouter(Work), silo.ClusterInfo, time, Work, new Random())
+
+        // Threads choose their stripes by ID, so spare stripes make it less likely that two loops share one.
+        int stripes = (2 * silo.Lanes.Count) - 1;
+        _dispatcher = new OperationDispatcher(
+            options, silo.CreateRouter(Work), silo.ClusterInfo, time, Work, new Random(), capacityStripes: stripes)
         {
             OnElementsLost = (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
         };

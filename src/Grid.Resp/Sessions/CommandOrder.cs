@@ -23,7 +23,9 @@ internal sealed class CommandOrder(UnorderedWriters unordered)
     private readonly List<ShardCall> _calls = [];
     private int _wide;
     private int _writes;
-    private bool _isUnordered;
+
+    /// <summary>The slot in which <see cref="UnorderedWriters"/> counts the connection, or null.</summary>
+    private int? _unorderedSlot;
 
     /// <summary>The command of all writes in flight, or null if they may differ.</summary>
     private string? _onlyWrite;
@@ -43,11 +45,8 @@ internal sealed class CommandOrder(UnorderedWriters unordered)
     /// <param name="ordersAllWrites">Whether every write must follow all earlier ones.</param>
     public CallStart Admit(ShardCall call, bool ordersAllWrites)
     {
-        if (call.IsWrite && HasWrites && !ordersAllWrites && !_isUnordered)
-        {
-            _isUnordered = true;
-            unordered.Add();
-        }
+        if (call.IsWrite && HasWrites && !ordersAllWrites)
+            _unorderedSlot ??= unordered.Add();
 
         bool followsWrites = call.IsWrite && HasWrites && (ordersAllWrites || (call.IsInsertion && call.Command != _onlyWrite));
         if (_wide == 0 && !call.IsWide && !followsWrites)
@@ -86,10 +85,10 @@ internal sealed class CommandOrder(UnorderedWriters unordered)
         last.Index = call.Index;
         _calls.RemoveAt(_calls.Count - 1);
         Count(call, -1);
-        if (!_isUnordered || HasWrites)
+        if (_unorderedSlot is not { } slot || HasWrites)
             return;
-        _isUnordered = false;
-        unordered.Remove();
+        _unorderedSlot = null;
+        unordered.Remove(slot);
     }
 
     /// <summary>A run of one command is a bulk load or a fan-out, which would lose its pipelining.</summary>
