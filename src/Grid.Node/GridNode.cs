@@ -34,7 +34,7 @@ internal sealed class GridNode
         Copies = copies;
         ReadExecutor reads = new(Primaries, ReadLayout, environment.Route, environment.Meter, environment.Now);
         Requests = new BatchDispatcher(Primaries, reads, () => settings.Current.ShardCount);
-        Replication = new PairReceiver(copies);
+        Replication = new PairReceiver(copies, environment.Now);
     }
 
     public CopyHost Copies { get; }

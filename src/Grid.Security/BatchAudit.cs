@@ -1,6 +1,6 @@
 using System.Net;
 using Grid.Client.Security;
-using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 
 namespace Grid.Security;
 
@@ -17,7 +17,7 @@ internal sealed class BatchAudit(IAuditLog audit, TimeProvider time)
     private readonly Dictionary<(string User, ulong Client, string What), RecordedCall> _calls = [];
 
     /// <summary>Audits a batch whose unauthorized operations are already marked.</summary>
-    public void Record(string user, EndPoint? from, PooledBuffer batch)
+    public void Record(string user, EndPoint? from, in BatchBytes batch)
     {
         if (DestructiveOperations.Find(batch) is not { } operations)
             return;

@@ -5,7 +5,6 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
-using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Security.Users;
 
@@ -61,9 +60,9 @@ internal sealed class CallGate(
     /// <summary>Authorizes a batch from a direct connection, and marks the operations that the user has no permission for.</summary>
     /// <param name="caller">The client that owns the connection, or null if it has not logged in.</param>
     /// <param name="from">The client's address.</param>
-    /// <param name="batch">The batch.</param>
+    /// <param name="batch">The batch. Borrowed bytes are replaced by a copy if they need a mark.</param>
     /// <returns>The reason why the whole batch is rejected, or null if it is accepted.</returns>
-    public ValueTask<string?> AuthorizeAsync(Caller? caller, EndPoint? from, PooledBuffer batch)
+    public ValueTask<string?> AuthorizeAsync(Caller? caller, EndPoint? from, ref BatchBytes batch)
     {
         if (!callers.Users.HasUsers)
         {
@@ -73,7 +72,7 @@ internal sealed class CallGate(
 
         if (caller is null || callers.Users.Find(caller.User) is not { } user)
             return new ValueTask<string?>(NotLoggedIn);
-        Inspect(user, from, batch);
+        Inspect(user, from, ref batch);
         Task<bool> mayUse = numbers.MayUseAsync(caller, RequestHeader.ReadClient(batch.Span));
         return mayUse is { IsCompletedSuccessfully: true, Result: true } ? default : DenialAsync(user, mayUse);
 
@@ -114,7 +113,11 @@ internal sealed class CallGate(
         {
             case BatchBundle bundle:
                 for (int i = 0; i < bundle.Count; i++)
-                    Inspect(user, caller.Address, bundle[i].Blob);
+                {
+                    BatchBytes batch = bundle[i].Blob;
+                    Inspect(user, caller.Address, ref batch);
+                }
+
                 break;
             case long ticket when !caller.Take(ticket):
                 throw new InvalidOperationException($"Ticket {ticket:x} is unknown to this silo.");
@@ -126,9 +129,9 @@ internal sealed class CallGate(
     }
 
     /// <summary>Marks the operations that the user has no permission for, and audits the destructive ones among the others.</summary>
-    private void Inspect(KnownUser user, EndPoint? from, PooledBuffer batch)
+    private void Inspect(KnownUser user, EndPoint? from, ref BatchBytes batch)
     {
-        if (BatchPermissions.Refuse(user, batch, out bool needsAudit) is { } refused)
+        if (BatchPermissions.Refuse(user, ref batch, out bool needsAudit) is { } refused)
             audit.Denied(user.Name, $"run {refused.Kind} on keyspace '{refused.Keyspace}'");
         if (needsAudit)
             batches.Record(user.Name, from, batch);

@@ -1,7 +1,6 @@
 using System.Text;
 using Grid.Client.Security;
 using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 
 namespace Grid.Security;
@@ -22,17 +21,20 @@ internal static class DestructiveOperations
     private static ReadOnlySpan<byte> StreamDelete => "\u0004XDEL"u8;
 
     /// <summary>Returns the destructive operations that are not marked as refused. Allocates nothing if there are none.</summary>
-    public static List<DestructiveOperation>? Find(PooledBuffer batch)
+    public static List<DestructiveOperation>? Find(in BatchBytes batch)
     {
+        if (RequestHeader.ReadCount(batch.Span) is not (> 0 and int count))
+            return null;
         List<DestructiveOperation>? found = null;
         try
         {
-            RequestHeader header = RequestHeader.Read(batch.Span, out int count);
             OperationReader reader = new(batch.Span, count);
             while (reader.TryReadAfterPlain(out Operation operation))
             {
-                if (!operation.IsRefused && Describe(operation) is { } what)
-                    (found ??= []).Add(new(what, header.Client, header.Shard, operation.IsCommand ? 0 : operation.Number));
+                if (operation.IsRefused || Describe(operation) is not { } what)
+                    continue;
+                RequestHeader header = RequestHeader.Read(batch.Span, out _);
+                (found ??= []).Add(new(what, header.Client, header.Shard, operation.IsCommand ? 0 : operation.Number));
             }
         }
         catch (MalformedException)

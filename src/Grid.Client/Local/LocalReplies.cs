@@ -15,7 +15,7 @@ internal sealed class LocalReplies(IWorkQueue work, bool waitsForScope) : ILocal
     public static void Deliver(IReplyReceiver receiver, PooledBuffer reply, ref IContinuations? continuations)
     {
         receiver.OnReply(reply.Span, ref continuations);
-        reply.ReleaseReceived();
+        reply.RecycleReceived();
     }
 
     public void Add(IReplyReceiver receiver, PooledBuffer reply) => Add([(receiver, reply)]);

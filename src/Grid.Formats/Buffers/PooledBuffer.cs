@@ -22,7 +22,7 @@ namespace Grid.Formats.Buffers;
 /// <para>A buffer that is never released does not leak. Its array is garbage collected instead of being reused.</para>
 /// <para>Thread safety: the reference count is atomic; the bytes are written by one owner before they are shared.</para>
 /// </remarks>
-public sealed class PooledBuffer : IBufferWriter<byte>
+public sealed partial class PooledBuffer : IBufferWriter<byte>
 {
     private byte[] _array;
     private int _length;

@@ -93,23 +93,20 @@ internal sealed class HostedCopy(ShardCopy copy)
     public T Use<TArgument, T>(TArgument argument, Func<ShardCopy, TArgument, T> use)
         where TArgument : allows ref struct
     {
+        using Scope scope = Enter();
+        return use(scope.Copy, argument);
+    }
+
+    /// <summary>Takes the locks that <see cref="Use{T}"/> holds, until the result is disposed.</summary>
+    public Scope Enter()
+    {
         while (true)
         {
             ShardCopy copy = Copy;
-            lock (copy.Gate)
-            {
-                if (!ReferenceEquals(copy, _copy))
-                    continue;
-                int before = _installed?.Count ?? 0;
-                try
-                {
-                    return use(copy, argument);
-                }
-                finally
-                {
-                    LeaveInstalled(before);
-                }
-            }
+            Lock.Scope locked = copy.Gate.EnterScope();
+            if (ReferenceEquals(copy, _copy))
+                return new Scope(this, copy, locked);
+            locked.Dispose();
         }
     }
 
@@ -171,5 +168,26 @@ internal sealed class HostedCopy(ShardCopy copy)
             _installed = null;
         foreach (ShardCopy copy in left)
             copy.Gate.Exit();
+    }
+
+    /// <summary>Holds the lock of a copy, and of those that are installed in its place.</summary>
+    public ref struct Scope(HostedCopy hosted, ShardCopy copy, Lock.Scope locked)
+    {
+        private readonly int _installedBefore = hosted._installed?.Count ?? 0;
+        private Lock.Scope _locked = locked;
+
+        public readonly ShardCopy Copy => copy;
+
+        public void Dispose()
+        {
+            try
+            {
+                hosted.LeaveInstalled(_installedBefore);
+            }
+            finally
+            {
+                _locked.Dispose();
+            }
+        }
     }
 }

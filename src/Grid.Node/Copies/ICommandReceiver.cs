@@ -1,4 +1,5 @@
 using Grid.Replication.Links;
+using Grid.Replication.Time;
 
 namespace Grid.Node.Copies;
 
@@ -8,7 +9,8 @@ internal interface ICommandReceiver
     /// <summary>Processes an item on the calling thread.</summary>
     /// <param name="hosted">The copy's slot.</param>
     /// <param name="item">The item, which is valid only during the call.</param>
+    /// <param name="receivedAt">The time at which the item's message arrived.</param>
     /// <param name="acknowledgement">The replica's acknowledgement, if any.</param>
     /// <returns>False if the copy no longer has a replica, in which case nothing was processed.</returns>
-    bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement);
+    bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, Instant receivedAt, out Acknowledgement? acknowledgement);
 }

@@ -1,11 +1,10 @@
-using Grid.Transport;
-
 namespace Grid.Node.Pairs;
 
-/// <summary>Leaves the new mutations of a lane in their logs while all its replicas are still working on a group of writes.</summary>
+/// <summary>Collects the primaries of a lane that have new mutations, and decides once for all of them when they send.</summary>
 /// <remarks>
-/// An item costs a step on the replica and two on the primary, however few mutations it has. Under load, each shard therefore sends one
-/// item for all the batches that arrived during the previous call. This changes only when mutations are sent, so it can't affect safety.
+/// An item costs a step on the replica and two on the primary, however few mutations it has. Each shard therefore sends one item for
+/// all the batches of a read. While all replicas are still working on a group of writes, the mutations stay in their logs for longer.
+/// This changes only when mutations are sent, so it can't affect safety.
 /// There is no timer, because every call ends with a response or a failure. Thread-safe.
 /// </remarks>
 /// <param name="time">The clock.</param>
@@ -21,41 +20,38 @@ internal sealed class GroupCommit(TimeProvider time, Func<bool> areReplicasBusy)
     private readonly Lock _lock = new();
 
     /// <summary>At most one action for each primary.</summary>
-    private readonly HashSet<Action> _waiting = new(ReferenceEqualityComparer.Instance);
-    private long _waitingSince;
+    private List<Action> _waiting = [];
 
-    private bool MustWait => areReplicasBusy() && (_waiting.Count == 0 || time.GetElapsedTime(_waitingSince) < MaxWait);
+    /// <summary>The list for the next group, or null while a thread is sending from it.</summary>
+    private List<Action>? _spare;
+    private long? _waitingSince;
 
-    /// <summary>Adds a primary to the next group. It must pass the same delegate each time.</summary>
-    /// <param name="send">Sends all its unsent mutations. It is called on any thread, and must not block or throw.</param>
-    /// <returns>False if the caller must send now.</returns>
-    public bool TryJoin(Action send)
+    /// <summary>Adds a primary that is not in the next group yet. The caller must then flush the lane.</summary>
+    /// <param name="send">Queues all its unsent mutations on their lines. It is called on any thread, and must not block or throw.</param>
+    public void Join(Action send)
     {
         lock (_lock)
-        {
-            if (!MustWait)
-                return false;
-            if (_waiting.Count == 0)
-                _waitingSince = time.GetTimestamp();
             _waiting.Add(send);
-            return true;
-        }
     }
 
-    /// <summary>Lets the waiting shards send, unless they must keep waiting.</summary>
+    /// <summary>Lets the waiting shards send, unless they must keep waiting. The caller must then flush the lines.</summary>
     public void SendDue()
     {
-        Action[] due;
+        List<Action> due;
         lock (_lock)
         {
-            if (_waiting.Count == 0 || MustWait)
+            if (_waiting.Count == 0 || MustWait())
                 return;
-            due = [.. _waiting];
-            _waiting.Clear();
+            due = _waiting;
+            _waiting = Interlocked.Exchange(ref _spare, null) ?? [];
+            _waitingSince = null;
         }
 
-        using FlushScope scope = FlushScope.Begin();
         foreach (Action send in due)
             send();
+        due.Clear();
+        Volatile.Write(ref _spare, due);
     }
+
+    private bool MustWait() => areReplicasBusy() && time.GetElapsedTime(_waitingSince ??= time.GetTimestamp()) < MaxWait;
 }

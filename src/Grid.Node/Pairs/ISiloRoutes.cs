@@ -12,5 +12,5 @@ internal interface ISiloRoutes
     void ReceiveMessage(int shard, ReadOnlySpan<byte> message);
 
     /// <summary>Counts the batches that a connection has read at once.</summary>
-    void CountRead(int batches);
+    void CountRead(int batches, int lane);
 }

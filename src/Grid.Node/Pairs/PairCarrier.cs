@@ -4,6 +4,7 @@ using Grid.Node.Telemetry;
 using Grid.Replication.Demotion;
 using Grid.Replication.Links;
 using Grid.Replication.Pairs;
+using Grid.Replication.Time;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Grid.Transport.Frames;
@@ -90,8 +91,13 @@ internal sealed partial class PairCarrier(
     private void OnAnswered(PairLine line, PairCall call, ReadOnlySpan<Acknowledgement> acknowledgements, ReadOnlySpan<int> absent)
     {
         instruments.CountCall(call.Items.Count, call.Bytes);
+        Instant? receivedAt = null;
         foreach (ref readonly Acknowledgement reported in acknowledgements)
-            Acknowledge(reported with { Copy = reported.Copy with { Silo = silo } });
+        {
+            if (shards.Find(reported.Shard) is { } host)
+                Acknowledge(host, reported with { Copy = reported.Copy with { Silo = silo } }, receivedAt ??= host.Now);
+        }
+
         foreach (int shard in absent)
             Refuse(call, shard);
         line.OnAnswered(call);
@@ -109,11 +115,11 @@ internal sealed partial class PairCarrier(
     }
 
     /// <summary>A failure does not affect the other primaries, and the link's next item repeats the information.</summary>
-    private void Acknowledge(in Acknowledgement reported)
+    private void Acknowledge(ShardHost host, in Acknowledgement reported, Instant receivedAt)
     {
         try
         {
-            shards.Find(reported.Shard)?.Acknowledge(reported);
+            host.Acknowledge(reported, receivedAt);
         }
         catch (Exception failure)
         {

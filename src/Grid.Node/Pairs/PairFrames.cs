@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Replication.Links;
@@ -10,6 +11,9 @@ namespace Grid.Node.Pairs;
 internal static class PairFrames
 {
     private const int CopyIdBytes = 16;
+
+    /// <summary>The size of an acknowledgement after its shard: the copy ID, seven numbers and the memory pressure.</summary>
+    private const int FieldBytes = CopyIdBytes + (7 * sizeof(long)) + 1;
 
     /// <summary>Returns the text of a silo's handshake.</summary>
     /// <param name="to">The receiving silo.</param>
@@ -45,32 +49,35 @@ internal static class PairFrames
     private static void Write(PooledBuffer to, in Acknowledgement reported)
     {
         to.WriteVarInt(reported.Shard);
-        reported.Copy.CopyId.TryWriteBytes(to.GetSpan(CopyIdBytes));
-        to.Advance(CopyIdBytes);
-        to.WriteInt64(reported.Epoch);
-        to.WriteInt64(reported.Attach);
-        to.WriteInt64(reported.Offset);
-        to.WriteInt64(reported.Applied);
-        to.WriteInt64(reported.Kept);
-        to.WriteInt64(reported.SentAtMs);
-        to.WriteInt64(reported.Persisted + 1);
-        to.WriteByte((byte)reported.Memory);
+        Span<byte> fields = to.GetSpan(FieldBytes)[..FieldBytes];
+        reported.Copy.CopyId.TryWriteBytes(fields);
+        BinaryPrimitives.WriteInt64LittleEndian(fields[16..], reported.Epoch);
+        BinaryPrimitives.WriteInt64LittleEndian(fields[24..], reported.Attach);
+        BinaryPrimitives.WriteInt64LittleEndian(fields[32..], reported.Offset);
+        BinaryPrimitives.WriteInt64LittleEndian(fields[40..], reported.Applied);
+        BinaryPrimitives.WriteInt64LittleEndian(fields[48..], reported.Kept);
+        BinaryPrimitives.WriteInt64LittleEndian(fields[56..], reported.SentAtMs);
+        BinaryPrimitives.WriteInt64LittleEndian(fields[64..], reported.Persisted + 1);
+        fields[72] = (byte)reported.Memory;
+        to.Advance(FieldBytes);
     }
 
     private static Acknowledgement ReadAcknowledgement(ref SpanReader from)
     {
         int shard = from.ReadVarInt();
-        CopyName copy = new("", new Guid(from.Read(CopyIdBytes)));
-        long epoch = from.ReadInt64();
-        long attach = from.ReadInt64();
-        long offset = from.ReadInt64();
-        long applied = from.ReadInt64();
-        long kept = from.ReadInt64();
-        long sentAtMs = from.ReadInt64();
-        return new Acknowledgement(shard, copy, epoch, attach, offset, applied, kept, sentAtMs)
+        ReadOnlySpan<byte> fields = from.Read(FieldBytes);
+        return new Acknowledgement
         {
-            Persisted = from.ReadInt64() - 1,
-            Memory = (MemoryPressure)from.ReadByte(),
+            Shard = shard,
+            Copy = new CopyName { Silo = "", CopyId = new Guid(fields[..CopyIdBytes]) },
+            Epoch = BinaryPrimitives.ReadInt64LittleEndian(fields[16..]),
+            Attach = BinaryPrimitives.ReadInt64LittleEndian(fields[24..]),
+            Offset = BinaryPrimitives.ReadInt64LittleEndian(fields[32..]),
+            Applied = BinaryPrimitives.ReadInt64LittleEndian(fields[40..]),
+            Kept = BinaryPrimitives.ReadInt64LittleEndian(fields[48..]),
+            SentAtMs = BinaryPrimitives.ReadInt64LittleEndian(fields[56..]),
+            Persisted = BinaryPrimitives.ReadInt64LittleEndian(fields[64..]) - 1,
+            Memory = (MemoryPressure)fields[72],
         };
     }
 }

@@ -54,7 +54,7 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
         {
             _queue.End(link);
             isLast = --_links == 0;
-            begins = Begins();
+            begins = _queue.MayBegin(Now, carrier.Connection);
         }
 
         if (begins)
@@ -81,11 +81,7 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
         if (!Volatile.Read(ref _hasNew))
             return;
         Volatile.Write(ref _hasNew, false);
-        bool begins;
-        lock (_lock)
-            begins = Begins();
-        if (begins)
-            Execute();
+        Execute();
     }
 
     /// <summary>Returns the size of the next snapshot piece for this silo. See <see cref="SnapshotPacer"/>.</summary>
@@ -95,10 +91,10 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
             return _pacer.NextPieceBytes(chunkBytes, Now);
     }
 
-    /// <summary>Sends all calls that are ready.</summary>
+    /// <summary>Sends all calls that are ready, unless another thread is doing so.</summary>
     public void Execute()
     {
-        while (Take() is { } call)
+        for (PairCall? call = Take(isSender: false); call is not null; call = Take(isSender: true))
             carrier.Carry(this, call);
     }
 
@@ -108,16 +104,18 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
         TimeSpan now = Now;
         if (call.Bytes <= MaxProbeBytes)
             carrier.Delays?.Record((long)(now - call.BeganAt).TotalMilliseconds);
+        bool hasMore;
         lock (_lock)
         {
             if (call.Bytes <= MaxProbeBytes)
                 _pacer.OnAnswered(now - call.BeganAt, call.HasWrites, now);
-            EndGroup(call);
             _queue.OnAnswered(call);
+            hasMore = EndGroup(call) || _queue.HasWaiting;
             call.Recycle();
         }
 
-        SendMore();
+        if (hasMore)
+            SendMore();
     }
 
     /// <summary>Ends a call that failed or has an unknown outcome. Its items are sent again after a delay.</summary>
@@ -156,15 +154,6 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
             flush.Flush();
     }
 
-    /// <summary>Returns whether the caller must start sending, and makes it the only sender. Called under the lock.</summary>
-    private bool Begins()
-    {
-        if (_isSending || !_queue.MayBegin(Now, carrier.Connection))
-            return false;
-        _isSending = true;
-        return true;
-    }
-
     private bool EndGroup(PairCall call)
     {
         if (_group != call)
@@ -173,11 +162,14 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
         return true;
     }
 
-    private PairCall? Take()
+    /// <summary>Starts the next call. To keep their order, a thread that gets one is the only sender until it gets none.</summary>
+    private PairCall? Take(bool isSender)
     {
         lock (_lock)
         {
-            PairCall? call = _queue.TryBegin(Now, carrier.Connection);
+            if (_isSending && !isSender)
+                return null;
+            PairCall? call = _queue.HasWaiting ? _queue.TryBegin(Now, carrier.Connection) : null;
             _isSending = call is not null;
             if (call is { Connection: not null, WriteItems: >= GroupCommit.MinItems })
                 _group = call;

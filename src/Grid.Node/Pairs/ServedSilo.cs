@@ -54,7 +54,7 @@ internal sealed partial class ServedSilo(
             base.Handle(request);
     }
 
-    protected override void OnBatchesRead(int batches) => routes.CountRead(batches);
+    protected override void OnBatchesRead(int batches) => routes.CountRead(batches, Lane);
 
     private void Replicate(int id, ReadOnlySpan<byte> payload, PairResults results, PooledBuffer answer)
     {

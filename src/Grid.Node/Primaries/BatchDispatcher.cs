@@ -22,7 +22,7 @@ internal sealed class BatchDispatcher(LocalShards shards, ReadExecutor reads, Fu
     /// <param name="token">Receives the reply.</param>
     /// <param name="batch">The batch. This method takes ownership of the buffer.</param>
     /// <param name="elsewhere">The transport to shards on other silos.</param>
-    public void Dispatch(ReplyToken token, PooledBuffer batch, IShardTransport elsewhere)
+    public void Dispatch(ReplyToken token, in BatchBytes batch, IShardTransport elsewhere)
     {
         if (!RequestHeader.TryReadShard(batch.Span, out int shard))
         {
@@ -30,18 +30,21 @@ internal sealed class BatchDispatcher(LocalShards shards, ReadExecutor reads, Fu
             return;
         }
 
-        ShardHost? host = shards.Find(shard);
-        if (host is null && shard >= shardCount())
+        if (shards.Find(shard) is { } host)
+        {
+            token.Trace = BatchTrace.AtFront(batch, shard, isHere: true);
+            host.Submit(token, batch);
+        }
+        else if (shard < shardCount())
+        {
+            PooledBuffer forwarded = batch.ToBuffer();
+            token.Trace = BatchTrace.AtFront(forwarded, shard, isHere: false);
+            _ = ForwardAsync(token, shard, forwarded, elsewhere);
+        }
+        else
         {
             RefuseUnknownShard(token, shard, batch);
-            return;
         }
-
-        token.Trace = BatchTrace.AtFront(batch, shard, isHere: host is not null);
-        if (host is not null)
-            host.Submit(token, batch);
-        else
-            _ = ForwardAsync(token, shard, batch, elsewhere);
     }
 
     /// <summary>Creates the prefetcher for a connection.</summary>
@@ -66,7 +69,7 @@ internal sealed class BatchDispatcher(LocalShards shards, ReadExecutor reads, Fu
     }
 
     /// <summary>Rejects a batch from a client that still uses the higher shard count of another cluster.</summary>
-    private void RefuseUnknownShard(ReplyToken token, int shard, PooledBuffer blob)
+    private void RefuseUnknownShard(ReplyToken token, int shard, in BatchBytes blob)
     {
         int count = shardCount();
         string reason = $"There is no shard {shard}, the cluster has {count}";

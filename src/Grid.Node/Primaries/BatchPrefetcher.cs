@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
@@ -38,6 +39,15 @@ internal sealed class BatchPrefetcher(LocalShards shards)
     private int _executing;
     private int _withRecords;
     private int _withSlots;
+
+    /// <summary>Returns whether a read may have several operations in batches. A single one has no cache misses to overlap with.</summary>
+    public static bool IsUsefulFor(in ReadOnlySequence<byte> input)
+    {
+        ReadOnlySpan<byte> bytes = input.FirstSpan;
+        bool isOneFrame = input.IsSingleSegment && bytes.Length >= Frame.HeaderBytes
+            && BinaryPrimitives.ReadInt32LittleEndian(bytes) == bytes.Length - Frame.HeaderBytes;
+        return !isOneFrame || ((FrameKind)bytes[sizeof(int)] == FrameKind.Batch && RequestHeader.ReadCount(bytes[Frame.HeaderBytes..]) > 1);
+    }
 
     /// <summary>Starts on the bytes of a read. Invalid input is left for the execution to report.</summary>
     public void Begin(ReadOnlySequence<byte> input)

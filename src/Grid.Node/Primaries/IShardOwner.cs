@@ -1,4 +1,5 @@
 using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
@@ -20,12 +21,12 @@ internal interface IShardOwner : IPrimaryOutput
     /// <summary>Sends an item outside a turn, and takes over its reference. Returns false if the link can be used only on a turn.</summary>
     bool TrySendInline(string silo, long attach, PooledBuffer item);
 
-    /// <summary>Called outside the lock when batches have left mutations to send.</summary>
-    /// <returns>True if the owner calls <paramref name="send"/> later, so that further batches can share the items.</returns>
+    /// <summary>Called when a batch has left mutations to send. The host then flushes <see cref="Links"/>.</summary>
+    /// <returns>True if that flush or a later one first calls <paramref name="send"/>, so that batches can share items.</returns>
     bool TrySendLater(Action send) => false;
 
     /// <summary>Called just before the primary executes a request.</summary>
-    void OnExecuting(ReplyToken token, PooledBuffer request);
+    void OnExecuting(ReplyToken token, in BatchBytes request);
 
     /// <summary>Called just before the primary receives an acknowledgement. It can be called again for the same one.</summary>
     void OnAcknowledging(in Acknowledgement acknowledgement);

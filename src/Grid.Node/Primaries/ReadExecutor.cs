@@ -36,7 +36,7 @@ internal sealed class ReadExecutor(
     public delegate bool MayRead(ReadOnlySpan<byte> keyspace);
 
     /// <summary>Returns the shard of a key in a keyspace, as clients compute it.</summary>
-    public delegate int ShardOfKey(KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, int shardCount);
+    public delegate int ShardOfKey(KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, int shardCount, ulong? keyHash);
 
     /// <summary>Executes the direct queries on the same shards.</summary>
     public QueryExecutor Queries => field ??= new(shards, layout, meter, clock);
@@ -113,7 +113,7 @@ internal sealed class ReadExecutor(
         read.KeyStart = reader.KeyStart;
         read.KeyLength = reader.Key.Length;
         read.Hash = KeyHash.Compute(reader.Key);
-        ShardHost? host = keyspace is null ? null : shards.Find(shardOf(routing, keyspace, reader.Key, shardCount));
+        ShardHost? host = keyspace is null ? null : shards.Find(shardOf(routing, keyspace, reader.Key, shardCount, read.Hash));
         read.Host = host is not null && host.TryBeginRead(keyspace!, now, out read.Keyspace) ? host : null;
     }
 

@@ -46,7 +46,7 @@ internal abstract class ReplyToken(long arrivedAt)
     }
 
     /// <summary>Rejects the request without executing it, and releases it.</summary>
-    public void Refuse(PooledBuffer request, BatchStatus status, string reason, long number = 0)
+    public void Refuse(in BatchBytes request, BatchStatus status, string reason, long number = 0)
     {
         Complete(ReplyHeader.Refusal(status, 0, reason, number));
         OnExecuted();

@@ -18,7 +18,7 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
     /// <summary>Gets or sets whether the current step runs on a turn.</summary>
     public bool IsOnTurn { get; set; }
 
-    public bool HasDeferred => _deferred.Count > 0;
+    public bool HasDeferred { get; private set; }
 
     /// <summary>Why the primary has stepped down. Set on a turn, after all earlier effects.</summary>
     public string? DownReason { get; private set; }
@@ -31,10 +31,14 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
         return hasSent;
     }
 
+    /// <summary>Records that mutations wait for the next flush of the links.</summary>
+    public void RequestFlush() => _hasSentInline = true;
+
     public void RunDeferred()
     {
         while (_deferred.TryDequeue(out Action? effect))
             effect();
+        HasDeferred = false;
     }
 
     public void Send(string silo, long attach, PooledBuffer item)
@@ -108,6 +112,7 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
         }
 
         _deferred.Enqueue(effect);
+        HasDeferred = true;
         if (_deferred.Count == 1)
             requestTurn();
     }

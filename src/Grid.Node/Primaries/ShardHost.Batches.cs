@@ -1,4 +1,3 @@
-using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
@@ -10,6 +9,30 @@ internal sealed partial class ShardHost
 {
     /// <summary>Returns the settings that the next turn of the inbox must apply, or is null if they have not changed.</summary>
     private Func<PrimaryOptions>? _changedOptions;
+
+    /// <summary>Executes a batch on the calling thread if the token allows that and the shard is free. Otherwise queues it.</summary>
+    /// <param name="token">Receives the reply, possibly before this method returns and under the copy's lock.</param>
+    /// <param name="request">The batch. This method takes ownership of a received buffer.</param>
+    public void Submit(ReplyToken token, in BatchBytes request)
+    {
+        if (!token.CanExecuteInline || !_inbox.IsEmpty || !TryEnterInline())
+        {
+            _inbox.Add(new ShardWork(token, request.ToBuffer()));
+            return;
+        }
+
+        try
+        {
+            ExecuteInline(token, request, Now);
+        }
+        finally
+        {
+            ExitLock();
+        }
+
+        request.ReleaseReceived();
+        token.OnExecuted();
+    }
 
     /// <summary>Applies new settings, ahead of every batch that is submitted after this method returns.</summary>
     /// <param name="current">Returns the latest settings, so that the order of concurrent calls does not matter.</param>
@@ -31,25 +54,22 @@ internal sealed partial class ShardHost
             _inbox.Add(new ShardWork(null, null, Message: bytes[message].ToArray()));
     }
 
-    private bool ExecuteInline(ReplyToken token, PooledBuffer request, Instant now)
+    private void ExecuteInline(ReplyToken token, in BatchBytes request, Instant now)
     {
         try
         {
-            if (RequestHeader.ReadCount(request.Span) > token.MaxPrefetchedOperations)
-            {
-                Primary.Expect(request);
-                Primary.EndExpecting();
-            }
-
+            BeginStep(now);
+            if (RequestHeader.ReadCount(request.Span) is > 1 and int count && count > token.MaxPrefetchedOperations)
+                Primary.Prefetch(request);
             _owner.OnExecuting(token, request);
             Primary.Execute(token, request, now);
             SendMutationsSoon(now);
-            return true;
+            EndStep(now);
         }
-        catch
+        catch (Exception internalError)
         {
+            EndTermLater(internalError);
             FailAsIndeterminate(token);
-            throw;
         }
     }
 
@@ -73,7 +93,7 @@ internal sealed partial class ShardHost
     /// <summary>Executes queued work under one acquisition of the lock, and flushes the links once.</summary>
     private void RunInbox()
     {
-        if (!TryRun(static (_, host, now) => host.ExecuteWork(now), this))
+        if (!TryRun(static (_, host, _) => host.ExecuteWork(), this))
         {
             Park(RunInbox);
             return;
@@ -91,9 +111,12 @@ internal sealed partial class ShardHost
         _work.Clear();
     }
 
-    private void ExecuteWork(Instant now)
+    private void ExecuteWork()
     {
         _inbox.Take(_work, MaxWorkPerTurn);
+
+        // A batch can have arrived since the step began, and the lease must be checked at a time after its arrival.
+        Instant now = _time.Advance(Now);
         if (Interlocked.Exchange(ref _changedOptions, null) is { } current)
             Primary.Reconfigure(current(), now);
         foreach (ShardWork work in _work)

@@ -1,13 +1,17 @@
+using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Transport;
 
 namespace Grid.Node.Primaries;
 
-/// <content>Sends mutations to replicas, and reports the outcomes of the items.</content>
-internal sealed partial class ShardHost : IFlushable
+/// <content>
+/// Sends mutations to replicas, and reports the outcomes of the items. Sending and acknowledging inline run no call and start no timer, so
+/// those steps read no clock and leave the rate of ticks as it is.
+/// </content>
+internal sealed partial class ShardHost
 {
-    /// <summary>Whether the scope of some thread will send the mutations. Set under the lock.</summary>
+    /// <summary>Whether a flush of the links will send the mutations. Set under the lock.</summary>
     private volatile bool _isSendDeferred;
     private Action? _sendMutations;
 
@@ -44,17 +48,77 @@ internal sealed partial class ShardHost : IFlushable
     public void FailLink(string silo, long attach, string reason) =>
         Post(static (primary, link, now) => primary.OnLinkFailed(link.silo, link.attach, link.reason, now), (silo, attach, reason));
 
-    void IFlushable.Flush()
+    /// <summary>Delivers a replica's acknowledgement.</summary>
+    public void Acknowledge(in Acknowledgement acknowledgement) => Acknowledge(acknowledgement, Now);
+
+    /// <summary>Delivers one of the acknowledgements of a message that arrived at <paramref name="receivedAt"/>.</summary>
+    public void Acknowledge(in Acknowledgement acknowledgement, Instant receivedAt)
+    {
+        if (!TryAcknowledgeInline(acknowledgement, receivedAt))
+            AcknowledgeWhileBusy(acknowledgement);
+    }
+
+    private bool TryAcknowledgeInline(in Acknowledgement acknowledgement, Instant receivedAt)
+    {
+        if (!TryEnterInline())
+            return false;
+        try
+        {
+            return TryCredit(acknowledgement, _time.Advance(receivedAt));
+        }
+        catch (Exception internalError)
+        {
+            EndTermLater(internalError);
+            return true;
+        }
+        finally
+        {
+            ExitLock();
+        }
+    }
+
+    private void AcknowledgeWhileBusy(in Acknowledgement acknowledgement)
+    {
+        if (!TryDuringCall(static (_, call, now) => call.Host.TryCredit(call.acknowledgement, now), (Host: this, acknowledgement)))
+            _inbox.Add(new ShardWork(null, null, new(acknowledgement)));
+    }
+
+    private bool TryCredit(in Acknowledgement acknowledgement, Instant now)
+    {
+        _owner.OnAcknowledging(acknowledgement);
+        return Primary.TryAcknowledge(acknowledgement, now);
+    }
+
+    /// <summary>Queues the new mutations on their links, which the caller is about to flush.</summary>
+    private void SendMutations()
     {
         // In this order, so that every batch that finds the flag set precedes the step.
         _isSendDeferred = false;
-        if (!_owner.TrySendLater(_sendMutations ??= SendMutations))
-            SendMutations();
+        if (!TryEnterInline())
+        {
+            SendWhileBusy();
+            return;
+        }
+
+        try
+        {
+            Primary.Flush(_time.Latest);
+            ReportTaken(_time.Latest);
+            _ = _effects.TakeHasSent();
+        }
+        catch (Exception internalError)
+        {
+            EndTermLater(internalError);
+        }
+        finally
+        {
+            ExitLock();
+        }
     }
 
-    private void SendMutations()
+    private void SendWhileBusy()
     {
-        if (!TryInline(Send, 0) && !TryDuringCall(Send, 0))
+        if (!TryDuringCall(Send, 0))
             Post(static (primary, _, now) => primary.Flush(now), 0);
 
         static bool Send(ShardPrimary primary, int unused, Instant now)
@@ -67,11 +131,18 @@ internal sealed partial class ShardHost : IFlushable
     /// <summary>Sends the new mutations when the thread has handled all its input, so that the batches of many clients share an item.</summary>
     private void SendMutationsSoon(Instant now)
     {
-        if (_isSendDeferred || Primary.Links.IsEmpty)
+        if (Primary.Links.IsEmpty)
             return;
-        _isSendDeferred = FlushScope.TryDeferInside(this);
-        if (!_isSendDeferred)
-            Primary.Flush(now);
+        _effects.RequestFlush();
+        if (_isSendDeferred)
+            return;
+
+        // Set the flag first, because another thread can flush the links and clear it at once.
+        _isSendDeferred = true;
+        if (FlushScope.IsActive && _owner.TrySendLater(_sendMutations ??= SendMutations))
+            return;
+        _isSendDeferred = false;
+        Primary.Flush(now);
     }
 
     private async Task NoteSentLaterAsync(Task sending, string silo, long attach)

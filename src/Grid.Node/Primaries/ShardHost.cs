@@ -3,8 +3,8 @@ using System.Runtime.ExceptionServices;
 using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
-using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
@@ -51,6 +51,7 @@ internal sealed partial class ShardHost
 
     // Guarded by the copy's lock.
     private readonly TakenItems _taken = new();
+    private StepTime _time = new();
     private bool _isReportScheduled;
 
     /// <summary>An exception thrown outside a turn, which ends the term on the next turn.</summary>
@@ -70,6 +71,8 @@ internal sealed partial class ShardHost
 
     public ShardCopy Copy { get; }
 
+    public Instant Now => _scheduling.Now();
+
     /// <summary>The primary. Call it only in a step.</summary>
     public ShardPrimary Primary { get; }
 
@@ -79,22 +82,7 @@ internal sealed partial class ShardHost
     /// <summary>Whether a step has thrown outside a turn. Read this under the lock.</summary>
     internal bool HasInternalError => _internalError is not null;
 
-    /// <summary>Executes a batch on the calling thread if the token allows that and the shard is free. Otherwise queues it.</summary>
-    /// <param name="token">Receives the reply, possibly before this method returns and under the copy's lock.</param>
-    /// <param name="request">The batch. This method takes ownership of a received buffer.</param>
-    public void Submit(ReplyToken token, PooledBuffer request)
-    {
-        bool isExecuted = token.CanExecuteInline && _inbox.IsEmpty && TryInline(
-            static (_, batch, now) => batch.Host.ExecuteInline(batch.Token, batch.Request, now), (Host: this, Token: token, Request: request));
-        if (!isExecuted)
-        {
-            _inbox.Add(new ShardWork(token, request));
-            return;
-        }
-
-        request.ReleaseReceived();
-        token.OnExecuted();
-    }
+    private IFlushable Links => field ??= _owner.Links;
 
     /// <summary>Begins a direct read by finding its keyspace, which is null if the shard has none. Returns false if it is declined.</summary>
     public bool TryBeginRead(string name, Instant now, out Keyspace? keyspace) => LeasedRead.TryBegin(Copy, name, now, out keyspace);
@@ -104,19 +92,6 @@ internal sealed partial class ShardHost
         Keyspace? keyspace, BackedKeyspace? backed, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now,
         PooledBuffer reply) =>
         LeasedRead.Execute(Copy, keyspace, backed, kind, key, hash, now, reply);
-
-    /// <summary>Delivers a replica's acknowledgement.</summary>
-    public void Acknowledge(in Acknowledgement acknowledgement)
-    {
-        if (!TryInline(Deliver, (_owner, acknowledgement)) && !TryDuringCall(Deliver, (_owner, acknowledgement)))
-            _inbox.Add(new ShardWork(null, null, new(acknowledgement)));
-
-        static bool Deliver(ShardPrimary primary, (IShardOwner Owner, Acknowledgement Acknowledgement) call, Instant now)
-        {
-            call.Owner.OnAcknowledging(call.Acknowledgement);
-            return primary.TryAcknowledge(call.Acknowledgement, now);
-        }
-    }
 
     /// <summary>Delivers a lease grant. Grants from an earlier term are ignored, because each term numbers its own requests.</summary>
     public void Grant(LeaseRequest request, CopyName copy)
@@ -171,7 +146,7 @@ internal sealed partial class ShardHost
             Copy.Gate.Exit();
         }
 
-        _owner.Links.Flush();
+        Links.Flush();
     }
 
     /// <summary>Runs a tick when the shard is no longer blocked, unless one is already waiting for that. Call this on a turn.</summary>
@@ -192,11 +167,11 @@ internal sealed partial class ShardHost
     public bool TryInline<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
         where T : allows ref struct
     {
-        if (_parked.IsBlocked || !TryEnterLock())
+        if (!TryEnterInline())
             return false;
         try
         {
-            return !_parked.IsBlocked && !_effects.HasDeferred && Primary.HasStarted && RunLocked(step, argument);
+            return RunLocked(step, argument);
         }
         finally
         {
@@ -242,7 +217,7 @@ internal sealed partial class ShardHost
     /// <summary>Runs a step under the lock, which the caller holds. An exception ends the term on the next turn.</summary>
     /// <returns>False if the term is ending or the step declined.</returns>
     internal bool RunLocked<T>(Func<ShardPrimary, T, Instant, bool> step, T argument)
-        where T : allows ref struct => RunLocked(step, argument, _scheduling.Now());
+        where T : allows ref struct => RunLocked(step, argument, Now);
 
     private bool RunLocked<T>(Func<ShardPrimary, T, Instant, bool> step, T argument, Instant now)
         where T : allows ref struct
@@ -251,15 +226,14 @@ internal sealed partial class ShardHost
             return false;
         try
         {
-            _worker.BeginStep(now);
+            BeginStep(now);
             if (!step(Primary, argument, now))
                 return false;
             EndStep(now);
         }
         catch (Exception internalError)
         {
-            _internalError = internalError;
-            RequestTurn();
+            EndTermLater(internalError);
         }
 
         return true;
@@ -270,11 +244,28 @@ internal sealed partial class ShardHost
     {
         bool hasSent = _effects.TakeHasSent();
         Copy.Gate.Exit();
-        if (hasSent && !FlushScope.TryDefer(_owner.Links))
-            _owner.Links.Flush();
+        if (hasSent && !FlushScope.TryDefer(Links))
+            Links.Flush();
     }
 
     private bool TryEnterLock() => !Copy.Gate.IsHeldByCurrentThread && Copy.Gate.TryEnter();
+
+    /// <summary>Takes the lock if a step can run on the calling thread. The caller must then call <see cref="ExitLock"/>.</summary>
+    private bool TryEnterInline()
+    {
+        if (_parked.IsBlocked || !TryEnterLock())
+            return false;
+        if (!_parked.IsBlocked && !_effects.HasDeferred && _internalError is null && Primary is { HasStarted: true, IsDown: false })
+            return true;
+        ExitLock();
+        return false;
+    }
+
+    private void EndTermLater(Exception internalError)
+    {
+        _internalError = internalError;
+        RequestTurn();
+    }
 
     /// <summary>Runs an upkeep step while the shard is blocked. If the worker holds the lock, it runs the step when it releases the lock.</summary>
     /// <returns>False if the caller must also deliver the event as an ordinary step, so it must be harmless to deliver it twice.</returns>
@@ -316,7 +307,7 @@ internal sealed partial class ShardHost
             try
             {
                 // With an earlier time, a lease that has expired could release the reply to a batch that ran inline in the meantime.
-                RunOnTurn(step, argument, _scheduling.Now());
+                RunOnTurn(step, argument, Now);
             }
             finally
             {
@@ -324,7 +315,7 @@ internal sealed partial class ShardHost
             }
         }
 
-        _owner.Links.Flush();
+        Links.Flush();
         if (_effects.DownReason is { } reason)
             End(reason);
         return true;
@@ -345,7 +336,7 @@ internal sealed partial class ShardHost
             _effects.RunDeferred();
             if (_internalError is { } earlier)
                 ExceptionDispatchInfo.Throw(earlier);
-            _worker.BeginStep(now);
+            BeginStep(now);
             step(Primary, argument, now);
             EndStep(now);
         }
@@ -355,6 +346,12 @@ internal sealed partial class ShardHost
             _owner.OnInternalError(internalError, now);
             Primary.StepDown($"an internal error ended its term: {internalError.Message}");
         }
+    }
+
+    private void BeginStep(Instant now)
+    {
+        _time.Advance(now);
+        _worker.BeginStep(now);
     }
 
     private void EndStep(Instant now)

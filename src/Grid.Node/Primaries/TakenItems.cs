@@ -1,3 +1,5 @@
+using Grid.Formats.Buffers;
+
 namespace Grid.Node.Primaries;
 
 /// <summary>
@@ -11,21 +13,23 @@ internal sealed class TakenItems
     /// <summary>The items sent per turn, about 2 to 3 ms of work. Each holds 256 KiB of mutations or one larger mutation.</summary>
     public const int SentPerTurnMax = 4;
 
-    private readonly Queue<(string Silo, long Attach)> _items = new();
+    private SmallList<(string Silo, long Attach)> _items;
 
     public bool IsEmpty => _items.Count == 0;
 
     /// <summary>Queues an item that was sent synchronously.</summary>
-    public void Add(string silo, long attach) => _items.Enqueue((silo, attach));
+    public void Add(string silo, long attach) => _items.Add((silo, attach));
 
     /// <summary>Reports queued items, including those queued by the callback, up to the limit for one turn.</summary>
     /// <returns>True if items remain for another turn.</returns>
     public bool Announce<T>(T argument, Action<T, string, long> notify)
     {
-        for (int sent = 0; sent < SentPerTurnMax && _items.TryDequeue(out (string Silo, long Attach) item);)
+        for (int sent = 0; sent < SentPerTurnMax && !IsEmpty;)
         {
+            (string silo, long attach) = _items[0];
+            _items.RemoveRange(0, 1);
             int before = _items.Count;
-            notify(argument, item.Silo, item.Attach);
+            notify(argument, silo, attach);
             sent += _items.Count - before;
         }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Grid.Node.Copies;
+using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Replica;
@@ -22,6 +23,7 @@ internal sealed partial class ReplicaHost(int shard, IReplicaOwner owner, TaskSc
     private HostedCopy? _hosted;
     private ShardReplica? _replica;
     private Acknowledgement? _acknowledgement;
+    private StepTime _time = new();
     private bool _isDismissed;
 
     /// <summary>The epoch of the current link, or 0 if there is none.</summary>
@@ -118,12 +120,8 @@ internal sealed partial class ReplicaHost(int shard, IReplicaOwner owner, TaskSc
         _isDismissed = false;
     }
 
-    bool ICommandReceiver.TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement)
-    {
-        StepOutcome outcome = Step(hosted, item, static (replica, item, now) => replica.OnCommand(item, now));
-        acknowledgement = outcome.Acknowledgement;
-        return outcome.OwnsCopy;
-    }
+    bool ICommandReceiver.TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, Instant receivedAt, out Acknowledgement? acknowledgement) =>
+        TryStep(hosted, item, static (replica, item, now) => replica.OnCommand(item, now), receivedAt, out acknowledgement);
 
     void IReplicaOutput.Attach(AttachRequest request) => owner.Attach(request);
 
@@ -185,38 +183,38 @@ internal sealed partial class ReplicaHost(int shard, IReplicaOwner owner, TaskSc
     /// <summary>Runs a step on the calling thread, sends its acknowledgement, and returns whether this host still owns the copy.</summary>
     private bool RunOffTurn(HostedCopy hosted, Action<ShardReplica, Instant> step)
     {
-        StepOutcome outcome = Step(hosted, step, static (replica, step, now) => step(replica, now));
-        if (outcome.Acknowledgement is { } acknowledgement)
+        bool ownsCopy = TryStep(hosted, step, static (replica, step, now) => step(replica, now), null, out Acknowledgement? reported);
+        if (reported is { } acknowledgement)
             owner.Acknowledge(acknowledgement);
-        return outcome.OwnsCopy;
+        return ownsCopy;
     }
 
     /// <summary>Runs a step under the current copy's lock, on any thread. Effects that need a turn are executed on the next tick.</summary>
-    private StepOutcome Step<T>(HostedCopy hosted, T argument, Action<ShardReplica, T, Instant> step)
-        where T : allows ref struct => hosted.Use(
-        new PendingStep<T> { Host = this, Hosted = hosted, Argument = argument, Step = step },
-        static (copy, call) => call.Host.StepLocked(call.Hosted, copy, call.Argument, call.Step));
-
-    private StepOutcome StepLocked<T>(HostedCopy hosted, ShardCopy copy, T argument, Action<ShardReplica, T, Instant> step)
+    /// <returns>Whether this host still owns the copy.</returns>
+    private bool TryStep<T>(
+        HostedCopy hosted, T argument, Action<ShardReplica, T, Instant> step, Instant? receivedAt, out Acknowledgement? acknowledgement)
         where T : allows ref struct
     {
-        if (_replica is not { } replica || !IsAt(hosted, copy, replica))
-            return default;
+        acknowledgement = null;
+        using HostedCopy.Scope scope = hosted.Enter();
+        if (_replica is not { } replica || !IsAt(hosted, scope.Copy, replica))
+            return false;
         _acknowledgement = null;
         try
         {
-            step(replica, argument, services.Now());
+            step(replica, argument, _time.Advance(receivedAt ?? services.Now()));
         }
         catch (Exception internalError)
         {
             // No thread may use this state machine again.
             owner.OnInternalError(internalError);
             hosted.Replica = null;
-            return default;
+            return false;
         }
 
         owner.SetIdle(replica.Rests && _base is null);
-        return new StepOutcome(OwnsCopy: true, _acknowledgement);
+        acknowledgement = _acknowledgement;
+        return true;
     }
 
     private void AfterTurn(HostedCopy hosted)
@@ -229,18 +227,4 @@ internal sealed partial class ReplicaHost(int shard, IReplicaOwner owner, TaskSc
         services.Copies.Drop(hosted);
         owner.OnDismissed();
     }
-
-    private readonly ref struct PendingStep<T>
-        where T : allows ref struct
-    {
-        public required ReplicaHost Host { get; init; }
-
-        public required HostedCopy Hosted { get; init; }
-
-        public required T Argument { get; init; }
-
-        public required Action<ShardReplica, T, Instant> Step { get; init; }
-    }
-
-    private readonly record struct StepOutcome(bool OwnsCopy, Acknowledgement? Acknowledgement);
 }

@@ -30,6 +30,7 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
     private long _openBytes;
     private long _readAt;
     private int _batchesInRead;
+    private bool _isPrefetching;
 
     /// <summary>The lane for which the other side has opened the connection, or 0 if it has named none.</summary>
     public int Lane { get; private set; }
@@ -37,7 +38,9 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
     protected override void BeginRead(ReadOnlySequence<byte> input)
     {
         _readAt = Stopwatch.GetTimestamp();
-        _prefetcher.Begin(input);
+        _isPrefetching = BatchPrefetcher.IsUsefulFor(input);
+        if (_isPrefetching)
+            _prefetcher.Begin(input);
     }
 
     protected override void Handle(in Frame request)
@@ -62,17 +65,19 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
         if (request.Kind != FrameKind.Batch)
             throw new InvalidDataException($"Received a {request.Kind} frame, which this connection does not accept.");
         _batchesInRead++;
-        _prefetcher.BeforeBatch();
+        if (_isPrefetching)
+            _prefetcher.BeforeBatch();
         PendingBatch pending = new(this, request.Id, request.Payload.Length);
         if (Interlocked.Add(ref _openBytes, pending.Weight) <= MaxOpenBytes && !IsCongested)
-            Admit(pending, Frame.Copy(request.Payload));
+            Admit(pending, BatchBytes.Borrow(request.Payload));
         else
             pending.Complete(ReplyHeader.Refusal(BatchStatus.Overloaded, 0, "Too many requests of this connection are waiting; try again."));
     }
 
     protected override void EndRead()
     {
-        _prefetcher.End();
+        if (_isPrefetching)
+            _prefetcher.End();
         if (_batchesInRead > 0)
             OnBatchesRead(_batchesInRead);
         _batchesInRead = 0;
@@ -94,7 +99,7 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
     }
 
     /// <summary>Decides whether a batch is executed. Takes ownership of the buffer.</summary>
-    protected virtual void Admit(PendingBatch pending, PooledBuffer batch) => Execute(pending, batch);
+    protected virtual void Admit(PendingBatch pending, BatchBytes batch) => Execute(pending, batch);
 
     /// <summary>Called once for each batch, on any thread, before its reply is sent.</summary>
     protected virtual void OnCompleted(PendingBatch pending)
@@ -102,7 +107,7 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
     }
 
     /// <summary>Executes a batch and takes ownership of the buffer.</summary>
-    protected void Execute(PendingBatch pending, PooledBuffer batch) => dispatcher.Dispatch(pending, batch, elsewhere);
+    protected void Execute(PendingBatch pending, BatchBytes batch) => dispatcher.Dispatch(pending, batch, elsewhere);
 
     /// <summary>Ends a batch without a reply.</summary>
     protected void Reject(PendingBatch pending, string reason)
@@ -136,7 +141,10 @@ internal abstract class ServedBatches(ConnectionContext context, IWorkQueue work
             if (reply.Length > 0)
             {
                 connection.Release(this);
-                connection.Reply(id, reply);
+
+                // The connection releases a reference after it has copied or retained the bytes. This one keeps the buffer for reuse.
+                connection.Reply(id, reply.Retain());
+                reply.Recycle();
                 return;
             }
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Transport.Telemetry;
 
@@ -19,7 +18,7 @@ internal sealed class BatchTrace
     /// <param name="blob">The batch. The front's span replaces the sender's in its header.</param>
     /// <param name="shard">The batch's shard.</param>
     /// <param name="isHere">Whether the primary is on this silo. Otherwise, the batch is forwarded.</param>
-    public static BatchTrace? AtFront(PooledBuffer blob, int shard, bool isHere)
+    public static BatchTrace? AtFront(in BatchBytes blob, int shard, bool isHere)
     {
         if (!RequestHeader.IsTraced(blob.Span) || !GridSpans.Source.HasListeners())
             return null;
@@ -32,13 +31,13 @@ internal sealed class BatchTrace
             return null;
 
         // Patch only a received buffer, which this silo owns. A local sender may still be reading its buffer.
-        if (blob.IsReceived)
-            RequestHeader.PatchTrace(blob, GridSpans.ToWire(front));
+        if (blob.Buffer is { IsReceived: true } owned)
+            RequestHeader.PatchTrace(owned, GridSpans.ToWire(front));
         return new BatchTrace { _front = front };
     }
 
     /// <summary>Starts the primary's span for a batch. Returns null if the batch is not traced.</summary>
-    public static BatchTrace? AtShard(BatchTrace? front, PooledBuffer blob, int shard, long epoch)
+    public static BatchTrace? AtShard(BatchTrace? front, in BatchBytes blob, int shard, long epoch)
     {
         if (!RequestHeader.IsTraced(blob.Span) || !GridSpans.Source.HasListeners())
             return front;

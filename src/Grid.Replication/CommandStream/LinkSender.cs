@@ -69,7 +69,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
 
     public void Send(PrimaryLink link, LinkItemKind kind, long a, long b, long c, ReadOnlySpan<byte> body, Instant now)
     {
-        PooledBuffer item = PooledBuffer.Rent(LinkItem.HeadLength + body.Length);
+        PooledBuffer item = PooledBuffer.RentRecyclable(LinkItem.HeadLength + body.Length);
         new LinkItem(kind, link.Attach, link.Sequence++, term.Epoch, term.Committed, a, b, c) { ShouldPersist = AsksToPersist(link) }.Write(item);
         item.Write(body);
         LinkItem.Seal(item);

@@ -365,7 +365,9 @@ public sealed class MutationLog : IDisposable
     }
 
     /// <summary>Returns the chunk with an offset that the log holds.</summary>
-    internal LogChunk Find(long offset)
+    internal LogChunk Find(long offset) => _last is { } last && last.Contains(offset) ? last : Search(offset);
+
+    private LogChunk Search(long offset)
     {
         for (int i = Math.Max(_lastFound, _head); i < Math.Min(_lastFound + 2, _chunks.Count); i++)
         {

@@ -34,7 +34,7 @@ public sealed class ShardHistory
     public IReadOnlyList<EpochStart> Starts => _starts;
 
     /// <summary>The latest epoch, or 0 if the history is empty.</summary>
-    public long LastEpoch => _starts.Count == 0 ? 0 : _starts[^1].Epoch;
+    public long LastEpoch { get; private set; }
 
     /// <summary>Records that <paramref name="epoch"/> begins at <paramref name="firstOffset"/>.</summary>
     /// <exception cref="ArgumentException">The epoch or offset is not above the previous one.</exception>
@@ -43,6 +43,7 @@ public sealed class ShardHistory
         if (_starts.Count > 0 && (epoch <= _starts[^1].Epoch || firstOffset <= _starts[^1].FirstOffset))
             throw new ArgumentException($"Epoch {epoch}@{firstOffset} does not follow {_starts[^1]}.");
         _starts.Add(new EpochStart(epoch, firstOffset));
+        LastEpoch = epoch;
         if (_starts.Count > EpochsMax)
             _starts.RemoveAt(0);
     }
@@ -71,6 +72,7 @@ public sealed class ShardHistory
     {
         while (_starts.Count > 0 && _starts[^1].FirstOffset > offset)
             _starts.RemoveAt(_starts.Count - 1);
+        LastEpoch = _starts.Count == 0 ? 0 : _starts[^1].Epoch;
     }
 
     /// <summary>Returns the last offset up to which two logs are identical, or 0 if they have no known epoch in common.</summary>

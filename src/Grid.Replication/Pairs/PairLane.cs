@@ -23,6 +23,9 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
     /// <summary>The number of calls in flight or waiting to be retried.</summary>
     public int CallsOut => _out.Count;
 
+    /// <summary>Whether any link waits for its turn.</summary>
+    public bool HasWaiting => _ready.Count > 0;
+
     /// <summary>Queues a link that has an item to send.</summary>
     public void Enter(PairLink link)
     {

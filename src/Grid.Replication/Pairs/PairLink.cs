@@ -7,10 +7,10 @@ namespace Grid.Replication.Pairs;
 /// <param name="shard">The link's shard.</param>
 internal abstract class PairLink(int shard)
 {
-    private readonly List<PooledBuffer> _items = [];
+    private SmallList<PooledBuffer> _items;
 
     /// <summary>The calls that are in flight or await a retry, oldest first, each with its number of items.</summary>
-    private readonly List<(PairCall Call, int Items)> _calls = [];
+    private SmallList<(PairCall Call, int Items)> _calls;
     private int _inFlight;
     private bool _hasFailed;
 
@@ -70,7 +70,7 @@ internal abstract class PairLink(int shard)
         // The replica ignores items that follow a gap, so only the oldest call is known to have delivered its items.
         _hasFailed |= index > 0;
         long bytes = _hasFailed ? 0 : RemoveOldest(_calls[index].Items);
-        _calls.RemoveAt(index);
+        _calls.RemoveRange(index, 1);
         if (_calls.Count == 0)
         {
             _inFlight = 0;
@@ -86,9 +86,9 @@ internal abstract class PairLink(int shard)
         HasEnded = true;
         RemoveOldest(_items.Count);
         _inFlight = 0;
-        foreach ((PairCall call, _) in _calls)
-            call.OnLinkEnded();
-        _calls.Clear();
+        for (int i = 0; i < _calls.Count; i++)
+            _calls[i].Call.OnLinkEnded();
+        _calls = default;
     }
 
     private long RemoveOldest(int count)

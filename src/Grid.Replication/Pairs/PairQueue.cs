@@ -41,6 +41,9 @@ internal sealed class PairQueue
     /// <summary>The number of calls in flight or waiting to be retried.</summary>
     public int CallsOut => _small.CallsOut + _large.CallsOut;
 
+    /// <summary>Whether any link waits for a call. Otherwise, none can start at any time or on any connection.</summary>
+    public bool HasWaiting => _small.HasWaiting || _large.HasWaiting;
+
     /// <summary>Queues an item and takes ownership of its reference.</summary>
     /// <returns>False if the sender must wait for <see cref="PairLink.OnCapacity"/> before sending more.</returns>
     public bool Add(PairLink link, PooledBuffer item)
@@ -97,7 +100,7 @@ internal sealed class PairQueue
         _failuresInRow = 0;
         Leave(call);
         foreach ((_, PooledBuffer item) in call.Items)
-            item.Release();
+            item.Recycle();
         Relieve();
     }
 

@@ -34,7 +34,7 @@ internal sealed class ClientOrder(PrimaryOptions options)
     private long? _firstOfferAtMs;
 
     /// <summary>Classifies a batch. For <see cref="OrderVerdict.Keep"/>, retains the request until it is taken or rejected.</summary>
-    public OrderVerdict Offer(in RequestHeader header, object token, PooledBuffer request, long nowMs)
+    public OrderVerdict Offer(in RequestHeader header, object token, in BatchBytes request, long nowMs)
     {
         if (_clients.Find(header.Client) is not { } client)
         {

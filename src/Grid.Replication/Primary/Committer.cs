@@ -28,6 +28,13 @@ internal sealed class Committer(PrimaryTerm term, LinkTable links, EntryWriter e
         Advanced?.Invoke(now);
     }
 
+    /// <summary>Commits new mutations if they need no acknowledgement.</summary>
+    public void OnAppended(Instant now)
+    {
+        if (term.InSync.RequiredCount == 0)
+            Advance(now);
+    }
+
     /// <summary>Starts or ends the wait for a demoted replica.</summary>
     public void Tick(Instant now)
     {

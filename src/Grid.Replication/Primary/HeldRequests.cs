@@ -11,7 +11,7 @@ internal sealed class HeldRequests(PrimaryTerm term)
     private long _heldBytes;
 
     /// <summary>Holds a request, or rejects it if the queue is full.</summary>
-    public void Hold(object token, PooledBuffer request)
+    public void Hold(object token, in BatchBytes request)
     {
         if (_held.Count >= term.Options.RepliesWaitingMax || _heldBytes + request.Length > term.Options.UncommittedBytesMax)
         {

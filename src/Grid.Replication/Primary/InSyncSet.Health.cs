@@ -107,12 +107,10 @@ internal sealed partial class InSyncSet
     {
         // Only live silos have links.
         if (_links.TryFind(member.Silo, out PrimaryLink? link))
-        {
-            if (link.Phase is LinkPhase.Leaving || link.Copy != member)
-                return false;
-            return now.MonotonicMs - link.AcknowledgedAtMs < Options.ReplicaTimeoutMs;
-        }
-
+            return link.Copy == member && IsWell(link, now);
         return Alive.Contains(member.Silo) && now.MonotonicMs - LastAcknowledgedMs(member, now.MonotonicMs) < Options.ReplicaTimeoutMs;
     }
+
+    private bool IsWell(PrimaryLink link, Instant now) =>
+        link.Phase != LinkPhase.Leaving && now.MonotonicMs - link.AcknowledgedAtMs < Options.ReplicaTimeoutMs;
 }

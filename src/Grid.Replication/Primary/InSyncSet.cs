@@ -23,6 +23,9 @@ internal sealed partial class InSyncSet
     private long _cutOffAtMs = NeverMs;
     private bool _takesFirstWrite;
 
+    /// <summary>The number of replicas that are in both the current and the proposed set.</summary>
+    private int _sureMembers;
+
     /// <summary>Initializes the set from the record that began the term.</summary>
     public InSyncSet(ShardRecord record, LinkTable links, ReplicaTargets targets)
     {
@@ -43,13 +46,16 @@ internal sealed partial class InSyncSet
     /// <summary>The replicas in the current or proposed in-sync set.</summary>
     public CopyName[] Required { get; private set; }
 
+    /// <summary>The length of <see cref="Required"/>, without a visit to the array.</summary>
+    public int RequiredCount { get; private set; }
+
     /// <summary>Whether the record names no replica. A proposed one does not count, because an operator can still abandon the primary.</summary>
     public bool IsAlone { get; private set; }
 
     public HashSet<string> Alive { get; private set; } = [];
 
     /// <summary>Whether the current and proposed sets share enough members to commit.</summary>
-    public bool IsEnough => Options.MinInSync == 0 || MembersSure() >= Options.MinInSync;
+    public bool IsEnough => Options.MinInSync == 0 || _sureMembers >= Options.MinInSync;
 
     /// <summary>Sets the known record and the proposed record.</summary>
     [MemberNotNull(nameof(Record), nameof(Required))]
@@ -59,6 +65,8 @@ internal sealed partial class InSyncSet
         Proposed = proposed;
         IsAlone = !record.Members.Any();
         Required = [.. proposed is null ? record.Members : record.Members.Union(proposed.Members)];
+        RequiredCount = Required.Length;
+        _sureMembers = proposed is null ? record.InSync.Length - 1 : record.Members.Intersect(proposed.Members).Count();
         RecomputeLeaseExpiry();
     }
 
@@ -69,19 +77,29 @@ internal sealed partial class InSyncSet
     public long HeldByAll(long limit)
     {
         long all = limit;
-        foreach (CopyName member in Required)
+        int missing = RequiredCount;
+        foreach (PrimaryLink link in _links)
         {
-            long held = _links.TryFind(member.Silo, out PrimaryLink? link) && link.Copy == member && link.Phase == LinkPhase.Online
-                ? link.Acknowledged
-                : -1;
-            all = Math.Min(all, held);
+            if (missing > 0 && link.Phase == LinkPhase.Online && IsRequired(link))
+            {
+                all = Math.Min(all, link.Acknowledged);
+                missing--;
+            }
         }
 
-        return all;
+        return missing > 0 ? -1 : all;
     }
 
     /// <summary>Returns whether commits wait for a copy.</summary>
     public bool IsRequired(CopyName copy) => Required.Contains(copy);
+
+    /// <summary>Returns whether commits wait for a link's copy. The link caches that until the set gets a new array.</summary>
+    public bool IsRequired(PrimaryLink link)
+    {
+        if (link.RequiredIn != Required && IsRequired(link.Copy))
+            link.RequiredIn = Required;
+        return link.RequiredIn == Required;
+    }
 
     /// <summary>Returns whether a copy is required, possibly under its silo's previous name. Its data on disk must then be kept.</summary>
     public bool IsKnown(CopyName copy) => Required.Any(member => member.CopyId == copy.CopyId);
@@ -94,13 +112,14 @@ internal sealed partial class InSyncSet
     {
         if (IsRequired(copy) || _targets.IsNamed(copy.Silo))
             return false;
-        return MembersSure() - CountLost(copy) >= Options.Replicas && !IsKnown(copy);
+        return _sureMembers - CountLost(copy) >= Options.Replicas && !IsKnown(copy);
 
         int CountLost(CopyName present) => Record.Members.Count(member => member.Silo == present.Silo && member != present);
     }
 
     /// <summary>Returns whether enough members are healthy to accept a replicated write.</summary>
-    public bool IsWritable(Instant now) => Options.MinInSync == 0 || (IsEnough && CountWell(now) >= Options.MinInSync);
+    public bool IsWritable(Instant now) =>
+        Options.MinInSync == 0 || (IsEnough && (HasEnoughWellLinks(now) || CountWell(now) >= Options.MinInSync));
 
     /// <summary>
     /// Returns true once, for the shard's first write. That write cannot commit until the record marks the shard as written.
@@ -203,7 +222,7 @@ internal sealed partial class InSyncSet
         return kept;
     }
 
-    /// <summary>Counts the healthy replicas in the record. Every batch with a write calls this, so it does not allocate.</summary>
+    /// <summary>Counts the healthy replicas in the record.</summary>
     private int CountWell(Instant now)
     {
         int well = 0;
@@ -212,7 +231,16 @@ internal sealed partial class InSyncSet
         return well;
     }
 
-    /// <summary>Returns the number of replicas that are in both the current and the proposed set.</summary>
-    private int MembersSure() =>
-        Proposed is null ? Record.InSync.Length - 1 : Record.Members.Intersect(Proposed.Members).Count();
+    /// <summary>Returns whether the links alone show enough healthy members, without comparing their names.</summary>
+    private bool HasEnoughWellLinks(Instant now)
+    {
+        int missing = Options.MinInSync;
+        foreach (PrimaryLink link in _links)
+        {
+            if (IsRequired(link) && IsWell(link, now) && --missing == 0)
+                return Proposed is null;
+        }
+
+        return false;
+    }
 }

@@ -4,19 +4,19 @@ using System.Diagnostics.CodeAnalysis;
 namespace Grid.Replication.Primary;
 
 /// <summary>
-/// A primary's links, at most one for each silo, sorted by silo name. A list is used because there are few links and each turn enumerates
-/// them several times without allocating.
+/// A primary's links, at most one for each silo, sorted by silo name. There are few, and each step enumerates them, so they are in an
+/// array that each change replaces.
 /// </summary>
 internal sealed class LinkTable : IEnumerable<PrimaryLink>
 {
-    private readonly List<PrimaryLink> _links = [];
+    private PrimaryLink[] _links = [];
 
-    public bool IsEmpty => _links.Count == 0;
+    public bool IsEmpty => _links.Length == 0;
 
-    public List<PrimaryLink>.Enumerator GetEnumerator() => _links.GetEnumerator();
+    public ReadOnlySpan<PrimaryLink>.Enumerator GetEnumerator() => new ReadOnlySpan<PrimaryLink>(_links).GetEnumerator();
 
-    /// <summary>Returns a copy of the links, for a loop that may end some.</summary>
-    public PrimaryLink[] ToArray() => [.. _links];
+    /// <summary>Returns the current links, for a loop that may end some. Do not modify the array.</summary>
+    public PrimaryLink[] ToArray() => _links;
 
     public bool TryFind(string silo, [NotNullWhen(true)] out PrimaryLink? link)
     {
@@ -44,7 +44,7 @@ internal sealed class LinkTable : IEnumerable<PrimaryLink>
         int place = PlaceOf(link.Silo);
         if (place >= 0)
             throw new ArgumentException($"{link.Silo} already has a link.", nameof(link));
-        _links.Insert(~place, link);
+        _links = [.. _links[..~place], link, .. _links[~place..]];
     }
 
     /// <summary>Removes a silo's link, if it has one.</summary>
@@ -52,25 +52,25 @@ internal sealed class LinkTable : IEnumerable<PrimaryLink>
     {
         int place = PlaceOf(silo);
         if (place >= 0)
-            _links.RemoveAt(place);
+            _links = [.. _links[..place], .. _links[(place + 1)..]];
     }
 
-    public void Clear() => _links.Clear();
+    public void Clear() => _links = [];
 
-    IEnumerator<PrimaryLink> IEnumerable<PrimaryLink>.GetEnumerator() => GetEnumerator();
+    IEnumerator<PrimaryLink> IEnumerable<PrimaryLink>.GetEnumerator() => _links.AsEnumerable().GetEnumerator();
 
-    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+    IEnumerator IEnumerable.GetEnumerator() => _links.GetEnumerator();
 
     /// <summary>Returns the index of a silo's link, or the bitwise complement of its insertion index.</summary>
     private int PlaceOf(string silo)
     {
-        for (int i = 0; i < _links.Count; i++)
+        for (int i = 0; i < _links.Length; i++)
         {
             int order = string.CompareOrdinal(_links[i].Silo, silo);
             if (order >= 0)
                 return order == 0 ? i : ~i;
         }
 
-        return ~_links.Count;
+        return ~_links.Length;
     }
 }

@@ -24,6 +24,8 @@ public enum LinkPhase
 /// <summary>The primary's state for one replica since its last attach.</summary>
 internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : IDisposable
 {
+    private UnsentItems _unsent;
+
     public string Silo { get; } = request.Copy.Silo;
 
     public long Attach { get; } = request.Attach;
@@ -31,7 +33,18 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
     public AttachRequest Request { get; } = request;
 
     /// <summary>The copy whose acknowledgements count. A full sync gives it a new id.</summary>
-    public CopyName Copy { get; set; } = request.Copy;
+    public CopyName Copy
+    {
+        get;
+        set
+        {
+            field = value;
+            RequiredIn = null;
+        }
+    } = request.Copy;
+
+    /// <summary>The latest <see cref="InSyncSet.Required"/> in which <see cref="Copy"/> was found, or null.</summary>
+    public CopyName[]? RequiredIn { get; set; }
 
     public LinkPhase Phase { get; set; }
 
@@ -94,7 +107,7 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
     public long CommittedSent { get; set; } = -1;
 
     /// <summary>The items that the stream has not accepted yet.</summary>
-    public UnsentItems Unsent { get; } = new();
+    public ref UnsentItems Unsent => ref _unsent;
 
     /// <summary>Whether the snapshot uses a separate stream. Set when the window closes.</summary>
     public bool DualChannel { get; set; }

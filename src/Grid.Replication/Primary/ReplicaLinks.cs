@@ -89,22 +89,22 @@ internal sealed class ReplicaLinks : IFullSyncLinks
     }
 
     /// <summary>Records a replica's progress on its link.</summary>
-    /// <returns>The link, or null if the acknowledgement cannot count toward a commit.</returns>
-    public PrimaryLink? Acknowledge(in Acknowledgement acknowledgement, Instant now)
+    /// <returns>False if the acknowledgement cannot count toward a commit.</returns>
+    public bool Acknowledge(PrimaryLink link, in Acknowledgement acknowledgement, Instant now)
     {
-        if (!_links.TryFind(acknowledgement.Copy.Silo, out PrimaryLink? link) || link.Attach != acknowledgement.Attach)
-            return null;
+        if (link.Attach != acknowledgement.Attach)
+            return false;
         link.ReceivedAtMs = now.MonotonicMs;
         link.KeptBytes = acknowledgement.Kept;
         if (acknowledgement.Memory != MemoryPressure.None || _term.Ledger.HasCrowdedPeer)
             _term.Ledger.NotePressure(link.Silo, acknowledgement.Memory);
         link.AskedAtMs = Math.Max(link.AskedAtMs, acknowledgement.SentAtMs);
         if (acknowledgement.Offset < 0 || link.Copy != acknowledgement.Copy || !link.Pins)
-            return null;
+            return false;
         if (acknowledgement.Offset >= link.NextOffset)
         {
             End(link, LinkEndReason.Misbehaved, $"it acknowledged {acknowledgement.Offset}, which was never sent to it", now);
-            return null;
+            return false;
         }
 
         link.AcknowledgedAtMs = now.MonotonicMs;
@@ -112,9 +112,9 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         link.Acknowledged = Math.Max(link.Acknowledged, acknowledgement.Offset);
         NoteDisk(link, acknowledgement);
         if (link.Phase == LinkPhase.Syncing && !GoOnline(link, now))
-            return null;
+            return false;
         link.Handoff.OnAcknowledged(_term.Output);
-        return link;
+        return true;
     }
 
     /// <summary>Starts the full syncs that waited until the record no longer listed their copies.</summary>

@@ -24,7 +24,7 @@ internal sealed class RequestIntake(
     public ShardKeyCheck? KeyCheck { get; set; }
 
     /// <summary>Executes, holds or rejects a batch. The caller has checked that the term continues.</summary>
-    public void Execute(object token, PooledBuffer request, Instant now)
+    public void Execute(object token, in BatchBytes request, Instant now)
     {
         int shard = term.Copy.Shard;
         try
@@ -77,7 +77,7 @@ internal sealed class RequestIntake(
     /// <summary>Asks clients to resend the batches that have been missing for too long.</summary>
     public void AnswerHoles(Instant now) => clients.RefuseOverdue(now.MonotonicMs, ReplyResend);
 
-    private void ExecuteInOrder(object token, PooledBuffer request, in RequestHeader header, int operations, Instant now)
+    private void ExecuteInOrder(object token, in BatchBytes request, in RequestHeader header, int operations, Instant now)
     {
         switch (clients.Offer(header, token, request, now.MonotonicMs))
         {
@@ -118,12 +118,12 @@ internal sealed class RequestIntake(
         }
     }
 
-    private void ExecuteBatch(object token, PooledBuffer request, in RequestHeader header, int operations, Instant now)
+    private void ExecuteBatch(object token, in BatchBytes request, in RequestHeader header, int operations, Instant now)
     {
         executor.ExecuteBatch(token, request, header, operations, now);
         if (term.Locks.IsInUse || executor.Stores.IsDue)
             executor.Transactions.Continue(now);
-        committer.Advance(now);
+        committer.OnAppended(now);
     }
 
     private void OnDuplicate(DuplicateBatch duplicate)

@@ -104,7 +104,7 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     /// Rejects a batch whose client knows how a change ended before this silo does. The client resends it under the same number, which
     /// keeps the order. Returns false if the batch may be executed.
     /// </summary>
-    public bool RefuseUntilCurrent(object token, PooledBuffer request, in RequestHeader header, int operations)
+    public bool RefuseUntilCurrent(object token, in BatchBytes request, in RequestHeader header, int operations)
     {
         KeyspaceRouting routing = currentRouting();
         if (header.RoutingVersion <= routing.Version || routing.Frozen.Count == 0)
@@ -124,7 +124,7 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     }
 
     /// <summary>Rejects a batch that was routed with a different shard count. Returns false if the batch may be executed.</summary>
-    public bool RefuseForeignKeys(object token, PooledBuffer request, in RequestHeader header, int operations)
+    public bool RefuseForeignKeys(object token, in BatchBytes request, in RequestHeader header, int operations)
     {
         if (header.ShardCount == shardCount)
             return false;
@@ -150,7 +150,7 @@ internal sealed class ShardKeyCheck(PrimaryTerm term, int shardCount, ShardOfKey
     /// <summary>
     /// Checks the keys of a batch that carries no shard count. Unnumbered batches are exempt, because their senders choose the shard.
     /// </summary>
-    private PooledBuffer? FindForeignKey(PooledBuffer request, in RequestHeader header, int operations)
+    private PooledBuffer? FindForeignKey(in BatchBytes request, in RequestHeader header, int operations)
     {
         if (header.Number == 0)
             return null;

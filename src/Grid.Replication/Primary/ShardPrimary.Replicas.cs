@@ -156,7 +156,8 @@ public sealed partial class ShardPrimary
         if (!IsStillPrimary() || !_links.TryFind(silo, attach, out PrimaryLink? link))
             return;
         link.Unsent.RemoveFirst();
-        _sender.SendMutations(link, now);
+        if (link.NextOffset <= LogEnd)
+            _sender.SendMutations(link, now);
     }
 
     /// <summary>Completes a link's handoff, because the replica has processed every item on its command stream.</summary>
@@ -186,13 +187,8 @@ public sealed partial class ShardPrimary
     /// <summary>Handles a replica's acknowledgement.</summary>
     public void OnAcknowledged(Acknowledgement acknowledgement, Instant now)
     {
-        if (!IsStillPrimary() || acknowledgement.Epoch != _epoch || _replicas.Acknowledge(acknowledgement, now) is not { } link)
-            return;
-        _committer.Advance(now);
-        if (_term.IsOver)
-            return;
-        _replies.ReleasePersisted(now);
-        _records.AdmitIfCaughtUp(link, now);
+        if (IsStillPrimary() && _links.TryFind(acknowledgement.Copy.Silo, out PrimaryLink? link) && Credit(link, acknowledgement, now))
+            _records.AdmitIfCaughtUp(link, now);
     }
 
     /// <summary>
@@ -204,9 +200,9 @@ public sealed partial class ShardPrimary
     {
         if (!IsSteady || !_links.TryFind(acknowledgement.Copy.Silo, out PrimaryLink? link))
             return false;
-        if (link.Phase != LinkPhase.Online || acknowledgement.Offset >= link.NextOffset || !_inSync.IsRequired(link.Copy))
+        if (link.Phase != LinkPhase.Online || acknowledgement.Offset >= link.NextOffset || !_inSync.IsRequired(link))
             return false;
-        OnAcknowledged(acknowledgement, now);
+        Credit(link, acknowledgement, now);
         return true;
     }
 
@@ -294,4 +290,16 @@ public sealed partial class ShardPrimary
     /// <summary>Returns the delta sync that answers a replica's requests, or null if its link has none.</summary>
     internal OutgoingDelta? FindDelta(string silo, long attach) =>
         IsStillPrimary() && _links.TryFind(silo, attach, out PrimaryLink? link) ? _replicas.FullSyncs.DeltaOf(link) : null;
+
+    /// <summary>Records an acknowledgement and releases its replies. Returns false if it does not count or the term has ended.</summary>
+    private bool Credit(PrimaryLink link, in Acknowledgement acknowledgement, Instant now)
+    {
+        if (acknowledgement.Epoch != _epoch || !_replicas.Acknowledge(link, acknowledgement, now))
+            return false;
+        _committer.Advance(now);
+        if (_term.IsOver)
+            return false;
+        _replies.ReleasePersisted(now);
+        return true;
+    }
 }

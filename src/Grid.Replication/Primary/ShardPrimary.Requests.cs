@@ -71,6 +71,13 @@ public sealed partial class ShardPrimary
     /// <summary>Prefetches the records for all requests passed to <see cref="Expect"/>. Call this just before executing them.</summary>
     public void EndExpecting() => _executor.Prefetcher.EndExpecting();
 
+    /// <summary>Prefetches the entries of a batch that is about to be executed.</summary>
+    internal void Prefetch(in BatchBytes request)
+    {
+        _executor.Prefetcher.Expect(request);
+        _executor.Prefetcher.EndExpecting();
+    }
+
     /// <summary>Starts to prefetch what the shard knows of a client. It takes no lock, and any thread can call it.</summary>
     internal void PrefetchClientSlots(ulong client)
     {
@@ -89,7 +96,10 @@ public sealed partial class ShardPrimary
     /// <param name="token">Identifies the request to the output.</param>
     /// <param name="request">The request buffer. The primary retains it if the request has to wait.</param>
     /// <param name="now">The current time.</param>
-    public void Execute(object token, PooledBuffer request, Instant now)
+    public void Execute(object token, PooledBuffer request, Instant now) => Execute(token, (BatchBytes)request, now);
+
+    /// <inheritdoc cref="Execute(object, PooledBuffer, Instant)"/>
+    internal void Execute(object token, in BatchBytes request, Instant now)
     {
         if (IsStillPrimary())
             _intake.Execute(token, request, now);

@@ -15,7 +15,7 @@ namespace Grid.Replication.Primary;
 /// </summary>
 /// <remarks>
 /// <para>
-/// <see cref="Execute"/> appends a write's effect to the log and applies it to the store. The command streams send it to the replicas.
+/// <c>Execute</c> appends a write's effect to the log and applies it to the store. The command streams send it to the replicas.
 /// <see cref="OnAcknowledged"/> advances the committed offset to the lowest offset in the required set, which releases the reply. Every
 /// reply waits for the highest offset that it observed, so no client sees data that could still be lost.
 /// </para>

@@ -1,7 +1,8 @@
 namespace Grid.Replication.Primary;
 
 /// <summary>Tracks the items of one link that its stream has not accepted yet. The stream accepts them in order. Not thread-safe.</summary>
-internal sealed class UnsentItems
+/// <remarks>This is a mutable struct, so keep it in a field that is not read-only.</remarks>
+internal struct UnsentItems
 {
     private int _oldestBytes;
 
@@ -13,7 +14,7 @@ internal sealed class UnsentItems
     public long Bytes { get; private set; }
 
     /// <summary>Returns whether another item of this size can be sent. The first item always can.</summary>
-    public bool HasCapacityFor(int bytes, PrimaryOptions options) =>
+    public readonly bool HasCapacityFor(int bytes, PrimaryOptions options) =>
         Count == 0 || (Count < options.ItemsUnsentMax && Bytes + bytes <= options.BytesUnsentMax);
 
     /// <summary>Records an item passed to the stream.</summary>

@@ -32,10 +32,10 @@ internal sealed class Watchers(PrimaryTerm term)
     /// <summary>The number of held batches of long polls.</summary>
     public int Count => _watchers.Count;
 
-    public static bool AsksForChanges(PooledBuffer request, in RequestHeader header, int operations) =>
+    public static bool AsksForChanges(in BatchBytes request, in RequestHeader header, int operations) =>
         header.Number == 0 && new OperationReader(request.Span, operations).TryRead(out Operation first) && first.Kind == OperationKind.Changes;
 
-    public void Watch(object token, PooledBuffer request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck, Instant now)
+    public void Watch(object token, in BatchBytes request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck, Instant now)
     {
         ChangePoll[] polls = ReadPolls(request, header, operations, keyCheck);
         FreshnessProof? proof = Array.Exists(polls, static poll => poll.IsForCache) ? new(now) : null;
@@ -100,7 +100,7 @@ internal sealed class Watchers(PrimaryTerm term)
         _clients.Clear();
     }
 
-    private ChangePoll[] ReadPolls(PooledBuffer request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck)
+    private ChangePoll[] ReadPolls(in BatchBytes request, in RequestHeader header, int operations, ShardKeyCheck? keyCheck)
     {
         if (operations > MaxRequests)
             throw new MalformedException($"The batch has {operations} polls for changes; the limit is {MaxRequests}.");

@@ -26,10 +26,10 @@ internal static class BatchPermissions
 
     /// <summary>Marks the operations that a user has no permission for, and overwrites the principal of each command.</summary>
     /// <param name="user">The user.</param>
-    /// <param name="blob">The batch. No other thread may be reading it yet.</param>
+    /// <param name="blob">The batch. No other thread may be reading it yet. Borrowed bytes are copied before a change.</param>
     /// <param name="needsAudit">False if the batch is known to have none of the <see cref="DestructiveOperations"/>.</param>
     /// <returns>The first rejected operation, or null if there is none.</returns>
-    public static RefusedOperation? Refuse(KnownUser user, PooledBuffer blob, out bool needsAudit)
+    public static RefusedOperation? Refuse(KnownUser user, ref BatchBytes blob, out bool needsAudit)
     {
         needsAudit = user.HasAllData;
         if (user.HasAllData)
@@ -46,7 +46,7 @@ internal static class BatchPermissions
                 needsAudit |= DestructiveOperations.Describe(operation) is not null;
                 if (operation.IsCommand)
                 {
-                    reader.SetPrincipal(blob.WritableSpan, user.Principal);
+                    reader.SetPrincipal(MakeWritable(ref blob), user.Principal);
                     continue;
                 }
 
@@ -62,7 +62,7 @@ internal static class BatchPermissions
                 // A user who may read keys may also wait for them by name.
                 if (permissions.HasFlag(GridPermissions.Read) && KeyList.IsIn(operation))
                     continue;
-                reader.Refuse(blob.WritableSpan);
+                reader.Refuse(MakeWritable(ref blob));
                 first ??= new RefusedOperation(operation.Kind, Encoding.UTF8.GetString(keyspace));
             }
         }
@@ -72,6 +72,13 @@ internal static class BatchPermissions
         }
 
         return first;
+    }
+
+    private static Span<byte> MakeWritable(scoped ref BatchBytes blob)
+    {
+        PooledBuffer buffer = blob.ToBuffer();
+        blob = buffer;
+        return buffer.WritableSpan;
     }
 
     /// <summary>Returns whether an operation only checks that its shard is available, as every client does when it starts.</summary>

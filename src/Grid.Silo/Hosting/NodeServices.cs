@@ -69,7 +69,7 @@ internal static class NodeServices
         {
             Now = () => clock.Now,
             Hash = ShardHash.Shard,
-            Route = static (routing, keyspace, key, shardCount) => routing.ShardOf(keyspace, key, shardCount),
+            Route = static (routing, keyspace, key, shardCount, hash) => routing.ShardOf(keyspace, key, shardCount, hash),
             Stores = services.GetRequiredService<RegisteredStores>().Node,
             Meter = services.GetRequiredService<OperationMeter>(),
             Background = services.GetRequiredService<BackgroundThreads>(),

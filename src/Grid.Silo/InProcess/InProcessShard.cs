@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using Grid.Commands;
 using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Node;
 using Grid.Node.Primaries;
@@ -111,7 +112,7 @@ internal sealed class InProcessShard : IShardOwner, IFlushable
     {
     }
 
-    void IShardOwner.OnExecuting(ReplyToken token, PooledBuffer request)
+    void IShardOwner.OnExecuting(ReplyToken token, in BatchBytes request)
     {
     }
 

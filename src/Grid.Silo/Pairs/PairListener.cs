@@ -73,7 +73,7 @@ internal sealed partial class PairListener(
 
     void ISiloRoutes.ReceiveMessage(int shard, ReadOnlySpan<byte> message) => messenger.Receive(shard, message);
 
-    void ISiloRoutes.CountRead(int batches) => front.CountRead(batches);
+    void ISiloRoutes.CountRead(int batches, int lane) => front.Counts.Add(batches, lane);
 
     private async Task ReceiveAsync(ConnectionContext context, CancellationToken cancellation)
     {

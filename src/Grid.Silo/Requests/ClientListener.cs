@@ -28,7 +28,6 @@ internal sealed partial class ClientListener(
     private readonly Lock _lock = new();
     private readonly HashSet<ServedClient> _connections = [];
     private bool _isLeaving;
-    private long _bundles;
 
     /// <summary>The number of open connections.</summary>
     public int Count
@@ -41,7 +40,7 @@ internal sealed partial class ClientListener(
     }
 
     /// <summary>The number of reads on these connections that contained batches.</summary>
-    public long Received => Volatile.Read(ref _bundles);
+    public long Received => front.Counts.Direct;
 
     /// <summary>The address for clients, or null if the silo does not accept clients.</summary>
     public string? Address => !_isLeaving && local.GatewayAddress is { Endpoint: { Port: > 0 } gateway } ? $"{gateway}" : null;
@@ -64,9 +63,6 @@ internal sealed partial class ClientListener(
             Leave();
             return Task.CompletedTask;
         });
-
-    /// <summary>Counts a read that contained batches.</summary>
-    public void CountBundle() => Interlocked.Increment(ref _bundles);
 
     /// <summary>Asks all clients to refresh their routes.</summary>
     public void NotifyRoutesChanged()
@@ -107,7 +103,7 @@ internal sealed partial class ClientListener(
 
     private async Task ReceiveAsync(ConnectionContext context)
     {
-        ServedClient connection = new(this, context, front, transport.Relay, gate, limits);
+        ServedClient connection = new(context, front, transport.Relay, gate, limits);
         lock (_lock)
         {
             _connections.Add(connection);

@@ -20,8 +20,6 @@ internal sealed class FrontCalls : IDisposable
     private long _nextId = RandomNumberGenerator.GetInt32(1, int.MaxValue);
     private bool _ticking;
     private bool _ended;
-    private long _bundles;
-    private long _batches;
 
     public FrontCalls(TimeProvider time)
     {
@@ -33,7 +31,9 @@ internal sealed class FrontCalls : IDisposable
     public long NowMs => (long)_time.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>The total number of bundles and batches received.</summary>
-    public (long Bundles, long Batches) Received => (Volatile.Read(ref _bundles), Volatile.Read(ref _batches));
+    public (long Bundles, long Batches) Received => (Counts.Bundles, Counts.Batches);
+
+    public BundleCounts Counts { get; } = new();
 
     /// <summary>The number of open bundles.</summary>
     public int Count
@@ -54,7 +54,7 @@ internal sealed class FrontCalls : IDisposable
         {
             if (_calls.Count >= CallsMax || _ended)
                 return null;
-            CountBundle(count);
+            Counts.Add(count);
             FrontCall call = new(this, _nextId++, count, NowMs);
             _calls.Add(call.Id, call);
             if (!_ticking)
@@ -72,13 +72,6 @@ internal sealed class FrontCalls : IDisposable
             call = _calls.GetValueOrDefault(FrontCall.IdOf(ticket));
         return call?.Collect(ticket, NowMs)
             ?? throw new InvalidOperationException($"Ticket {ticket:x} is unknown to this silo: its replies were already collected, or were discarded after {FrontCall.ForgottenMs} ms.");
-    }
-
-    /// <summary>Counts a received bundle and its batches.</summary>
-    public void CountBundle(int batches)
-    {
-        Interlocked.Increment(ref _bundles);
-        Interlocked.Add(ref _batches, batches);
     }
 
     /// <summary>Removes a finished call.</summary>

@@ -12,10 +12,10 @@ using Microsoft.AspNetCore.Connections;
 namespace Grid.Silo.Requests;
 
 /// <summary>A client's direct connection. Checks the permissions and limits of the client before it executes a batch.</summary>
-internal sealed class ServedClient(
-    ClientListener listener, ConnectionContext context, SiloFront front, IShardTransport elsewhere, CallGate gate, ClientLimits limits)
+internal sealed class ServedClient(ConnectionContext context, SiloFront front, IShardTransport elsewhere, CallGate gate, ClientLimits limits)
     : ServedBatches(context, ThreadPoolWorkQueue.Instance, front.Batches, elsewhere)
 {
+    private readonly BundleCounts _counts = front.Counts;
     private readonly Caller? _caller = context.Features.Get<Caller>();
     private readonly EndPoint? _address = context.RemoteEndPoint;
     private readonly IdSpan _client = IdSpan.Create(context.Features.Get<Caller>()?.Client ?? context.ConnectionId);
@@ -44,20 +44,16 @@ internal sealed class ServedClient(
         }
     }
 
-    protected override void Admit(PendingBatch pending, PooledBuffer batch)
+    protected override void Admit(PendingBatch pending, BatchBytes batch)
     {
-        ValueTask<string?> denial = gate.AuthorizeAsync(_caller, _address, batch);
+        ValueTask<string?> denial = gate.AuthorizeAsync(_caller, _address, ref batch);
         if (denial.IsCompletedSuccessfully)
             Admit(pending, batch, denial.Result);
         else
-            _ = AdmitLaterAsync(pending, batch, denial);
+            _ = AdmitLaterAsync(pending, batch.ToBuffer(), denial);
     }
 
-    protected override void OnBatchesRead(int batches)
-    {
-        listener.CountBundle();
-        front.CountRead(batches);
-    }
+    protected override void OnBatchesRead(int batches) => _counts.Add(batches, Lane, isDirect: true);
 
     protected override void OnCompleted(PendingBatch pending)
     {
@@ -66,10 +62,13 @@ internal sealed class ServedClient(
     }
 
     /// <summary>The first batches of a client wait until its client number is verified. Their own numbers restore their order.</summary>
-    private async Task AdmitLaterAsync(PendingBatch pending, PooledBuffer batch, ValueTask<string?> denial) =>
-        Admit(pending, batch, await denial.ConfigureAwait(false));
+    private async Task AdmitLaterAsync(PendingBatch pending, PooledBuffer batch, ValueTask<string?> checking)
+    {
+        string? denial = await checking.ConfigureAwait(false);
+        Admit(pending, batch, denial);
+    }
 
-    private void Admit(PendingBatch pending, PooledBuffer batch, string? denial)
+    private void Admit(PendingBatch pending, in BatchBytes batch, string? denial)
     {
         if (denial is not null)
         {

@@ -16,6 +16,9 @@ internal sealed partial class SiloFront(BatchDispatcher batches, FrontCalls call
     /// <summary>Executes single batches and direct reads.</summary>
     public BatchDispatcher Batches { get; } = LogFailures(batches, logger);
 
+    /// <summary>Counts bundles. The batches that a connection reads at once are one bundle.</summary>
+    public BundleCounts Counts => calls.Counts;
+
     /// <summary>Executes a bundle.</summary>
     /// <param name="bundle">The bundle. This method takes ownership of its buffers.</param>
     /// <param name="elsewhere">The transport to shards on other silos.</param>
@@ -36,9 +39,6 @@ internal sealed partial class SiloFront(BatchDispatcher batches, FrontCalls call
 
         return task;
     }
-
-    /// <summary>Counts the batches that a connection read at once.</summary>
-    public void CountRead(int count) => calls.CountBundle(count);
 
     /// <summary>Collects more replies; see <see cref="IFrontGrain.CollectAsync"/>.</summary>
     public ValueTask<BatchBundle> CollectAsync(long ticket) => calls.Collect(ticket);

@@ -16,7 +16,11 @@ internal sealed partial class ShardGrain : IShardOwner
 
     IFlushable IShardOwner.Links => _streams!.Calls;
 
-    bool IShardOwner.TrySendLater(Action send) => _streams!.Calls.Group.TryJoin(send);
+    bool IShardOwner.TrySendLater(Action send)
+    {
+        _streams!.Calls.Group.Join(send);
+        return true;
+    }
 
     void IPrimaryOutput.Send(string silo, long attach, PooledBuffer item) =>
         _host!.NoteSending(_streams!.SendAsync(silo, item), silo, attach);

@@ -1,4 +1,3 @@
-using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Node.Telemetry;
@@ -11,7 +10,8 @@ namespace Grid.Silo.Grains;
 /// <content>Metrics and traces for the primary's operations.</content>
 internal sealed partial class ShardGrain
 {
-    private readonly AwaitedAcknowledgements _awaited = new();
+    /// <summary>Null until a write is traced.</summary>
+    private AwaitedAcknowledgements? _awaited;
     private OperationTally?[] _tallies = new OperationTally?[4];
 
     void IPrimaryOutput.CountOperations(object token, Keyspace? keyspace, OperationKind kind, OperationStatus status, int count) =>
@@ -22,20 +22,23 @@ internal sealed partial class ShardGrain
         if (((ReplyToken)token).Trace is not { } trace)
             return;
         trace.NoteExecuted(offset);
-        if (offset > 0)
-            _awaited.Add(trace.Shard, offset, _primary!.ViewLinks().Where(static link => link.Phase == LinkPhase.Online).Select(static link => link.Silo));
+        if (offset == 0)
+            return;
+        _awaited ??= new AwaitedAcknowledgements();
+        IEnumerable<LinkView> online = _primary!.ViewLinks().Where(static link => link.Phase == LinkPhase.Online);
+        _awaited.Add(trace.Shard, offset, online.Select(static link => link.Silo));
     }
 
     void IPrimaryOutput.CountExpired(Keyspace keyspace) => TallyOf(keyspace).AddExpired();
 
     void IPrimaryOutput.CountEvicted(Keyspace keyspace) => TallyOf(keyspace).AddEvicted();
 
-    void IShardOwner.OnExecuting(ReplyToken token, PooledBuffer request) =>
+    void IShardOwner.OnExecuting(ReplyToken token, in BatchBytes request) =>
         token.Trace = BatchTrace.AtShard(token.Trace, request, _shard, _host!.Primary.Epoch);
 
     void IShardOwner.OnAcknowledging(in Acknowledgement acknowledgement)
     {
-        if (!_awaited.IsEmpty)
+        if (_awaited is { IsEmpty: false })
             _awaited.OnAcknowledged(acknowledgement);
     }
 

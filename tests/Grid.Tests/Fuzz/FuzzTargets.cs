@@ -63,7 +63,7 @@ internal static partial class FuzzTargets
         ["bundles"] = new([Serializer.SerializeToArray(Bundle(Batches)), Serializer.SerializeToArray(Bundle([]))], ReadBundle),
         ["request frames"] = new([FrameTests.Encode(Batches)], ReadFrames),
         ["handshakes"] = new([new Handshake(Handshake.CurrentVersion, false, "S127.0.0.1:11111:1").ToBytes()], static input => Expect<InvalidDataException>(() => Handshake.ReadAsync(Pipe(input), CancellationToken.None).AsTask().GetAwaiter().GetResult())),
-        ["rights"] = new(Batches, static input => Use(input, static batch => BatchPermissions.Refuse(Reader, batch, out _))),
+        ["rights"] = new(Batches, static input => Use(input, static batch => CheckedBatch.Refuse(Reader, batch, out _))),
         ["batches"] = new(Batches, Execute) { Inputs = 2_000, AllocatedMax = 16 << 20 },
         ["replies"] = new(Replies(), static input => Expect<MalformedException>(() => Answer.Read(input))),
         ["pages"] = new(ValidPages(), static input => Expect<MalformedException>(() => ReadPages(input))),

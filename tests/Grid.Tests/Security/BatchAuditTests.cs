@@ -76,7 +76,7 @@ public sealed class BatchAuditTests
         {
             PooledBuffer batch = PooledBuffer.Rent(256);
             List<(string, long)> clears = WriteRandomOperations(batch, random);
-            BatchPermissions.Refuse(user, batch, out bool needsAudit);
+            CheckedBatch.Refuse(user, batch, out bool needsAudit);
             Assert.Equal(clears.Count > 0, needsAudit);
             Assert.Equal(clears, (DestructiveOperations.Find(batch) ?? []).Select(static found => (found.What, found.Number)));
             batch.Truncate(random.Next(batch.Length));

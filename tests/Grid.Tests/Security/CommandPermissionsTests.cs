@@ -52,7 +52,7 @@ public sealed class CommandPermissionsTests : IDisposable
         Operation poll = new() { Kind = OperationKind.Changes, Flags = flags, Key = hasKeyList ? KeyList.Encode([1, 2]) : [] };
         new OperationWriter(batch).Write("orders", poll);
         RequestHeader.PatchCount(batch, 1);
-        Assert.Equal(isRefused, BatchPermissions.Refuse(_callers.Users.Find(user)!, batch, out _) is not null);
+        Assert.Equal(isRefused, CheckedBatch.Refuse(_callers.Users.Find(user)!, batch, out _) is not null);
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class CommandPermissionsTests : IDisposable
     private string Send(string user, ulong claimed, params string[] command)
     {
         PooledBuffer batch = Batch(claimed, command);
-        Assert.Null(BatchPermissions.Refuse(_callers.Users.Find(user)!, batch, out _));
+        Assert.Null(CheckedBatch.Refuse(_callers.Users.Find(user)!, batch, out _));
         return Execute(batch);
     }
 

@@ -148,7 +148,7 @@ public sealed class UserRulesTests
         writer.Write("orders", new Operation { Number = 13, Kind = OperationKind.Statistics });
         RequestHeader.PatchCount(blob, writer.Count);
 
-        RefusedOperation? first = BatchPermissions.Refuse(User("orders=read", "logs=write"), blob, out _);
+        RefusedOperation? first = CheckedBatch.Refuse(User("orders=read", "logs=write"), blob, out _);
         Assert.Equal(new RefusedOperation(OperationKind.Delete, "orders"), first);
         RequestHeader.Read(blob.Span, out int count);
         OperationReader reader = new(blob.Span, count);
@@ -165,7 +165,7 @@ public sealed class UserRulesTests
                 "13 Statistics orders None 0 done",
             ],
             read);
-        Assert.Null(BatchPermissions.Refuse(User("*=data"), blob, out _));
+        Assert.Null(CheckedBatch.Refuse(User("*=data"), blob, out _));
         blob.Release();
     }
 
@@ -178,7 +178,7 @@ public sealed class UserRulesTests
         foreach (Op op in new[] { Op.Get("k"), Op.Set("k", "new"), Op.Delete("k"), Op.Clear(), Op.Changes(0, 0, "") })
         {
             PooledBuffer request = Requests.Build([op]);
-            Assert.NotNull(BatchPermissions.Refuse(User("other=data"), request, out _));
+            Assert.NotNull(CheckedBatch.Refuse(User("other=data"), request, out _));
             Result result = rig.Execute(request).Done.Only;
             Assert.Equal((OperationStatus.Invalid, ""), (result.Status, result.Value));
         }

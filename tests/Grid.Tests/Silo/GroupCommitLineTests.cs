@@ -50,7 +50,7 @@ public sealed class GroupCommitLineTests : IDisposable
         Call("first", LinkItemKind.Mutations, GroupCommit.MinItems);
         Call("second", kind, items);
 
-        Assert.False(_sender.FlushOf(0).Group.TryJoin(_sent.SetResult));
+        Assert.False(MustWait());
     }
 
     [Theory]
@@ -60,11 +60,18 @@ public sealed class GroupCommitLineTests : IDisposable
     {
         Call("first", LinkItemKind.Mutations, GroupCommit.MinItems);
         Call("second", LinkItemKind.Mutations, GroupCommit.MinItems);
-        Assert.True(_sender.FlushOf(0).Group.TryJoin(_sent.SetResult));
+        Assert.True(MustWait());
 
         await _first.EndCallAsync(outcome);
 
         await _sent.Task.WaitAsync(TimeSpan.FromMinutes(2), Ending);
+    }
+
+    private bool MustWait()
+    {
+        _sender.FlushOf(0).Group.Join(_sent.SetResult);
+        _sender.FlushOf(0).Flush();
+        return !_sent.Task.IsCompleted;
     }
 
     private void Call(string silo, LinkItemKind kind, int items)

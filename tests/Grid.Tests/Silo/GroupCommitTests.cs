@@ -1,5 +1,4 @@
 using Grid.Node.Pairs;
-using Grid.Transport;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -16,43 +15,59 @@ public sealed class GroupCommitTests
     public GroupCommitTests() => _group = new GroupCommit(_time, () => _areReplicasBusy);
 
     [Fact]
-    public void A_lane_without_lines_never_waits() => Assert.False(new PairFlush(_time).Group.TryJoin(Sender(1)));
+    public void A_lane_without_lines_never_waits()
+    {
+        PairFlush lane = new(_time);
+        lane.Group.Join(() => _sent.Add(1));
+        lane.Flush();
+
+        Assert.Equal([1], _sent);
+    }
 
     [Fact]
     public void A_response_lets_each_waiting_primary_send_once()
     {
-        Action first = Sender(1);
-        Assert.All([first, Sender(2), first], send => Assert.True(_group.TryJoin(send)));
-        _group.SendDue();
+        Write(1);
+        Write(2);
         Assert.Empty(_sent);
 
         _areReplicasBusy = false;
-        Assert.False(_group.TryJoin(Sender(3)));
         _group.SendDue();
-        _group.SendDue();
+        Write(3);
 
-        Assert.Equal([1, 2], _sent);
+        Assert.Equal([1, 2, 3], _sent);
     }
 
     [Fact]
     public void The_wait_counts_from_the_first_primary_of_each_group()
     {
-        Assert.True(_group.TryJoin(Sender(1)));
+        Write(1);
         _time.Advance(GroupCommit.MaxWait / 2);
-        Assert.True(_group.TryJoin(Sender(2)));
+        Write(2);
         _time.Advance(GroupCommit.MaxWait / 2);
+        Assert.Empty(_sent);
 
-        Assert.False(_group.TryJoin(Sender(3)));
-        _group.SendDue();
-        Assert.True(_group.TryJoin(Sender(4)));
-        _group.SendDue();
+        Write(3);
+        Write(4);
 
-        Assert.Equal([1, 2], _sent);
+        Assert.Equal([1, 2, 3], _sent);
     }
 
-    private Action Sender(int shard) => () =>
+    [Fact]
+    public void A_primary_can_join_and_send_while_the_previous_group_is_sending()
     {
-        Assert.True(FlushScope.IsActive);
-        _sent.Add(shard);
-    };
+        _areReplicasBusy = false;
+        Write(1);
+        _group.Join(() => Write(2));
+        Write(3);
+        Write(4);
+
+        Assert.Equal([1, 2, 3, 4], _sent);
+    }
+
+    private void Write(int shard)
+    {
+        _group.Join(() => _sent.Add(shard));
+        _group.SendDue();
+    }
 }

@@ -1,5 +1,6 @@
 using Grid.Commands;
 using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
@@ -83,7 +84,12 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
     public HostCall Submit(ulong client, params Op[] operations)
     {
         HostCall call = new();
-        Host.Submit(call, Requests.Build(operations, client: client, shard: Copy.Shard).HandOver());
+        PooledBuffer received = Requests.Build(operations, client: client, shard: Copy.Shard);
+        Host.Submit(call, BatchBytes.Borrow(received.Span));
+
+        // Like the next read of a connection, so that a batch that waits must have been copied.
+        received.WritableSpan.Clear();
+        received.Release();
         return call;
     }
 
@@ -94,10 +100,14 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
             action();
     }
 
+    /// <summary>Acknowledges the whole log in a message that arrived at the given time.</summary>
+    public void Acknowledge(Instant receivedAt) =>
+        Host.Acknowledge(new Acknowledgement(Copy.Shard, Replica, 1, 1, Copy.Log.EndOffset, 0, 0), receivedAt);
+
     /// <summary>Acknowledges the whole log and grants the requested leases, as the replica.</summary>
     public void Respond()
     {
-        Host.Acknowledge(new Acknowledgement(Copy.Shard, Replica, 1, 1, Copy.Log.EndOffset, 0, 0));
+        Acknowledge(Now);
         LeaseRequest[] requests = [.. _leaseRequests];
         _leaseRequests.Clear();
         foreach (LeaseRequest request in requests)
@@ -127,7 +137,9 @@ internal sealed class HostRig : IShardOwner, IFlushable, IDisposable
             Host.NoteSent(silo, attach);
     }
 
-    void IShardOwner.OnExecuting(ReplyToken token, PooledBuffer request) => Executing?.Invoke();
+    void IShardOwner.OnExecuting(ReplyToken token, in BatchBytes request) => Executing?.Invoke();
+
+    bool IShardOwner.TrySendLater(Action send) => ScopedSend.TryDefer(send);
 
     void IShardOwner.OnAcknowledging(in Acknowledgement acknowledgement) => LastAcknowledgement = acknowledgement;
 

@@ -8,6 +8,7 @@ using Grid.Node.Pairs;
 using Grid.Node.Primaries;
 using Grid.Node.Telemetry;
 using Grid.Replication.Links;
+using Grid.Replication.Time;
 using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.FullSync;
@@ -337,7 +338,7 @@ public sealed class PairConnectionTests : IDisposable
     {
         private long _items;
 
-        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement)
+        public bool TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, Instant receivedAt, out Acknowledgement? acknowledgement)
         {
             acknowledgement = new Acknowledgement { Shard = hosted.Shard, Offset = ++_items };
             return true;

@@ -61,8 +61,8 @@ internal sealed class PairEnd : IDisposable
         Control = new ControlCalls(Connections, ControlTime);
         Responder = new ControlResponder(Copies, membership, Control, ControlTime) { CountPendingWork = () => PendingWork };
         Listener = new PairListener(
-            new PairReceiver(Copies), front, transport, null!, Connections, membership, NullLogger<PairListener>.Instance, Responder,
-            new StreamFrames(_services, silo, StreamTime))
+            new PairReceiver(Copies, static () => default), front, transport, null!, Connections, membership,
+            NullLogger<PairListener>.Instance, Responder, new StreamFrames(_services, silo, StreamTime))
         {
             HandshakeTimeout = Limit,
         };

@@ -2,6 +2,7 @@ using Grid.Client.Local;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Replication.Primary;
+using Grid.Replication.Time;
 using Grid.Silo.Requests;
 using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Transport;
@@ -25,6 +26,28 @@ public sealed class ShardHostTests
         rig.Turns.RunAll();
         Assert.Equal("2", read.Done.Only.Value);
         Assert.Equal("2", rig.Submit(Op.Get("a")).Done.Only.Value);
+    }
+
+    [Fact]
+    public void The_time_of_an_earlier_message_does_not_revive_the_lease_for_a_later_read()
+    {
+        using HostRig rig = new(replicas: 1);
+        HostCall write = rig.Submit(Op.Set("a", "1"));
+        Instant receivedAt = rig.Now;
+        while (rig.Host.Primary.HoldsLease(rig.Now))
+        {
+            rig.NowMs += 50;
+            rig.Host.Run(static (primary, _, now) => primary.Tick(now), 0);
+        }
+
+        HostCall read = new();
+        rig.Host.Submit(read, Requests.Build([Op.Get("a")], committed: false).HandOver());
+        rig.Acknowledge(receivedAt);
+
+        Assert.Equal(OperationStatus.Ok, write.Done.Only.Status);
+        Assert.Null(read.Reply);
+        rig.Respond();
+        Assert.Equal("1", read.Done.Only.Value);
     }
 
     [Theory]

@@ -1,5 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
+using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
@@ -30,7 +31,7 @@ internal sealed partial class SimPrimary
 
     void IShardOwner.EndTurn() => _pairLinks!.EndTurn();
 
-    bool IShardOwner.TrySendLater(Action send) => !_gone && _pairLinks?.TrySendLater(send) == true;
+    bool IShardOwner.TrySendLater(Action send) => !_gone && (_pairLinks?.TrySendLater(send) ?? ScopedSend.TryDefer(send));
 
     void IFlushable.Flush() => HasUnflushedItems = false;
 
@@ -50,7 +51,7 @@ internal sealed partial class SimPrimary
         return true;
     }
 
-    void IShardOwner.OnExecuting(ReplyToken token, PooledBuffer request)
+    void IShardOwner.OnExecuting(ReplyToken token, in BatchBytes request)
     {
         if (_worker.IsBusy)
             throw _world.Violation($"Invariant 18: shard {_slot.Shard} executes a batch while a procedure is running.");

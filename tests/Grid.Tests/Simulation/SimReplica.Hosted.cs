@@ -4,6 +4,7 @@ using Grid.Node.Replicas;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Replica;
+using Grid.Replication.Time;
 
 namespace Grid.Tests.Simulation;
 
@@ -27,7 +28,7 @@ internal sealed partial class SimReplica : IReplicaOwner, ICommandReceiver
         _world.After(MaxFrameWaitUs, Silo, RunTakeover);
     }
 
-    bool ICommandReceiver.TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, out Acknowledgement? acknowledgement)
+    bool ICommandReceiver.TryTake(HostedCopy hosted, ReadOnlySpan<byte> item, Instant receivedAt, out Acknowledgement? acknowledgement)
     {
         if (Silo.Pairs!.HasTakeoverInRead && OwnsCopy)
             _world.Count("ItemAfterTakeover");
@@ -41,7 +42,7 @@ internal sealed partial class SimReplica : IReplicaOwner, ICommandReceiver
 
         bool isFenced = !OwnsCopy;
         long logEnd = hosted.Copy.Log.EndOffset;
-        bool isTaken = ((ICommandReceiver)_host!).TryTake(hosted, item, out acknowledgement);
+        bool isTaken = ((ICommandReceiver)_host!).TryTake(hosted, item, receivedAt, out acknowledgement);
         if (isFenced && (isTaken || acknowledgement is not null || hosted.Copy.Log.EndOffset != logEnd))
             _world.Fail($"Invariant 22: {Silo.Name} accepts an item for shard {_slot.Shard} after its copy was taken over.");
         return isTaken;

@@ -88,10 +88,10 @@ internal sealed partial class BatchExecutor
 
     public RequestPrefetcher Prefetcher { get; }
 
-    public void ExecuteBatch(object token, PooledBuffer request, in RequestHeader header, int operations, Instant now)
+    public void ExecuteBatch(object token, in BatchBytes request, in RequestHeader header, int operations, Instant now)
     {
         int resultBytes = (int)Math.Min((long)operations * _resultBytes, 1 << 20);
-        PooledBuffer reply = PooledBuffer.Rent(ReplyHeader.Length + OperationResult.OverheadMax + resultBytes);
+        PooledBuffer reply = PooledBuffer.RentRecyclable(ReplyHeader.Length + OperationResult.OverheadMax + resultBytes);
         new ReplyHeader(BatchStatus.Ok, _term.Epoch, 0, operations).Write(reply);
         BatchRun run = new(reply, header, _term.Copy.Name.Silo, now);
         if (Waiting.Holds(header.Client) || !TryFinish(token, request, operations, ref run))
@@ -136,7 +136,7 @@ internal sealed partial class BatchExecutor
     }
 
     /// <summary>Executes the remaining operations of a batch and replies, unless one of them must wait.</summary>
-    private bool TryFinish(object token, PooledBuffer request, int operations, ref BatchRun run)
+    private bool TryFinish(object token, in BatchBytes request, int operations, ref BatchRun run)
     {
         ref readonly RequestHeader header = ref run.Header;
         (PooledBuffer reply, Instant now) = (run.Reply, run.Now);

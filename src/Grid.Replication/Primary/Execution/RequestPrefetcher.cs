@@ -1,5 +1,4 @@
 using Grid.Formats.Binary;
-using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Storage;
 
@@ -15,7 +14,7 @@ internal sealed class RequestPrefetcher(KeyspaceTable keyspaces)
     private int _expectedCount;
 
     /// <summary>Prefetches the index slots for <paramref name="request"/>. Changes no data and ignores a malformed request.</summary>
-    public void Expect(PooledBuffer request)
+    public void Expect(in BatchBytes request)
     {
         try
         {

@@ -43,7 +43,7 @@ internal sealed class WaitingWrites(PrimaryTerm term, Predicate<DuplicateBatch> 
     }
 
     /// <summary>Retains a batch until it can continue.</summary>
-    public void Add(object token, PooledBuffer request, in BatchRun run)
+    public void Add(object token, in BatchBytes request, in BatchRun run)
     {
         if (Find(run.Header.Client) is not { } line)
             _lines.Add(line = new Line(run.Header.Client) { SinceMs = run.Now.MonotonicMs, HasWaitedForRoom = !run.HasYielded });

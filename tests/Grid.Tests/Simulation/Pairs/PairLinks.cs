@@ -10,7 +10,6 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
 {
     private readonly Dictionary<string, (long Attach, CommandLink Link)> _links = [];
     private int _expectedTurns;
-    private Action? _sendUnlessLost;
     private bool _isLost;
 
     public PairFlush Flush => pairs.Sender.FlushOf(primary.Copy.Shard);
@@ -43,13 +42,16 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
 
     public bool TrySendLater(Action send)
     {
-        return Flush.Group.TryJoin(_sendUnlessLost ??= SendUnlessLost);
+        long joinedAtUs = primary.Silo.World.NowUs;
+        Flush.Group.Join(SendUnlessLost);
+        return true;
 
         void SendUnlessLost()
         {
             if (_isLost)
                 return;
-            primary.Silo.World.Count("GroupCommit");
+            if (primary.Silo.World.NowUs > joinedAtUs)
+                primary.Silo.World.Count("GroupCommit");
             send();
         }
     }

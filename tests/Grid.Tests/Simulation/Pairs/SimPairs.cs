@@ -70,7 +70,7 @@ internal sealed class SimPairs : ISiloRoutes, ILogger<PairSender>
 
     void ISiloRoutes.ReceiveMessage(int shard, ReadOnlySpan<byte> message) => throw new NotSupportedException();
 
-    void ISiloRoutes.CountRead(int batches) => throw new NotSupportedException();
+    void ISiloRoutes.CountRead(int batches, int lane) => throw new NotSupportedException();
 
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 
