@@ -25,13 +25,13 @@ internal sealed partial class SnapshotFiles : IDisposable
     private FileStream? _held;
     private bool _used;
 
-    /// <param name="directory">The parent of the silo's directory, or null or empty for one in the temporary directory.</param>
+    /// <param name="directory">The parent of the silo's directory.</param>
     /// <param name="endpoint">The silo's endpoint.</param>
     /// <param name="generation">Distinguishes the silo from earlier ones at that endpoint.</param>
     /// <param name="logger">Logs files that cannot be deleted.</param>
-    public SnapshotFiles(string? directory, IPEndPoint endpoint, int generation, ILogger<SnapshotFiles> logger)
+    public SnapshotFiles(string directory, IPEndPoint endpoint, int generation, ILogger<SnapshotFiles> logger)
     {
-        _root = Path.GetFullPath(directory is { Length: > 0 } ? directory : Path.Combine(Path.GetTempPath(), "grid-snapshots"));
+        _root = Path.GetFullPath(directory);
         string name = string.Create(CultureInfo.InvariantCulture, $"{endpoint}-{generation}-{Environment.ProcessId}");
         _folder = Path.Combine(_root, name.Replace(':', '-'));
         _logger = logger;

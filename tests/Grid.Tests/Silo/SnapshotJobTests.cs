@@ -25,7 +25,11 @@ public sealed class SnapshotJobTests : IDisposable
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly GridSettings _settings = new(Options.Create(new GridOptions()));
     private readonly SyncSlots _places;
-    private readonly SnapshotFiles _files = new(directory: null, new FakeSilo().SiloAddress.Endpoint, generation: 1, NullLogger<SnapshotFiles>.Instance);
+    private readonly SnapshotFiles _files = new(
+        Path.Combine(Path.GetTempPath(), $"grid-test-snapshots-{Environment.UserName}"),
+        new FakeSilo().SiloAddress.Endpoint,
+        generation: 1,
+        NullLogger<SnapshotFiles>.Instance);
     private readonly Dictionary<string, Taker> _takers = [];
     private readonly List<string> _failed = [];
     private readonly Queue<Action> _heldSlices = new();
