@@ -102,7 +102,7 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
                 _session.Server.Counters.Add(PortCounter.OutputBytes, output.Length);
                 ValueTask<FlushResult> writing = _transport.Output.WriteAsync(output.Memory);
                 FlushResult result = writing.IsCompleted ? writing.Result : await WaitForReaderAsync(writing.AsTask()).ConfigureAwait(false);
-                if (result.IsCompleted)
+                if (result.IsCompleted || _context is SocketConnection { HasWriteFailed: true })
                     Close(null);
                 output.Release();
                 output = _session.Replies.Take();

@@ -51,6 +51,9 @@ public sealed class SocketConnection : DefaultConnectionContext
         }
     }
 
+    /// <summary>Whether a write has found the connection closed. The result of a flush says so too, but a TLS stream discards it.</summary>
+    public bool HasWriteFailed => _writer.HasFailed;
+
     /// <summary>Connects to an endpoint.</summary>
     /// <exception cref="SocketException">The endpoint is unreachable or refused the connection.</exception>
     public static Task<SocketConnection> ConnectAsync(IPEndPoint address, CancellationToken cancellation) =>

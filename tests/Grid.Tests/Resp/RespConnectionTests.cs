@@ -1,18 +1,39 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using System.Text;
 using Grid.Resp.Port;
 using Grid.Resp.Sessions;
+using Grid.Tests.Transport;
 using Grid.Transport;
+using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 
 namespace Grid.Tests.Resp;
 
-/// <summary>Tests when a stopping port closes a connection.</summary>
+/// <summary>Tests when the port closes a connection.</summary>
 public sealed class RespConnectionTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_failed_write_closes_the_connection_even_through_a_stream_as_with_TLS()
+    {
+        using RespRig rig = new();
+        await using SocketListener listener = AcceptGuardTests.Listen();
+        using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(listener.EndPoint, Token);
+        await using SocketConnection context = new(socket);
+        socket.Shutdown(SocketShutdown.Send);
+        PipeReader input = PipeReader.Create(new ReadOnlySequence<byte>("PING\r\nSET a 1\r\n"u8.ToArray()));
+        context.Transport = new DuplexPipe(input, PipeWriter.Create(context.Transport.Output.AsStream()));
+        using RespConnection connection = new(context, rig.Server, login: null!, ThreadPoolWorkQueue.Instance, Token);
+
+        await connection.RunAsync(user: "", PortRole.Standalone).WaitAsync(TimeSpan.FromSeconds(60), Token);
+
+        Assert.Equal(["SET a"], rig.InFlight);
+    }
 
     [Fact]
     public async Task A_stopping_port_closes_a_connection_with_its_next_reply_outside_a_transaction()
