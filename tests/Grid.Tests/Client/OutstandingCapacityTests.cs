@@ -29,7 +29,7 @@ public sealed class OutstandingCapacityTests
         OutstandingCapacity capacity = new(int.MaxValue, long.MaxValue, Stripes);
         capacity.Add(1, 10);
 
-        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Run(ChurnAsync)));
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Run(ChurnAsync, TestContext.Current.CancellationToken)));
 
         capacity.Remove(1, 10);
         Assert.True(capacity.IsUnused);
