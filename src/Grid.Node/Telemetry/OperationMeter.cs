@@ -107,9 +107,10 @@ public sealed class OperationMeter
 
     private void Publish(ReadOnlySpan<OperationBuffer.Entry> entries)
     {
-        // The caller's trace must not become the exemplar of other requests.
-        Activity? unrelated = Activity.Current;
-        Activity.Current = null;
+        // The caller's trace must not become the exemplar of other requests. A stopped one stays, because it cannot be restored.
+        Activity? unrelated = Activity.Current is { IsStopped: false } running ? running : null;
+        if (unrelated is not null)
+            Activity.Current = null;
         int stripe = Environment.CurrentManagedThreadId & (Stripes - 1);
         foreach ((BatchTally.Group group, TimeSpan elapsed) in entries)
         {
@@ -120,7 +121,8 @@ public sealed class OperationMeter
                 _duration.Record(elapsed.TotalSeconds, Tags(group.Tally, group.Kind, group.Status));
         }
 
-        Activity.Current = unrelated;
+        if (unrelated is not null)
+            Activity.Current = unrelated;
     }
 
     private static TagList Tags(OperationTally tally, OperationKind kind, OperationStatus outcome) => new(

@@ -92,6 +92,21 @@ public sealed class OperationMeterTests : IDisposable
         Assert.Equal(Batches, durations);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Publishing_keeps_the_trace_of_its_caller(bool isStopped)
+    {
+        using Activity request = new Activity("request").Start();
+        if (isStopped)
+            await Task.Run(request.Stop, TestContext.Current.CancellationToken);
+
+        Count(BatchStatus.Ok, ("a", OperationKind.Get, OperationStatus.Ok, 1));
+
+        Assert.Equal(1, _meter.Snapshot().Operations);
+        Assert.Same(request, Activity.Current);
+    }
+
     [Fact]
     public void More_groups_than_fit_in_a_batch_are_counted_too()
     {
