@@ -18,6 +18,7 @@ internal sealed partial class HostedSettings(
 {
     private readonly Lock _lock = new();
     private readonly SettingsReload _reload = new(settings, factory);
+    private string[] _warnings = [];
     private IDisposable? _watch;
 
     public Task StartAsync(CancellationToken cancellationToken)
@@ -45,8 +46,9 @@ internal sealed partial class HostedSettings(
                 LogRefused(string.Join(' ', reader.Errors));
             else if (changed.Length > 0)
                 LogChanged(changed);
-            foreach (string warning in reader.Warnings)
+            foreach (string warning in reader.Warnings.Except(_warnings))
                 LogWarning(warning);
+            _warnings = [.. reader.Warnings];
         }
     }
 
