@@ -42,23 +42,8 @@ public readonly ref struct FlushScope
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryDefer(IFlushable output) => TryDefer(output, output.FeedsOthers);
 
-    /// <summary>
-    /// Flushes <paramref name="producer"/> as the last action inside the scope of the current thread, so that it can defer other flushes.
-    /// The caller avoids duplicates, and the flush must not throw.
-    /// </summary>
-    /// <returns>False if the thread has no scope.</returns>
-    public static bool TryDeferInside(IFlushable producer)
-    {
-        if (_current is not { Depth: > 0 } pending)
-            return false;
-        pending.Inside.Enqueue(new Slot(producer));
-        return true;
-    }
-
     public void Dispose()
     {
-        while (_pending.Depth == 1 && _pending.Inside.TryDequeue(out Slot producer))
-            producer.Output.Flush();
         if (--_pending.Depth > 0)
             return;
 
@@ -92,8 +77,6 @@ public readonly ref struct FlushScope
     /// <summary>The deferred outputs. Each group keeps the order of its calls.</summary>
     private sealed class Pending
     {
-        public Queue<Slot> Inside { get; } = new();
-
         public Queue<Slot> Feeding { get; } = new();
 
         public Queue<Slot> Others { get; } = new();
