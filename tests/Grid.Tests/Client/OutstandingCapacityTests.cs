@@ -10,16 +10,24 @@ public sealed class OutstandingCapacityTests
 
     [Theory]
     [InlineData(1, 0, 1000, 1000)]
-    [InlineData(Stripes, 0, 1000, 1256)]
-    [InlineData(Stripes, 1 << 19, 20, 22)]
+    [InlineData(Stripes, 0, 1000, 1000 + (Stripes * 256))]
+    [InlineData(Stripes, 1 << 19, 20, 20 + (Stripes * 2))]
     public void Stripes_exceed_the_limits_only_by_their_allowance(int stripes, int bytes, int minAdmitted, int maxAdmitted)
     {
         OutstandingCapacity capacity = new(maxOperations: 1000, maxBytes: 10 << 20, stripes);
 
-        int admitted = Enumerable.Range(0, 5000).Count(_ => capacity.TryAdd(1, bytes));
+        int admitted = 0;
+        Thread[] threads = [.. Enumerable.Range(0, 4 * Stripes).Select(_ => new Thread(Reserve))];
+        foreach (Thread thread in threads)
+        {
+            thread.Start();
+            thread.Join();
+        }
 
         Assert.InRange(admitted, minAdmitted, maxAdmitted);
         Assert.Equal((admitted, (long)admitted * bytes), capacity.Used);
+
+        void Reserve() => admitted += Enumerable.Range(0, 300).Count(_ => capacity.TryAdd(1, bytes));
     }
 
     /// <summary>A routing switch that missed an operation would let later ones overtake it.</summary>
