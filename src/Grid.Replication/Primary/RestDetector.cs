@@ -10,7 +10,8 @@ internal sealed class RestDetector(
     private long _logEndAtTick;
     private long _appendedAtTick;
 
-    /// <summary>Whether a tick is needed only every <see cref="Ticks.RestMs"/>. Check this after every event.</summary>
+    /// <summary>Whether a tick is needed only every <see cref="Ticks.RestMs"/>.</summary>
+    /// <remarks>Check this after every event but an acknowledgement, whose rare timed work can wait for the next idle tick.</remarks>
     public bool Rests => ((term.AreReplicasUnread && IsLightlyWritten) || IsIdle) && executor.Transactions.IsIdle;
 
     private bool IsIdle =>
