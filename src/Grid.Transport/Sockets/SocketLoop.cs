@@ -20,7 +20,8 @@ public sealed class SocketLoop : IDisposable
     private readonly Lock _lock = new();
     private readonly SpinPace? _spin;
     private readonly Action<Exception> _onFault;
-    private long _busyTicks;
+    private volatile Func<TimeSpan>? _readCpuTime;
+    private long _spinTicks;
     private volatile bool _isDisposed;
 
     /// <summary>Starts the thread.</summary>
@@ -39,8 +40,8 @@ public sealed class SocketLoop : IDisposable
     /// <summary>Gets the number of watched sockets.</summary>
     public int Count => _sockets.Count;
 
-    /// <summary>Gets the total time that the loop has spent on its events, as opposed to waiting for them.</summary>
-    public TimeSpan BusyTime => Stopwatch.GetElapsedTime(0, Volatile.Read(ref _busyTicks));
+    /// <summary>Gets the CPU time that the loop has used, except for spinning. Time in which other threads have its CPU does not count.</summary>
+    public TimeSpan BusyTime => (_readCpuTime?.Invoke() ?? TimeSpan.Zero) - TimeSpan.FromTicks(Volatile.Read(ref _spinTicks));
 
     /// <summary>Watches a socket. Do not call this after <see cref="Dispose"/>.</summary>
     /// <returns>False if the socket is closed, or the system has reached its limit of watched sockets.</returns>
@@ -94,9 +95,9 @@ public sealed class SocketLoop : IDisposable
     private void Run()
     {
         _isLoopThread = true;
-        long idleSince = Stopwatch.GetTimestamp();
+        _readCpuTime = ThreadCpuTime.CreateReader();
         while (!_isDisposed)
-            idleSince = RunRound(idleSince);
+            RunRound();
 
         lock (_lock)
             _epoll.Dispose();
@@ -105,29 +106,29 @@ public sealed class SocketLoop : IDisposable
     }
 
     /// <summary>Waits for events and handles them. This is a separate method, because the JIT never replaces running precompiled code.</summary>
-    /// <returns>The timestamp of the round's end.</returns>
-    private long RunRound(long idleSince)
+    private void RunRound()
     {
-        int events = Wait(idleSince);
-        long busySince = Stopwatch.GetTimestamp();
-        _spin?.NotePause(Stopwatch.GetElapsedTime(idleSince, busySince));
+        int events = _spin is null ? _epoll.Wait(Timeout.Infinite) : SpinAndWait(_spin);
+        long busySince = _spin is null ? 0 : Stopwatch.GetTimestamp();
 
         // After a failure, the next scope performs the writes that the failed one left behind.
         while (!TryHandle(events))
             events = 0;
-        long ended = Stopwatch.GetTimestamp();
-        _spin?.NoteRound(Stopwatch.GetElapsedTime(busySince, ended));
-        Volatile.Write(ref _busyTicks, _busyTicks + ended - busySince);
-        return ended;
+        _spin?.NoteRound(Stopwatch.GetElapsedTime(busySince));
     }
 
-    private int Wait(long began)
+    private int SpinAndWait(SpinPace pace)
     {
-        TimeSpan spin = _spin?.Next ?? TimeSpan.Zero;
+        long began = Stopwatch.GetTimestamp();
+        TimeSpan spin = pace.Next;
         int events = 0;
         while (spin > TimeSpan.Zero && (events = _epoll.Wait(timeoutMs: 0)) == 0 && Stopwatch.GetElapsedTime(began) < spin)
             Thread.Yield();
-        return events > 0 ? events : _epoll.Wait(Timeout.Infinite);
+        Volatile.Write(ref _spinTicks, _spinTicks + Math.Min(spin.Ticks, Stopwatch.GetElapsedTime(began).Ticks));
+        if (events == 0)
+            events = _epoll.Wait(Timeout.Infinite);
+        pace.NotePause(Stopwatch.GetElapsedTime(began));
+        return events;
     }
 
     private bool TryHandle(int events)
