@@ -13,7 +13,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     private const int SeedsWithLosses = 20;
     private const int SeedsWithZstd = 35;
     private const int SeedsWithDeltas = 8;
-    private const int BootstrapSeeds = 8;
+    private const int BootstrapSeeds = 16;
     private const int SeedsInQuiet = 15;
     private const int SeedsWithDisks = 20;
     private const int SeedsWithPauses = 20;
@@ -93,7 +93,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public void A_shard_that_loses_its_first_primary_before_any_write_restarts_empty_and_loses_nothing()
     {
         SeedRun run = SeedRun.Pass(output, BootstrapSeeds, plan => FaultProfile.For(FaultProfile.Founding, plan));
-        run.Expect(timesPerSeed: 0.5, "EmptyRestarts");
+        run.Expect(timesPerSeed: 0.25, "EmptyRestarts");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with first primaries that are lost: {run.Cost}");
     }
 
