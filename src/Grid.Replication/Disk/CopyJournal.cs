@@ -260,7 +260,7 @@ public sealed partial class CopyJournal : IDisposable
         (long end, long number, long before) = (common, taken.Number, _batch.Bytes);
         while (end < copy.Log.EndOffset && _batch.Bytes - before < _options.TakeBytes)
         {
-            LogSlice slice = copy.Log.Read(end + 1, int.MaxValue);
+            LogSlice slice = copy.Log.ReadRestOfChunk(end + 1);
             MutationRun run = new(++number, slice.Epoch, slice.FirstOffset, slice.Count);
             _batch.Add(run.Write(_batch.Reserve(MutationRun.RecordBytesMax + slice.Bytes.Length), copy.Shard, slice.Bytes));
             end += slice.Count;

@@ -13,6 +13,8 @@ internal sealed class LogChunk(ChunkMemory memory, long epoch, long firstOffset,
     private int _markPosition;
     private long _previousOffset = firstOffset;
     private int _previousPosition;
+    private long _restOffset = firstOffset;
+    private int _restPosition;
     private List<int>? _marks;
 
     /// <summary>The memory, or the default value if the chunk is evicted or dropped.</summary>
@@ -65,6 +67,19 @@ internal sealed class LogChunk(ChunkMemory memory, long epoch, long firstOffset,
         return behindMark is >= 0 and <= MarkEvery ? Walk(_markPosition, (int)behindMark) : PositionOf(offset);
     }
 
+    /// <summary>
+    /// Returns the mutations from <paramref name="offset"/> to the end. It has a position of its own, because its reader is far behind the
+    /// others, and would scan mutations that have left the CPU's caches.
+    /// </summary>
+    public LogSlice ReadRest(long offset)
+    {
+        int start = offset == _restOffset ? _restPosition : PositionOf(offset);
+        int count = (int)(FirstOffset + Count - offset);
+        _restOffset = offset + count;
+        _restPosition = Used;
+        return new LogSlice { Epoch = Epoch, FirstOffset = offset, Count = count, Bytes = Buffer.AsSpan(start..Used) };
+    }
+
     public void Remember(long offset, int position)
     {
         if (offset == _markOffset)
@@ -88,8 +103,8 @@ internal sealed class LogChunk(ChunkMemory memory, long epoch, long firstOffset,
     /// <summary>Discards the indexed positions after a truncation.</summary>
     public void ForgetBeyond()
     {
-        _markOffset = _previousOffset = FirstOffset;
-        _markPosition = _previousPosition = 0;
+        _markOffset = _previousOffset = _restOffset = FirstOffset;
+        _markPosition = _previousPosition = _restPosition = 0;
         if (_marks is not null && _marks.Count > (Count / MarkEvery) + 1)
             _marks.RemoveRange((Count / MarkEvery) + 1, _marks.Count - (Count / MarkEvery) - 1);
     }

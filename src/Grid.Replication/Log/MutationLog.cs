@@ -239,6 +239,13 @@ public sealed class MutationLog : IDisposable
         return new LogSlice { Epoch = chunk.Epoch, FirstOffset = offset, Count = count, Bytes = chunk.Buffer.AsSpan(start, end - start) };
     }
 
+    /// <summary>Reads from a resident offset to the end of its chunk, for the journal.</summary>
+    internal LogSlice ReadRestOfChunk(long offset)
+    {
+        Readers.NoteRead(offset);
+        return Find(offset).ReadRest(offset);
+    }
+
     /// <summary>
     /// Like <see cref="Read"/> without a size limit, but the bytes may continue after the slice's last mutation, whose end would take a
     /// scan to find. Call <see cref="NoteEnd"/> after reading the slice.

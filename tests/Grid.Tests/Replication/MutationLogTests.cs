@@ -17,11 +17,12 @@ public sealed class MutationLogTests
         Drop,
         Truncate,
         Reach,
+        ReadRest,
     }
 
     [Fact]
     public void Whatever_is_appended_read_dropped_and_cut_it_is_what_a_list_would_hold() =>
-        Gen.Select(Gen.Int[0, 6], Gen.Int[0, 30_000], Gen.Int[0, 1000]).Array[1, 60].Sample(
+        Gen.Select(Gen.Int[0, (int)Act.ReadRest], Gen.Int[0, 30_000], Gen.Int[0, 1000]).Array[1, 60].Sample(
             acts =>
             {
                 using MutationLog log = new(startAfter: 10);
@@ -30,6 +31,19 @@ public sealed class MutationLogTests
                     model.Do((Act)act, size, where);
             },
             iter: 400);
+
+    [Fact]
+    public void The_journal_does_not_reuse_its_position_in_a_tail_that_was_replaced()
+    {
+        using MutationLog log = new(0);
+        Append(log, 1, [1]);
+        Append(log, 1, [2]);
+        Assert.Equal(2, log.ReadRestOfChunk(1).Count);
+        log.TruncateAfter(1);
+        Append(log, 1, new byte[100]);
+        Append(log, 1, [3]);
+        Assert.Equal(log.Read(3, int.MaxValue).Bytes.ToArray(), log.ReadRestOfChunk(3).Bytes.ToArray());
+    }
 
     [Fact]
     public void Reading_outside_the_log_throws()
@@ -118,6 +132,7 @@ public sealed class MutationLogTests
     {
         private readonly List<(long Epoch, byte[] Bytes)> _all = [];
         private long _epoch = 1;
+        private long _nextRest;
 
         public void Do(Act act, int size, int where)
         {
@@ -137,6 +152,9 @@ public sealed class MutationLogTests
                     break;
                 case Act.Read:
                     Read(where, size);
+                    break;
+                case Act.ReadRest:
+                    ReadRest(where);
                     break;
                 case Act.Drop:
                     long before = startAfter + 1 + (_all.Count * where / 1000);
@@ -176,6 +194,19 @@ public sealed class MutationLogTests
             Assert.True(slice.Count == 1 || slice.Bytes.Length <= bytesMax);
             for (int i = 0; i < slice.Count; i++)
                 Assert.Equal(_all[(int)(from - startAfter - 1) + i].Epoch, slice.Epoch);
+        }
+
+        /// <summary>Continues after the previous read, as the journal does, if the log still has that offset.</summary>
+        private void ReadRest(int where)
+        {
+            if (log.FirstOffset > log.EndOffset)
+                return;
+            long from = log.Holds(_nextRest) ? _nextRest : log.FirstOffset + ((log.EndOffset - log.FirstOffset) * where / 1000);
+            LogSlice slice = log.ReadRestOfChunk(from);
+            byte[] expected = [.. _all.Skip((int)(from - startAfter - 1)).Take(slice.Count).SelectMany(mutation => mutation.Bytes)];
+            Assert.NotEmpty(expected);
+            Assert.True(slice.Bytes.SequenceEqual(expected));
+            _nextRest = from + slice.Count;
         }
 
         private byte[] Value(int size, int salt = 0)
