@@ -13,10 +13,8 @@ internal sealed class LinkTable : IEnumerable<PrimaryLink>
 
     public bool IsEmpty => _links.Length == 0;
 
+    /// <summary>Enumerates the current links. The loop may add or remove links, which does not affect it.</summary>
     public ReadOnlySpan<PrimaryLink>.Enumerator GetEnumerator() => new ReadOnlySpan<PrimaryLink>(_links).GetEnumerator();
-
-    /// <summary>Returns the current links, for a loop that may end some. Do not modify the array.</summary>
-    public PrimaryLink[] ToArray() => _links;
 
     public bool TryFind(string silo, [NotNullWhen(true)] out PrimaryLink? link)
     {

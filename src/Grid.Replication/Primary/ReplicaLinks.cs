@@ -123,7 +123,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         ShardRecord record = _term.InSync.Record;
         foreach (CopyName member in record.Members)
             Retention.Forget(member.Silo);
-        foreach (PrimaryLink link in _links.ToArray())
+        foreach (PrimaryLink link in _links)
         {
             if (link.Phase == LinkPhase.Leaving && !record.Knows(link.Request.Copy))
                 FullSyncs.Enter(link, now);
@@ -135,7 +135,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
     {
         Retention.Options = _term.Options;
         FullSyncs.Options = _term.Options;
-        foreach (PrimaryLink link in _links.ToArray())
+        foreach (PrimaryLink link in _links)
             RenegotiateIfNeeded(link, now);
         FullSyncs.CloseWindowWhenDue(now);
     }
@@ -305,7 +305,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
 
     private void EndSilentLinks(Instant now)
     {
-        foreach (PrimaryLink link in _links.ToArray())
+        foreach (PrimaryLink link in _links)
         {
             long silence = now.MonotonicMs - link.ReceivedAtMs;
             if (silence >= _term.Options.ReplicaTimeoutMs)

@@ -215,7 +215,7 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
         }
 
         if (!isSame || count != _silos.Length)
-            _silos = Ledger.SetSilos(term.Account, [term.Copy.Name.Silo, .. links.ToArray().Where(IsInSync).Select(static link => link.Silo)]);
+            _silos = Ledger.SetSilos(term.Account, [term.Copy.Name.Silo, .. links.Where(IsInSync).Select(static link => link.Silo)]);
     }
 
     private bool IsInSync(PrimaryLink link) => link.Phase == LinkPhase.Online && term.InSync.IsRequired(link.Copy);
