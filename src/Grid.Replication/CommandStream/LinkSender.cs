@@ -45,7 +45,6 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     {
         foreach (PrimaryLink link in links)
         {
-            link.Packer?.ShrinkIfIdle(now.MonotonicMs);
             if (!HasCapacityFor(link, 0))
                 continue;
 

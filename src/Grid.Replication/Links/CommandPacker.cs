@@ -55,7 +55,7 @@ internal sealed class CommandPacker(bool checksums) : IDisposable
         _checksumBytes += ChecksumBytes;
     }
 
-    /// <summary>Releases the dictionary of an idle stream. Call this on every tick.</summary>
+    /// <summary>Releases the dictionary of an idle stream. Call this periodically.</summary>
     public void ShrinkIfIdle(long nowMs)
     {
         if (_idleness.IsIdle(RawBytes, nowMs))

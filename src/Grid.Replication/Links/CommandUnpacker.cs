@@ -51,7 +51,7 @@ internal sealed class CommandUnpacker(int itemBytesMax, VcsCodec codec = VcsCode
         return unpacked.Span;
     }
 
-    /// <summary>Releases the buffers of an idle stream, except for its dictionary. Call this on every tick.</summary>
+    /// <summary>Releases the buffers of an idle stream, except for its dictionary. Call this periodically.</summary>
     public void ShrinkIfIdle(long nowMs)
     {
         if (!_idleness.IsIdle(RawBytes, nowMs))

@@ -48,7 +48,7 @@ internal sealed class ObsoleteBacklog
         return Math.Min(droppable, applied);
     }
 
-    /// <summary>Runs on every tick, so it must not allocate.</summary>
+    /// <summary>Runs on most ticks of a busy copy, so it must not allocate.</summary>
     private static long DataBytesOf(ShardStore store)
     {
         long bytes = 0;

@@ -7,6 +7,7 @@ namespace Grid.Replication.Primary;
 internal sealed class RestDetector(
     PrimaryTerm term, LinkTable links, BatchExecutor executor, WaitingReplies replies, ClientOrder clients, PlannedHandOver handOver)
 {
+    private UpkeepSchedule _upkeep = new(term.Copy.Shard);
     private long _logEndAtTick;
     private long _appendedAtTick;
 
@@ -41,6 +42,10 @@ internal sealed class RestDetector(
         return !isTickDue && IsLightlyWritten;
     }
 
+    /// <summary>Returns whether the tick that is starting must include the upkeep. See <see cref="UpkeepSchedule"/>.</summary>
+    public bool TakeUpkeep(Instant now) =>
+        _upkeep.TakeTurn(now) || !IsLightlyWritten || !executor.Limits.HasNoPressure || HasSilentLink(now);
+
     public void OnTick()
     {
         _logEndAtTick = term.LogEnd;
@@ -48,6 +53,17 @@ internal sealed class RestDetector(
     }
 
     public void OnLightTick() => _logEndAtTick = term.LogEnd;
+
+    private bool HasSilentLink(Instant now)
+    {
+        foreach (PrimaryLink link in links)
+        {
+            if (now.MonotonicMs - link.ReceivedAtMs >= Ticks.MaxSilenceMs)
+                return true;
+        }
+
+        return false;
+    }
 
     /// <summary>Returns whether the shard has all its replicas, and no others.</summary>
     private bool AreAllInSync()

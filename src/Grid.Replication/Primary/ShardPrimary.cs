@@ -182,12 +182,14 @@ public sealed partial class ShardPrimary
     {
         if (!IsStillPrimary())
             return;
+        bool hasUpkeep = _rest.TakeUpkeep(now);
         _term.HasActivity = false;
         _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
         _pause.OnTick(now);
         _lease.RenewIfDue(now);
         _lease.NoteFreshness(now);
-        _replicas.Tick(now);
+        if (hasUpkeep)
+            _replicas.Tick(now);
         _replies.ReleaseLeased(now);
         ResumeWhenConfirmed(now);
         _watchers.Answer(now);
@@ -205,14 +207,12 @@ public sealed partial class ShardPrimary
             _transactions.Tick(now);
         }
 
-        _replicas.FullSyncs.AbortWhenTooLarge(now);
         _intake.AnswerHoles(now);
-        _replicas.Retention.TrimByAge(Committed, now.MonotonicMs);
-        _replicas.Retention.TrimObsolete(_copy.Store, Committed, now.MonotonicMs);
-        _term.HasActivity |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
-        _copy.Sampler.Large.Prune(_copy.Store, now);
+        if (hasUpkeep)
+            ReleaseMemory(now);
         _sender.SendHeartbeats(now);
-        _replicas.AskForReplicas(now);
+        if (hasUpkeep)
+            _replicas.AskForReplicas(now);
         _rest.OnTick();
     }
 
@@ -285,6 +285,18 @@ public sealed partial class ShardPrimary
         _intake.Held.RefuseAll(reason);
         _replicas.Close();
         _output.StepDown(reason);
+    }
+
+    private void ReleaseMemory(Instant now)
+    {
+        _replicas.FullSyncs.AbortWhenTooLarge(now);
+        _replicas.Retention.TrimByAge(Committed, now.MonotonicMs);
+        _replicas.Retention.TrimObsolete(_copy.Store, Committed, now.MonotonicMs);
+        _term.HasActivity |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
+        _copy.Sampler.Large.Prune(_copy.Store, now);
+        _executor.Entries.ShrinkIfIdle(_executor.Keyspaces, now.MonotonicMs);
+        foreach (PrimaryLink link in _links)
+            link.Packer?.ShrinkIfIdle(now.MonotonicMs);
     }
 
     private void AdvanceHandOver(Instant now)

@@ -3,6 +3,7 @@ using Grid.Formats.Links;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Replication.Time;
+using Grid.Storage;
 
 namespace Grid.Replication.Replica;
 
@@ -31,6 +32,7 @@ public sealed partial class ShardReplica : IDisposable
 
     private ReplicaOptions _options;
     private IncomingLink _link;
+    private UpkeepSchedule _upkeep;
     private long _attachAtMs;
     private int _failures;
     private long _followsSinceMs;
@@ -55,6 +57,7 @@ public sealed partial class ShardReplica : IDisposable
         _snapshots = new SnapshotReceiver(_copies, output);
         _deltas = new DeltaReceiver(_copies, output);
         _fault = new CorruptionFault(output);
+        _upkeep = new UpkeepSchedule(copy.Shard);
     }
 
     /// <summary>The silo's copy of the shard. A load replaces it.</summary>
@@ -196,7 +199,7 @@ public sealed partial class ShardReplica : IDisposable
         }
 
         if (Phase == ReplicaPhase.Following)
-            RunFollowerMaintenance(now);
+            TickFollower(now);
 
         // Heartbeats may be queued behind snapshot pieces, so acknowledge progress without waiting for one.
         bool isReportDue = now.MonotonicMs - _link.ReportedAtMs >= Math.Min(_options.ReplicaTimeoutMs / 4, Ticks.MaxSilenceMs);
@@ -270,13 +273,17 @@ public sealed partial class ShardReplica : IDisposable
         DetachAndRetry(now);
     }
 
-    /// <summary>
-    /// Runs the periodic work of a following replica. The backoff resets only after the link has been stable for a while, so that a link
-    /// that always breaks does not cause a retry storm.
-    /// </summary>
-    private void RunFollowerMaintenance(Instant now)
+    private void TickFollower(Instant now)
     {
         Copy.ApplyUpTo(_link.Committed);
+        if (_upkeep.TakeTurn(now) || !Rests || _link.IsRenegotiating || Copy.Store.Memory.Pressure != MemoryPressure.None)
+            RunUpkeep(now);
+        _appendedAtTick = Copy.Log.AppendedBytes;
+    }
+
+    private void RunUpkeep(Instant now)
+    {
+        // The backoff resets only after the link has been stable for a while, so that a link that always breaks causes no retry storm.
         if (now.MonotonicMs - _followsSinceMs >= _options.ReplicaTimeoutMs)
         {
             _failures = 0;
@@ -290,7 +297,6 @@ public sealed partial class ShardReplica : IDisposable
             RenegotiateIfNeeded(now);
         }
 
-        _appendedAtTick = Copy.Log.AppendedBytes;
         _copies.TrimBacklog(_options, now);
         _link.Unpacker?.ShrinkIfIdle(now.MonotonicMs);
 

@@ -79,7 +79,7 @@ internal sealed class ClusterChanges(
     /// <summary>Delivers a tick, unless there are changes to deliver first. Call this under the copy's lock, on any thread.</summary>
     public bool TryTick(ShardPrimary primary, Instant now)
     {
-        bool isUnchanged = !HasNewView && ReferenceEquals(siloFacts.Draining, _avoided) && Awaits(primary) == _awaits;
+        bool isUnchanged = !HasNewView && ReferenceEquals(siloFacts.Draining, _avoided) && Awaits(primary, now.MonotonicMs) == _awaits;
         if (!isUnchanged || WhyInactive is not null)
             return false;
         TickNow(primary, now);
@@ -103,9 +103,8 @@ internal sealed class ClusterChanges(
         primary.Tick(now);
     }
 
-    private bool Awaits(ShardPrimary primary)
+    private bool Awaits(ShardPrimary primary, long nowMs)
     {
-        long nowMs = time.NowMs;
         if (primary.Record.InSync.Length > settings.Current.Replicas)
             _lacksSinceMs = nowMs;
         return awaited.IsAnyFor(_lacksSinceMs, nowMs);
@@ -124,7 +123,7 @@ internal sealed class ClusterChanges(
     /// <summary>Prevents the primary from replacing replicas whose silos are expected to return.</summary>
     private void UpdateAwaited(ShardPrimary primary, IPrimaryTurns turns)
     {
-        bool awaits = Awaits(primary);
+        bool awaits = Awaits(primary, time.NowMs);
         if (awaits == _awaits)
             return;
         _awaits = awaits;

@@ -18,7 +18,6 @@ internal sealed class ActiveExpiry(PrimaryTerm term, KeyspaceTable keyspaces, En
     public bool ExpireSlice(Instant now, out bool isDone)
     {
         ResetFound(now);
-        entries.ShrinkIfIdle(keyspaces, now.MonotonicMs);
         _fields.BeginSlice();
         isDone = term.Copy.Store.FindExpired(now.UnixMs, term.Options.ExpirySliceEntries, this);
         foreach (PrimaryKeyspace keyspace in keyspaces.Idling)
