@@ -51,7 +51,10 @@ internal static class Renumbering
         {
             if (batch.Entries[i] is not ({ IsOver: false } operation, int index))
                 continue;
-            if (answered.HasLater(Footprint.Of(data)))
+
+            // A write on several shards has claimed its keys, so no answered operation shares one, however wide its scope.
+            bool hasClaim = operation is CrossShardCall { IsWrite: true };
+            if (!hasClaim && answered.HasLater(Footprint.Of(data)))
                 data.Flags |= OperationFlags.OnlyLookUp;
             state.CopyTo(ref copy, operation, index, data);
         }

@@ -86,6 +86,30 @@ public sealed class CrossShardOrderTests
         Assert.Equal([1, 2, 3], AppliedTo(B));
     }
 
+    /// <summary>A batch within one shard has the scope of its keyspace, although it shares no key with the earlier call.</summary>
+    [Fact]
+    public void A_call_is_retried_after_a_failover_although_a_later_batch_on_its_home_was_answered()
+    {
+        FakeShard home = _cluster.Shards[0];
+
+        // Like a transaction that is still running, the call has had no effect and gets no reply.
+        home.LacksReplicas = true;
+        home.DropsReplies = true;
+        Task running = Write("1", A, B);
+        _cluster.Run(20);
+
+        home.LacksReplicas = false;
+        home.DropsReplies = false;
+        Task later = Write("2", KeyOn(0, 1), KeyOn(0, 2));
+        _cluster.Run(20);
+        Assert.True(later.IsCompletedSuccessfully);
+        Assert.False(running.IsCompleted);
+
+        home.ChangeEpoch(1);
+        Succeed(running);
+        Assert.Equal([1], AppliedTo(B));
+    }
+
     [Fact]
     public void Clears_and_procedures_keep_their_order_with_calls_on_several_shards()
     {

@@ -46,6 +46,9 @@ internal sealed class FakeShard(int number, TimeProvider time)
     /// <summary>Whether too few copies are in sync for replicated writes.</summary>
     public bool LacksReplicas { get; set; }
 
+    /// <summary>Whether the requests that arrive are executed but never answered.</summary>
+    public bool DropsReplies { get; set; }
+
     /// <summary>Every applied write, as keyspace/key and the value or delta.</summary>
     public List<(string Key, string Token)> Applied { get; } = [];
 
@@ -110,6 +113,8 @@ internal sealed class FakeShard(int number, TimeProvider time)
     /// <summary>Handles an encoded request.</summary>
     public void Handle(byte[] request, long nowMs, Action<PooledBuffer> answer)
     {
+        if (DropsReplies)
+            answer = static reply => reply.Release();
         RequestHeader header = RequestHeader.Read(request, out _);
         BatchStatus refusal = Refusing switch
         {
