@@ -13,9 +13,9 @@ namespace Grid.Cluster.Tests.Upgrades;
 /// </summary>
 internal sealed class PreviousRelease
 {
-    public const string Version = "0.4.0";
+    public const string Version = "0.5.0";
 
-    private const string Commit = "4a4bb097a7a52cc8d8daf5b477d3795438383818";
+    private const string Commit = "a040c7084b47b279c6a38241c4b9ead36d1dbf92";
 
     /// <summary>The reference to the server only makes one build produce both programs.</summary>
     private const string ClientProject = """

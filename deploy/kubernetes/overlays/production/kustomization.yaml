@@ -18,7 +18,7 @@ components:
 images:
   - name: grid
     newName: registry.example.com/grid
-    newTag: 0.5.0
+    newTag: 0.6.0
 configMapGenerator:
   - name: grid-settings
     behavior: replace
