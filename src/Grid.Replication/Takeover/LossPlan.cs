@@ -39,12 +39,7 @@ public sealed record LossPlan(string? Obstacle, IReadOnlyList<CopyName> Lost, Po
     {
         PolledCopy[] polled = [.. answers.Values.OfType<PolledCopy>()];
         string? problem = record.Epoch == 0 ? "it never had a primary, so nothing can be lost" : ProblemOf(record, polled, answers, alive);
-        PolledCopy? best = polled
-            .Where(copy => copy.State == CopyState.Complete && copy.Position.Offset > 0)
-            .OrderByDescending(copy => copy.Position)
-            .ThenBy(copy => copy.Name.Silo, StringComparer.Ordinal)
-            .Select(copy => (PolledCopy?)copy)
-            .FirstOrDefault();
+        PolledCopy? best = DiskRecovery.FindLongest(polled.Where(copy => copy.State == CopyState.Complete && copy.Position.Offset > 0));
         bool isForgotten = record.Version == 0;
         long epoch = Math.Max(record.Epoch, polled.Select(copy => copy.EpochSeen).DefaultIfEmpty().Max()) + (isForgotten ? EpochsUnseen : 1);
         long version = Math.Max(record.Version, polled.Select(copy => copy.RecordVersionSeen).DefaultIfEmpty().Max()) + (isForgotten ? VersionsUnseen : 0);

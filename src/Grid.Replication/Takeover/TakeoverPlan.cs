@@ -30,6 +30,12 @@ public readonly record struct PolledCopy(
     /// <summary>How the copy was restored from disk, or null if it was not.</summary>
     public DiskOrigin? RestoredFrom { get; init; }
 
+    /// <summary>The copy's lineage. Empty from a silo of version 0.5.0.</summary>
+    internal Guid Lineage { get; init; }
+
+    /// <summary>Whether the copy's whole log is on disk.</summary>
+    internal bool IsFlushed { get; init; }
+
     /// <summary>
     /// Returns whether a copy has seen a newer record than the one that was read, because the record changed or the store lost a write. No
     /// copy may be adopted under the older record, whose in-sync set may include incomplete copies.
@@ -102,6 +108,9 @@ public sealed record TakeoverPlan(
     /// </summary>
     public bool IsFromDisk { get; internal init; }
 
+    /// <summary>The adopted copy, if a recovery found it ahead of all the disks that the record lists. Otherwise null.</summary>
+    internal PolledCopy? Survivor { get; init; }
+
     /// <summary>
     /// Returns the time in milliseconds that the adopted copy must wait before serving. It waits for its last grant to expire, unless that
     /// grant went to <see cref="EndedEpoch"/>. A grant to an earlier epoch must be waited out, because that primary may still rely on it.
@@ -110,6 +119,21 @@ public sealed record TakeoverPlan(
     {
         ArgumentNullException.ThrowIfNull(copy);
         return EndedEpoch > 0 && copy.GrantedEpoch == EndedEpoch ? 0 : Math.Max(0, copy.GrantedUntilMs - nowMs);
+    }
+
+    /// <summary>Like the other overload, but a survivor waits for a whole lease, because the last lease did not need its grant.</summary>
+    internal long WaitMs(ShardCopy copy, int leaseMs, long nowMs) => Math.Max(WaitMs(copy, nowMs), Survivor is null ? 0 : leaseMs);
+
+    /// <summary>Returns the record that makes the adopted copy the primary.</summary>
+    /// <param name="record">The record that the plan is based on.</param>
+    /// <param name="nonce">The ID of the write.</param>
+    /// <param name="diskAge">The time since the silo's disk was last written before its start.</param>
+    internal ShardRecord Adopt(ShardRecord record, Guid nonce, TimeSpan diskAge)
+    {
+        ShardRecord next = record.WithPrimary(Copy, Epoch, InSync, nonce);
+        if (Survivor is { IsFlushed: true })
+            next = next with { OnDisk = [Copy] };
+        return IsFromDisk ? DiskResumption.Resume(next, diskAge) : next;
     }
 
     /// <summary>
@@ -165,7 +189,7 @@ public sealed record TakeoverPlan(
         if (candidates.Length == 0 && record.Unwritten && IsPrimaryGone(record, polled, alive))
             return StartEmpty(record, polled, active);
         if (candidates.Length == 0)
-            return WithoutCopy(record, polled, alive, active);
+            return WithoutCopy(record, polled, alive, active, suspended);
         if (recorded.Name != primary && MustRespond(primary.Silo, alive, suspended) && !polled.Any(copy => copy.Name.Silo == primary.Silo))
             return Unavailable(record.Epoch, $"primary {primary} does not answer and is not declared dead yet");
         SurrenderedReign? surrendered = recorded.Surrendered is { } ended && ended.Epoch == record.Epoch ? ended : null;
@@ -233,7 +257,11 @@ public sealed record TakeoverPlan(
     /// Plans for a shard with no candidate. In-memory data on a dead or emptied silo is gone, but data on disk may return.
     /// </summary>
     private static TakeoverPlan WithoutCopy(
-        ShardRecord record, IReadOnlyCollection<PolledCopy> polled, IReadOnlyCollection<string> alive, IReadOnlyCollection<string> active)
+        ShardRecord record,
+        IReadOnlyCollection<PolledCopy> polled,
+        IReadOnlyCollection<string> alive,
+        IReadOnlyCollection<string> active,
+        IReadOnlyCollection<string> suspended)
     {
         string[] left = [.. record.InSync.Where(copy => alive.Contains(copy.Silo) && !IsGone(copy, polled)).Select(copy => copy.Silo)];
         if (left.Length > 0)
@@ -245,7 +273,7 @@ public sealed record TakeoverPlan(
         }
 
         if (!record.OnDisk.IsEmpty)
-            return DiskRecovery.Decide(record, polled, active);
+            return DiskRecovery.Decide(record, polled, active, suspended.Where(alive.Contains));
         string silos = string.Join(", ", record.InSync.Select(copy => copy.Silo).Distinct());
         return Lost(
             record.Epoch,

@@ -54,6 +54,12 @@ internal readonly record struct CopyPoll(
     /// <summary>The reason why a restored copy is incomplete, or null.</summary>
     [Id(15)] public string? Flaw { get; init; }
 
+    /// <inheritdoc cref="PolledCopy.Lineage"/>
+    [Id(16)] public Guid Lineage { get; init; }
+
+    /// <inheritdoc cref="PolledCopy.IsFlushed"/>
+    [Id(17)] public bool IsFlushed { get; init; }
+
     /// <summary>Returns the response of a silo that has no copy.</summary>
     public static CopyPoll None(string silo) => new(false, silo, Guid.Empty, (int)CopyState.Empty, 0, 0, 0, false, 0, "", Guid.Empty, 0, 0, 0);
 
@@ -69,6 +75,8 @@ internal readonly record struct CopyPoll(
         RecordVersionSeen)
     {
         RestoredFrom = DiskCopyId == Guid.Empty ? null : new DiskOrigin(DiskCopyId, Flaw),
+        Lineage = Lineage,
+        IsFlushed = IsFlushed,
     };
 }
 

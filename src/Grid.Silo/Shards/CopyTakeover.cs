@@ -51,18 +51,16 @@ internal sealed class CopyTakeover(
         ShardCopy copy = hosted.Copy;
         ShardRecord next = plan.Verdict == TakeoverVerdict.Create
             ? stored.Record.WithFirstPrimary(copy.Name, plan.Epoch, stored.Record.Lineage, Guid.NewGuid())
-            : stored.Record.WithPrimary(copy.Name, plan.Epoch, plan.InSync, Guid.NewGuid());
+            : plan.Adopt(stored.Record, Guid.NewGuid(), disk.Age);
 
-        // The copy has not observed the skipped epochs: if the write fails, it must still be able to follow whichever primary won.
-        if (plan.IsFromDisk)
-            next = DiskResumption.Resume(next, disk.Age);
+        // The copy has not observed any skipped epochs: if the write fails, it must still be able to follow whichever primary won.
         RecordWrite write = await records.WriteAsync(next, stored.ETag);
         if (!write.Written)
             return (null, TakenBy(shard, write));
 
         // The previous primary may serve reads until this copy's last lease grant expires, so the new epoch must not commit or serve
         // anything before then. The copy has rejected the old epoch since ownership was taken, so there is no later grant.
-        long waitMs = plan.WaitMs(copy, time.NowMs);
+        long waitMs = plan.WaitMs(copy, settings.Current.LeaseMs, time.NowMs);
         if (waitMs > 0)
             await Task.Delay(TimeSpan.FromMilliseconds(waitMs), time);
         return (new TakenCopy(plan with { Epoch = next.Epoch }, hosted, copy, token, write.Current), null);

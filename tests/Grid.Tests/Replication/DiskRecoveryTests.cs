@@ -70,11 +70,12 @@ public sealed class DiskRecoveryTests
     }
 
     [Fact]
-    public void Members_that_the_record_does_not_call_kept_on_disk_are_neither_waited_for_nor_adopted()
+    public void Unlisted_disks_are_not_awaited_and_are_adopted_only_if_they_are_ahead_of_a_listed_one()
     {
         ShardRecord record = Record with { OnDisk = [A] };
         Assert.Equal(A.CopyId, Decide(record, Back(A, 4, 10)).Copy.CopyId);
-        Assert.Equal(A.CopyId, Decide(record, Back(A, 4, 10), Back(B, 4, 11)).Copy.CopyId);
+        Assert.Equal(A.CopyId, Decide(record, Back(A, 4, 10), Back(B, 4, 10)).Copy.CopyId);
+        Assert.Equal(B.CopyId, Decide(record, Back(A, 4, 10), Back(B, 4, 11)).Copy.CopyId);
         Assert.True(Decide(record with { OnDisk = [] }, Back(A, 4, 10), Back(B, 4, 10), Back(C, 4, 10)).IsLost);
     }
 
@@ -115,6 +116,43 @@ public sealed class DiskRecoveryTests
         copy.Dispose();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_survivor_waits_for_a_whole_lease_and_is_listed_as_on_disk_only_if_it_is_flushed(bool isFlushed)
+    {
+        PolledCopy survivor = Survivor(4, 13) with { IsFlushed = isFlushed };
+        TakeoverPlan plan = Decide(Record, Back(A, 4, 10), Back(B, 4, 12), Back(C, 4, 10), survivor);
+        ShardRecord next = plan.Adopt(Record, Guid.NewGuid(), TimeSpan.Zero);
+        Assert.Equal([survivor.Name], next.InSync);
+        Assert.Equal(isFlushed, next.OnDisk.Contains(survivor.Name));
+        Assert.NotEqual(Record.Mark, next.Mark);
+        using ShardCopy copy = new(0, survivor.Name, new PagePool());
+        Assert.Equal(1000, plan.WaitMs(copy, leaseMs: 1000, nowMs: 50_000));
+    }
+
+    [Fact]
+    public void A_longer_copy_of_an_older_epoch_or_another_lineage_or_an_incomplete_one_is_not_adopted()
+    {
+        PolledCopy[] invalid = [Survivor(3, 99), Survivor(4, 99) with { Lineage = Guid.NewGuid() }, Survivor(4, 99) with { State = CopyState.Loading }];
+        Assert.All(invalid, static copy => Assert.Equal("b2", Decide(Record, Back(A, 4, 10), Back(B, 4, 12), Back(C, 4, 10), copy).Silo));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_recovery_waits_for_a_silent_silo_that_could_be_a_survivor(bool isSuspended)
+    {
+        string[] alive = ["a2", "b2", "c2", "d1"];
+        TakeoverPlan plan = TakeoverPlan.Decide(
+            Record, [Back(A, 4, 10), Back(B, 4, 12), Back(C, 4, 10)], alive, isSuspended ? alive[..3] : alive, isSuspended ? ["d1"] : []);
+        Assert.Equal((TakeoverVerdict.Unavailable, false), (plan.Verdict, plan.IsLost));
+        Assert.Contains("d1 may have a longer copy", plan.Reason);
+    }
+
+    private static PolledCopy Survivor(long epoch, long offset) =>
+        new(new CopyName("d1", Guid.NewGuid()), CopyState.Complete, new LogPosition(epoch, offset), 4, Reigns: false) { Lineage = Record.Lineage };
+
     private static TakeoverPlan Decide(ShardRecord record, params PolledCopy[] polled)
     {
         string[] alive = [.. polled.Select(copy => copy.Name.Silo)];
@@ -124,7 +162,7 @@ public sealed class DiskRecoveryTests
     /// <summary>Returns a copy that a restarted silo has restored from disk.</summary>
     private static PolledCopy Back(CopyName former, long epoch, long offset, long epochSeen = 4) => new(
         new CopyName(former.Silo.Replace('1', '2'), former.CopyId), CopyState.Complete, new LogPosition(epoch, offset), epochSeen, Reigns: false)
-    { RestoredFrom = new DiskOrigin(former.CopyId) };
+    { RestoredFrom = new DiskOrigin(former.CopyId), Lineage = Record.Lineage };
 
     /// <summary>Returns a copy that lost data on disk and is restored under a new ID.</summary>
     private static PolledCopy Flawed(CopyName former, long epoch, long offset)

@@ -83,7 +83,7 @@ internal sealed class RollbackSimulation(int seed)
         {
             RestoredFrom = new DiskOrigin(Copy.CopyId),
         };
-        TakeoverPlan plan = DiskRecovery.Decide(record, [restored], [Copy.Silo]);
+        TakeoverPlan plan = DiskRecovery.Decide(record, [restored], [Copy.Silo], suspended: []);
         TimeSpan age = TimeSpan.FromSeconds(_nowSeconds - disk.WrittenAtSeconds);
         ShardRecord next = DiskResumption.Resume(record.WithPrimary(plan.Copy, plan.Epoch, plan.InSync, NewGuid()), age);
         _disk = disk with { Record = next, Recoveries = disk.Recoveries + 1 };
