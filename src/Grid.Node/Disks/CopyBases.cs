@@ -124,9 +124,8 @@ internal sealed partial class CopyBases(
             ? new LogHold(Math.Min(options.CheckpointLogBytes << Math.Min(before.Count, DoublingsMax), options.MaxCheckpointLogBytes))
             : null;
 
-        // Do not throttle a retry, because the previous attempt could not keep up with the writes.
         _isProducing = true;
-        _producing = MakeAsync(next.Shard, hold, isUrgent: hold is not null || before.Count > 0);
+        _producing = MakeAsync(next.Shard, hold, failures: before.Count);
     }
 
     private void CompactIfWasteful(CopyJournal journal, List<HostedCopy> copies, long nowMs)
@@ -181,12 +180,12 @@ internal sealed partial class CopyBases(
         Completed?.Invoke();
     }
 
-    private async Task MakeAsync(int shard, LogHold? hold, bool isUrgent)
+    private async Task MakeAsync(int shard, LogHold? hold, int failures)
     {
         long began = Stopwatch.GetTimestamp();
         try
         {
-            BaseFile made = await Task.Run(() => WriteAsync(shard, hold, isUrgent));
+            BaseFile made = await Task.Run(() => WriteAsync(shard, hold, failures));
             double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
             LogMade(shard, made.Offset, made.Bytes, seconds);
             _isProducing = false;
@@ -205,9 +204,11 @@ internal sealed partial class CopyBases(
         }
     }
 
-    private async Task<BaseFile> WriteAsync(int shard, LogHold? hold, bool isUrgent)
+    private async Task<BaseFile> WriteAsync(int shard, LogHold? hold, int failures)
     {
-        using CopyReading reading = new(host, shard, () => settings.Current.MaxScanKeptBytes);
+        // Do not throttle a retry, because the previous attempt could not keep up with the writes.
+        bool isUrgent = hold is not null || failures > 0;
+        using CopyReading reading = new(host, shard, () => settings.Current.MaxScanKeptBytes) { Failures = failures };
         Beginning at = await reading.BeginAsync(copy => Fix(copy, reading, hold));
 
         // The scan takes the copy's lock, so it runs at normal priority. It never leaves its thread, because each slice completes at once.

@@ -4,6 +4,7 @@ using Grid.Formats.Snapshots;
 using Grid.Formats.Vcs;
 using Grid.Node.Copies;
 using Grid.Replication.Copies;
+using Grid.Replication.FullSync;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Storage;
@@ -20,6 +21,10 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
     private HostedCopy? _hosted;
     private ShardCopy? _copy;
     private ShardSnapshot? _scan;
+    private long _shardBytes;
+
+    /// <summary>The number of earlier attempts that failed. See <see cref="SnapshotAllowance"/>.</summary>
+    public int Failures { get; init; }
 
     /// <summary>Whether the copy is the primary.</summary>
     public bool IsPrimary { get; private set; }
@@ -81,7 +86,7 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
     {
         if (current != _copy || _hosted.IsFreed)
             throw Gone();
-        if (_scan?.KeptBytes > keptBytesMax())
+        if (_scan?.KeptBytes > SnapshotAllowance.MaxKeptBytes(keptBytesMax(), Failures, _shardBytes, current.Store.Memory))
             throw TooMuchKept();
         return step(current);
     });
@@ -113,6 +118,7 @@ internal sealed class CopyReading(CopyHost host, int shard, Func<long> keptBytes
         if (_hosted!.IsFreed || copy.State != CopyState.Complete)
             throw Gone();
         _copy = copy;
+        _shardBytes = copy.Store.MemoryBytes;
         IsPrimary = _hosted.Primary is { IsDown: false };
         return (copy.Applied < minOffset ? null : fix(copy), copy.Applied);
     }

@@ -13,6 +13,13 @@ namespace Grid.Replication.FullSync;
 internal sealed partial class FullSyncs
 {
     private OutgoingSnapshot? _snapshot;
+    private int _aborts;
+    private long _shardBytes;
+
+    /// <summary>Whether a drain depends on the sync. Its memory is then limited by slowing the writes, and it is never aborted.</summary>
+    public bool MustFinish { get; set; }
+
+    private long MaxKeptBytes => SnapshotAllowance.MaxKeptBytes(Options.SnapshotKeptBytesMax, _aborts, _shardBytes, copy.Store.Memory);
 
     /// <summary>Records the sizes of the current snapshot for the status.</summary>
     public void OnEncoded(long snapshotId, long rawBytes, long wireBytes)
@@ -131,15 +138,19 @@ internal sealed partial class FullSyncs
             primary.End(link, LinkEndReason.SnapshotLost, "its snapshot was aborted", now);
     }
 
-    /// <summary>Returns whether a snapshot retains too much memory, and reports it if so.</summary>
+    /// <summary>Returns whether a snapshot retains too much memory. If so, reports it and raises the limit for the term.</summary>
     private bool IsTooLarge(long keptBytes)
     {
-        if (keptBytes <= Options.SnapshotKeptBytesMax)
+        long limit = MaxKeptBytes;
+        if (keptBytes <= limit || MustFinish)
             return false;
+        _aborts++;
+        _shardBytes = copy.Store.MemoryBytes;
+        string next = MaxKeptBytes > limit ? $"the next attempt may retain {MaxKeptBytes}" : "the silo's memory is full";
         output.Report(
             PrimaryEvent.SnapshotGivenUp,
             copy.Name.Silo,
-            $"it retains {keptBytes} bytes of overwritten entries; the limit is {Options.SnapshotKeptBytesMax}");
+            $"it retains {keptBytes} bytes of overwritten entries; the limit is {limit}, and {next}");
         return true;
     }
 
