@@ -81,7 +81,6 @@ internal static class FirstSeeds
         [nameof(Mutant.NeverAsksForPlaintext)] = 3,
         [nameof(Mutant.NeverDoublesBudget)] = 2,
         [nameof(Mutant.NeverGivesUpSnapshot)] = 2,
-        [nameof(Mutant.NeverRecalls)] = 7,
         [nameof(Mutant.OvertakesUnknownGroup)] = 20,
         [nameof(Mutant.PassesLocks)] = 3,
         [nameof(Mutant.PatchesPublishedCopy)] = 2,

@@ -5,10 +5,8 @@ using Grid.Replication.Time;
 namespace Grid.Replication.Primary;
 
 /// <summary>Advances the term's committed offset, and releases everything that waits for it.</summary>
-internal sealed class Committer(PrimaryTerm term, LinkTable links, EntryWriter entries, WaitingReplies replies, Watchers watchers)
+internal sealed class Committer(PrimaryTerm term, ReplicaJoins joins, EntryWriter entries, WaitingReplies replies, Watchers watchers)
 {
-    private readonly ReplicaRecall _recall = new(term.InSync, links);
-
     /// <summary>Called after each advance, while a handover waits for the last commit.</summary>
     public Action<Instant>? Advanced { get; set; }
 
@@ -16,7 +14,7 @@ internal sealed class Committer(PrimaryTerm term, LinkTable links, EntryWriter e
     public void Advance(Instant now)
     {
         long committed = term.InSync.HeldByAll(CommitLimit());
-        committed = Math.Min(committed, _recall.CommitLimit);
+        committed = Math.Min(committed, joins.CommitLimit);
         if (committed <= term.Committed)
             return;
         term.Committed = committed;
@@ -35,10 +33,10 @@ internal sealed class Committer(PrimaryTerm term, LinkTable links, EntryWriter e
             Advance(now);
     }
 
-    /// <summary>Starts or ends the wait for a demoted replica.</summary>
+    /// <summary>Starts or ends the waits for joining replicas.</summary>
     public void Tick(Instant now)
     {
-        if (_recall.Update(now))
+        if (joins.Update(now))
             Advance(now);
     }
 

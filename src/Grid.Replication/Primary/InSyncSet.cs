@@ -57,6 +57,12 @@ internal sealed partial class InSyncSet
     /// <summary>Whether the current and proposed sets share enough members to commit.</summary>
     public bool IsEnough => Options.MinInSync == 0 || _sureMembers >= Options.MinInSync;
 
+    /// <summary>Whether the primary's silo is draining.</summary>
+    public bool IsDraining => _targets.IsAvoided(_own.Silo);
+
+    /// <summary>Whether every copy that commits wait for is on a draining silo, so that the shard depends on a replica's join.</summary>
+    public bool AreAllDraining => IsDraining && Array.TrueForAll(Required, member => _targets.IsAvoided(member.Silo));
+
     /// <summary>Sets the known record and the proposed record.</summary>
     [MemberNotNull(nameof(Record), nameof(Required))]
     public void Know(ShardRecord record, ShardRecord? proposed)
@@ -132,6 +138,9 @@ internal sealed partial class InSyncSet
         return true;
     }
 
+    /// <summary>Returns whether the set takes a replica once it has caught up.</summary>
+    public bool HasVacancyFor(PrimaryLink link) => HasVacancy(RequiredCount, link);
+
     /// <summary>
     /// Returns whether a replica can join. It must have finished its handoff, granted a lease and acknowledged, in this epoch, both the
     /// committed offset and the term's barrier.
@@ -160,7 +169,7 @@ internal sealed partial class InSyncSet
         List<CopyName> desired = [_own, .. MembersToKeep(mustHave, now)];
         foreach (PrimaryLink link in _links)
         {
-            if ((desired.Count <= Options.Replicas || _targets.IsNamed(link.Silo)) && !desired.Contains(link.Copy) && MayJoin(link, mustHave, now))
+            if (HasVacancy(desired.Count - 1, link) && !desired.Contains(link.Copy) && MayJoin(link, mustHave, now))
                 desired.Add(link.Copy);
         }
 
@@ -221,6 +230,8 @@ internal sealed partial class InSyncSet
         kept.AddRange(silent.Take(Math.Max(0, Options.MinInSync - kept.Count - joining)));
         return kept;
     }
+
+    private bool HasVacancy(int members, PrimaryLink link) => members < Options.Replicas || _targets.IsNamed(link.Silo);
 
     /// <summary>Counts the healthy replicas in the record.</summary>
     private int CountWell(Instant now)

@@ -25,12 +25,18 @@ internal enum HandOverOutcome
 /// </remarks>
 internal sealed class PlannedHandOver(PrimaryTerm term, LinkTable links, WaitingReplies replies, LinkSender sender)
 {
-    /// <summary>A demoted silo may stay sealed this many times longer, because its last commits are slow too.</summary>
-    public const int DemotedSealFactor = 4;
+    /// <summary>A demoted or draining silo may stay sealed this many times longer, because the shard must leave it.</summary>
+    public const int UrgentSealFactor = 4;
+
+    /// <summary>The limit for the factor, which doubles whenever a seal is too short for the round trip or the uncommitted writes.</summary>
+    public const int MaxSealFactor = 16;
 
     private CopyName _receiver;
     private long _askedAtMs;
     private long _sealedAtMs;
+    private long _sealedAtOffset;
+    private (long Committed, long AtMs) _progress;
+    private int _retryFactor = 1;
 
     /// <summary>Whether a handover is in progress.</summary>
     public bool IsPending { get; private set; }
@@ -41,7 +47,11 @@ internal sealed class PlannedHandOver(PrimaryTerm term, LinkTable links, Waiting
     /// <summary>Describes the surrender, for the log and for rejected requests.</summary>
     public string SurrenderDetails => $"Shard {term.Copy.Shard} was handed over to {_receiver} at {term.Epoch}:{term.LogEnd}.";
 
-    private int MaxSealedMs => term.Options.SealedMs * (term.InSync.IsDemoted(term.Copy.Name.Silo) ? DemotedSealFactor : 1);
+    private bool IsUrgent => term.InSync.IsDraining || term.InSync.IsDemoted(term.Copy.Name.Silo);
+
+    private int SealFactor => Math.Min(_retryFactor * (IsUrgent ? UrgentSealFactor : 1), MaxSealFactor);
+
+    private int MaxSealedMs => term.Options.SealedMs * SealFactor;
 
     /// <summary>Starts a handover to the in-sync copy on a silo.</summary>
     /// <returns>The reason why the handover cannot start, or null if it started.</returns>
@@ -77,8 +87,9 @@ internal sealed class PlannedHandOver(PrimaryTerm term, LinkTable links, Waiting
             return HandOverOutcome.None;
         if (isWell && link!.Acknowledged == term.LogEnd && term.Committed == term.LogEnd && replies.Count == 0)
             return Surrender();
-        if (now.MonotonicMs - _sealedAtMs >= MaxSealedMs)
-            return Abort($"{_receiver} did not receive the last mutations in time");
+        NoteProgress(now);
+        if (now.MonotonicMs - _progress.AtMs >= MaxSealedMs)
+            return TimeOut();
         return HandOverOutcome.None;
     }
 
@@ -95,8 +106,17 @@ internal sealed class PlannedHandOver(PrimaryTerm term, LinkTable links, Waiting
             return false;
         IsSealed = true;
         _sealedAtMs = now.MonotonicMs;
+        _sealedAtOffset = term.LogEnd;
+        _progress = (term.Committed, now.MonotonicMs);
         sender.Flush(now);
         return true;
+    }
+
+    /// <summary>A draining primary stays sealed while its earlier writes are committing, because new ones would only queue up again.</summary>
+    private void NoteProgress(Instant now)
+    {
+        if (term.InSync.IsDraining && term.Committed > _progress.Committed && _progress.Committed < _sealedAtOffset)
+            _progress = (term.Committed, now.MonotonicMs);
     }
 
     private HandOverOutcome Surrender()
@@ -104,6 +124,12 @@ internal sealed class PlannedHandOver(PrimaryTerm term, LinkTable links, Waiting
         term.Copy.FreshUntilMs = long.MinValue;
         End(surrendered: true, SurrenderDetails);
         return HandOverOutcome.Surrendered;
+    }
+
+    private HandOverOutcome TimeOut()
+    {
+        _retryFactor = Math.Min(2 * _retryFactor, MaxSealFactor);
+        return Abort($"{_receiver} did not receive the last mutations in time");
     }
 
     private HandOverOutcome Abort(string reason)

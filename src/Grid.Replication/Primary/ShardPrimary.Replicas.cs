@@ -296,6 +296,7 @@ public sealed partial class ShardPrimary
     {
         if (acknowledgement.Epoch != _epoch || !_replicas.Acknowledge(link, acknowledgement, now))
             return false;
+        _joins.OnAcknowledged(link, now);
         _committer.Advance(now);
         if (_term.IsOver)
             return false;

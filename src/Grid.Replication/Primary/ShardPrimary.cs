@@ -48,6 +48,8 @@ public sealed partial class ShardPrimary
     private readonly PauseDetector _pause;
     private readonly RecordWriter _records;
     private readonly ReplicaLinks _replicas;
+    private readonly ReplicaJoins _joins;
+    private readonly DrainThrottle _drain;
     private readonly WriteAdmission _admission;
     private readonly BatchExecutor _executor;
     private readonly Watchers _watchers;
@@ -88,10 +90,12 @@ public sealed partial class ShardPrimary
         _pause = new PauseDetector(_term);
         _records = new RecordWriter(_term, _handOver, _lease, entropy);
         _replicas = new ReplicaLinks(_term, _links, _targets, _sender, _lease, _records, entropy);
-        _admission = new WriteAdmission(_term, _replicas, _records);
+        _joins = new ReplicaJoins(_term, _links);
+        _drain = new DrainThrottle(_term, _links, _targets, _replicas.Retention, _joins);
+        _admission = new WriteAdmission(_term, _replicas, _records, _joins, _drain);
         _executor = new BatchExecutor(_term, _links, _replies, _clients, _admission);
         _watchers = new Watchers(_term);
-        _committer = new Committer(_term, _links, _executor.Entries, _replies, _watchers);
+        _committer = new Committer(_term, _joins, _executor.Entries, _replies, _watchers);
         _intake = new RequestIntake(_term, _clients, _executor, _replies, _watchers, _committer, _handOver, _pause);
         _transactions = new TransactionDriver(_term, _executor, _replies, _watchers, _committer, _sender, _handOver, _pause);
         _background = new BackgroundWrites(_term, _executor, _admission, _committer, _sender, _handOver);
@@ -194,6 +198,8 @@ public sealed partial class ShardPrimary
         ResumeWhenConfirmed(now);
         _watchers.Answer(now);
         _committer.Tick(now);
+        _drain.Tick(now);
+        _replicas.FullSyncs.MustFinish = _inSync.AreAllDraining;
         AdvanceHandOver(now);
         if (_term.IsOver)
             return;

@@ -3,8 +3,9 @@ using Grid.Replication.Time;
 
 namespace Grid.Replication.Primary;
 
-/// <summary>Admits a write if enough replicas are in sync and the log is within its size limits.</summary>
-internal sealed class WriteAdmission(PrimaryTerm term, ReplicaLinks replicas, RecordWriter records) : IWriteAdmission
+/// <summary>Admits a write if enough replicas are in sync, the log is within its size limits, and no drain delays it.</summary>
+internal sealed class WriteAdmission(PrimaryTerm term, ReplicaLinks replicas, RecordWriter records, ReplicaJoins joins, DrainThrottle drain)
+    : IWriteAdmission
 {
     private readonly LogRetention _retention = replicas.Retention;
 
@@ -12,7 +13,7 @@ internal sealed class WriteAdmission(PrimaryTerm term, ReplicaLinks replicas, Re
     public long MaxLogBytes => _retention.MaxBytes(term.Committed);
 
     /// <summary>Whether a write is committed as soon as it is applied. Without the copy's lock, this is only a hint.</summary>
-    public bool CommitsAlone => term.InSync.RequiredCount == 0;
+    public bool CommitsAlone => term.InSync.RequiredCount == 0 && !joins.AwaitsReplica;
 
     /// <summary>Returns whether a replicated write can be accepted.</summary>
     public bool EnoughToWrite(Instant now)
@@ -38,7 +39,7 @@ internal sealed class WriteAdmission(PrimaryTerm term, ReplicaLinks replicas, Re
             replicas.FullSyncs.AbortWhenTooLarge(now);
         }
 
-        return !_retention.IsFull(term.Committed);
+        return !_retention.IsFull(term.Committed) && drain.AdmitsWrite;
     }
 
     /// <summary>Returns whether a write is admitted and needs no acknowledgement.</summary>

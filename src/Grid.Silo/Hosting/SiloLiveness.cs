@@ -11,12 +11,11 @@ namespace Grid.Silo.Hosting;
 /// Detects that this silo hangs. Calls the silo's own service periodically, which exercises only its messaging, scheduler and thread pool.
 /// </summary>
 /// <remarks>Thread-safe. One call is in flight at a time.</remarks>
-internal sealed class SiloLiveness(IGridSiloServiceClient silos, CopyHost host, InitialCopiesReadiness fill, TimeProvider time, ILogger<SiloLiveness> logger) : SiloLoop
+internal sealed class SiloLiveness(IGridSiloServiceClient silos, CopyHost host, TimeProvider time, ILogger<SiloLiveness> logger) : SiloLoop
 {
     /// <summary>A silo that has not responded for this long is hung. Garbage collections and CPU starvation cause shorter pauses.</summary>
     public static readonly TimeSpan StallMax = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan StartPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(5);
 
@@ -37,17 +36,13 @@ internal sealed class SiloLiveness(IGridSiloServiceClient silos, CopyHost host, 
     protected override async Task RunAsync(CancellationToken stopping)
     {
         IGridSiloService own = silos.At(SiloAddress.FromParsableString(host.Silo));
-        using PeriodicTimer timer = new(StartPeriod, AlignedTime.Of(time));
+        using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
             try
             {
                 await own.GreetAsync().AsTask().WaitAsync(AnswerTime, time, stopping);
                 Beat();
-
-                // This also advances the readiness, so that a late first probe does not have to wait for its settling time.
-                if (timer.Period != Period && fill.Obstacle() is null)
-                    timer.Period = Period;
             }
             catch (Exception failure) when (failure is TimeoutException or OrleansException)
             {

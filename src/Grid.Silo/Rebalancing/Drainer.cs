@@ -1,6 +1,8 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
-using Grid.Silo.Contracts;
+using Grid.Node.Time;
+using Grid.Replication.Copies;
+using Grid.Replication.Layout;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
@@ -89,7 +91,7 @@ internal sealed partial class Drainer(
     private async Task DrainAsync(CancellationToken cancellation)
     {
         int limitMs = settings.Current.DrainMs;
-        if (limitMs == 0 || cancellation.IsCancellationRequested || host.All.All(copy => copy.Copy.State == Replication.Copies.CopyState.Empty))
+        if (limitMs == 0 || cancellation.IsCancellationRequested || host.All.All(copy => copy.Copy.State == CopyState.Empty))
             return;
         using CancellationTokenSource timeout = new(TimeSpan.FromMilliseconds(limitMs), time);
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _enough.Token, timeout.Token);
@@ -155,18 +157,21 @@ internal sealed partial class Drainer(
         LogWaitsForLast(last.Length, settings.Current.DrainMs / 1000, which);
     }
 
-    /// <summary>Drains until no copy is needed on this silo, the drain is canceled, or the time is up.</summary>
+    /// <summary>Drains until no copy is needed on this silo, the drain is canceled, or the time and its extension are up.</summary>
     /// <returns>The silo's shards with the number of other copies of each, or null if that could not be determined.</returns>
-    private async Task<IReadOnlyList<ShardCover>?> EmptyAsync(Func<bool> isWanted, CancellationToken enough)
+    private async Task<IReadOnlyList<ShardCover>?> EmptyAsync(Func<bool> isWanted, CancellationToken timeLimit)
     {
+        CancellationToken canceled = _enough.Token;
         IReadOnlyList<ShardCover>? left = null;
+        DrainExtension extension = new();
+        bool isExtended = false;
         while (true)
         {
             try
             {
                 await siloFacts.RefreshAsync();
-                await evacuation.HandOverAsync(isDrain: true, () => enough.IsCancellationRequested ? "the silo has stopped waiting" : null);
-                left = await CoverAsync();
+                await evacuation.HandOverAsync(isDrain: true, () => MustEnd() ? "the silo has stopped waiting" : null);
+                left = await CoverAsync(extension);
                 ReportLastCopies(left);
             }
             catch (Exception failure)
@@ -176,17 +181,25 @@ internal sealed partial class Drainer(
             }
 
             bool isCovered = left is not null && left.All(static shard => shard.IsCovered);
-            if (enough.IsCancellationRequested || !isWanted() || (isCovered && !evacuation.HasPrimaries()))
+            if (MustEnd() || !isWanted() || (isCovered && !evacuation.HasPrimaries()))
                 return left;
-            await Task.Delay(Pause, time, enough).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (timeLimit.IsCancellationRequested && !isExtended)
+            {
+                isExtended = true;
+                LogExtended();
+            }
+
+            await Task.Delay(Pause, time, isExtended ? canceled : timeLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        bool MustEnd() => canceled.IsCancellationRequested || (timeLimit.IsCancellationRequested && !extension.IsNeeded(time.NowMs));
     }
 
     /// <summary>Returns whether a silo is joining, because it can take the copies when no other silo is left.</summary>
     private bool IsAnyJoining() => membership.Current.Members.Any(static member => member.Status is Orleans.Runtime.SiloStatus.Created or Orleans.Runtime.SiloStatus.Joining);
 
     /// <summary>Counts the in-sync copies on remaining silos for each shard with a copy on this silo.</summary>
-    private async Task<IReadOnlyList<ShardCover>> CoverAsync()
+    private async Task<IReadOnlyList<ShardCover>> CoverAsync(DrainExtension extension)
     {
         string[] targets = evacuation.Targets();
         int wanted = settings.Current.Replicas + 1;
@@ -194,20 +207,12 @@ internal sealed partial class Drainer(
         // Copies that will return with this silo are not replaced, as long as the shard stays writable without them.
         int needed = siloFacts.Own.Returns ? Math.Min(wanted, settings.Current.MinInSync + 1) : wanted;
         int reachable = targets.Length == 0 && IsAnyJoining() ? 1 : Math.Min(needed, targets.Length);
-        Dictionary<int, PrimaryPlace> newest = [];
-        foreach (SiloPlaces? places in await Task.WhenAll(membership.Current.Reachable.Select(siloFacts.PlacesOfAsync)))
-        {
-            foreach (PrimaryPlace place in places?.Primaries ?? [])
-            {
-                if (!newest.TryGetValue(place.Shard, out PrimaryPlace? other) || other.Epoch < place.Epoch)
-                    newest[place.Shard] = place;
-            }
-        }
+        Dictionary<int, ShardPresent> placement = (await PlacementPoll.RunAsync(membership.Current, siloFacts)).Shards;
+        int[] own = [.. host.All.Where(static copy => copy.Copy.State != CopyState.Empty).Select(static copy => copy.Shard).Order()];
+        extension.Observe(own.Select(placement.GetValueOrDefault).OfType<ShardPresent>(), targets, time.NowMs);
+        return [.. own.Select(shard => new ShardCover(shard, CountElsewhere(shard), needed, reachable))];
 
-        return [.. host.All
-            .Where(static copy => copy.Copy.State != Replication.Copies.CopyState.Empty)
-            .Select(copy => new ShardCover(copy.Shard, newest.GetValueOrDefault(copy.Shard)?.InSync.Count(targets.Contains) ?? 0, needed, reachable))
-            .OrderBy(static shard => shard.Shard)];
+        int CountElsewhere(int shard) => placement.GetValueOrDefault(shard)?.InSync.Count(targets.Contains) ?? 0;
     }
 
     /// <summary>A shard's number of in-sync copies on remaining silos, with the target and the achievable number.</summary>
@@ -232,11 +237,15 @@ internal sealed partial class Drainer(
     private partial void LogUnderReplicated(int shards, string which);
 
     [LoggerMessage(EventId = 2510, Level = LogLevel.Warning,
-        Message = "{Shards} shards of this silo have no copy on a remaining silo; waiting up to {Seconds} s for them: {Which}")]
+        Message = "{Shards} shards of this silo have no copy on a remaining silo; waiting for them for {Seconds} s, and longer while they move: {Which}")]
     private partial void LogWaitsForLast(int shards, int seconds, string which);
 
+    [LoggerMessage(EventId = 2530, Level = LogLevel.Warning,
+        Message = "The time to stop is up, but a remaining silo is still receiving the last copy of a shard; waiting for that transfer")]
+    private partial void LogExtended();
+
     [LoggerMessage(EventId = 2511, Level = LogLevel.Error,
-        Message = "The silo is stopping with {Shards} shards that have no copy on a remaining silo: {Which}. Their data is lost unless another leaving silo has a copy and hands it over. Give silos more time to stop (Grid:DrainMs), or stop fewer at once")]
+        Message = "The silo is stopping with {Shards} shards that have no copy on a remaining silo: {Which}. Their data is lost unless another leaving silo has a copy and hands it over. Check the log for failed syncs, and stop fewer silos at once")]
     private partial void LogTakesLast(int shards, string which);
 
     [LoggerMessage(EventId = 2512, Level = LogLevel.Information,

@@ -214,41 +214,22 @@ internal sealed partial class Rebalancer(
     /// <summary>Postpones a queued move if a silo has started leaving, because it would delay that silo's handovers.</summary>
     private string? WhyNotNow() => _handingOverSinceMs == 0 && siloFacts.Active.Any(static silo => silo.Leaving) ? "a leaving silo takes priority" : null;
 
-    /// <summary>
-    /// Returns every shard's placement, whether all active silos responded, and their spare copies. A silo that is shutting down has no
-    /// primaries and may not respond.
-    /// </summary>
+    /// <summary>Returns every shard's placement, whether all active silos responded, and their spare copies.</summary>
     private async Task<(ShardPresent[] Shards, bool IsWhole, Dictionary<string, int[]> Spares)> PresentAsync(SiloMembership.View view)
     {
-        bool isComplete = true;
-        Dictionary<string, int[]> spares = [];
-        ShardPresent[] present = [.. Enumerable.Range(0, settings.Current.ShardCount).Select(shard => new ShardPresent(shard, "", [], [], null, 0))];
-        long[] epochs = new long[present.Length];
-        foreach ((string silo, SiloPlaces? places) in view.Reachable.Zip(await Task.WhenAll(view.Reachable.Select(siloFacts.PlacesOfAsync))))
+        PlacementPoll poll = await PlacementPoll.RunAsync(view, siloFacts);
+        ShardPresent[] present = new ShardPresent[settings.Current.ShardCount];
+        for (int shard = 0; shard < present.Length; shard++)
         {
-            if (places is null)
-            {
-                isComplete &= !view.Active.Contains(silo);
-                continue;
-            }
-
-            spares[silo] = places.Spares ?? [];
-            foreach (PrimaryPlace place in places.Primaries.Where(place => place.Shard < present.Length && place.Epoch > epochs[place.Shard]))
-            {
-                epochs[place.Shard] = place.Epoch;
-                present[place.Shard] = WithDemotedReplica(place.ToPresent(silo));
-            }
-        }
-
-        for (int shard = 0; shard < epochs.Length; shard++)
-        {
+            present[shard] = WithDemotedReplica(poll.Shards.GetValueOrDefault(shard) ?? new ShardPresent(shard, "", [], [], null, 0));
+            long epoch = poll.EpochOf(shard);
             if (!_since.TryGetValue(shard, out (long Epoch, long SinceMs) known))
-                _since[shard] = (epochs[shard], long.MinValue / 2);
-            else if (epochs[shard] > known.Epoch)
-                _since[shard] = (epochs[shard], time.NowMs);
+                _since[shard] = (epoch, long.MinValue / 2);
+            else if (epoch > known.Epoch)
+                _since[shard] = (epoch, time.NowMs);
         }
 
-        return (present, isComplete, spares);
+        return (present, poll.IsComplete, poll.Spares);
     }
 
     private async Task TakeAsync(ShardPresent shard, ShardStep step)

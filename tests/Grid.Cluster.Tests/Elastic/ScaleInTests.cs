@@ -41,6 +41,24 @@ public sealed class ScaleInTests
         await StopAsync(cluster, [.. Remaining, .. returned]);
     }
 
+    /// <summary>Without replicas and rebalancing, the shard can start to move only after the drain's time is up.</summary>
+    [Fact]
+    public async Task A_stopping_silo_outlasts_its_drain_time_to_move_the_last_copy()
+    {
+        using TemporaryDirectory home = new();
+        await using GridProcesses cluster = await GridProcesses.StartAsync(
+            home.Sub("grid"), 1, "--Grid:ShardCount=1", "--Grid:Replicas=0", "--Grid:Rebalance=false", "--Grid:DrainMs=1",
+            GridProcesses.NoFreezes);
+        (await cluster.RunHereAsync("set", "order", "kept")).Expect(0);
+        cluster.StartSilo();
+        await cluster.UntilAsync("two silos run", Until.Limit, static status => status.Silos.Count(static silo => silo.State == "Active") == 2);
+        await cluster.ConnectAsync(1);
+
+        await StopAsync(cluster, [0]);
+        Assert.Contains("still receiving the last copy", cluster.Silo(0).Output);
+        Assert.Contains("kept", (await cluster.RunHereAsync("get", "order")).Expect(0).Output);
+    }
+
     private static async Task StopAsync(GridProcesses cluster, int[] processes)
     {
         foreach (int process in processes)

@@ -83,7 +83,6 @@ public sealed class HealthTests
             silo.Services.AddSingleton(sp => new SiloLiveness(
                 calls.Around(sp.GetRequiredService<IGridSiloServiceClient>()),
                 sp.GetRequiredService<CopyHost>(),
-                sp.GetRequiredService<InitialCopiesReadiness>(),
                 time,
                 sp.GetRequiredService<ILogger<SiloLiveness>>()));
         });

@@ -4,6 +4,7 @@ using Grid.Replication.Time;
 using Grid.Storage;
 using Grid.Tests.Simulation.Pairs;
 using Grid.Tests.Simulation.Port;
+using Grid.Tests.Simulation.Progress;
 using Grid.Tests.Simulation.Stores;
 
 namespace Grid.Tests.Simulation;
@@ -28,6 +29,18 @@ internal static partial class FaultProfile
 
     /// <summary>Silos lose power, and their disks are slow, have outages and corrupt data.</summary>
     public const string BadDisks = "BadDisks";
+
+    /// <inheritdoc cref="ProgressScenario.Join"/>
+    public const string BusyJoin = "BusyJoin";
+
+    /// <inheritdoc cref="ProgressScenario.LargeKey"/>
+    public const string LargeKey = "LargeKey";
+
+    /// <inheritdoc cref="ProgressScenario.Drain"/>
+    public const string BusyDrain = "BusyDrain";
+
+    /// <inheritdoc cref="ProgressScenario.Survivor"/>
+    public const string Survivor = "Survivor";
 
     /// <summary>Writes are rare, so copies become idle between them, as in a real silo.</summary>
     public const string Quiet = "Quiet";
@@ -98,6 +111,7 @@ internal static partial class FaultProfile
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
         PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
         PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica, RedisChains,
+        BusyJoin, LargeKey, BusyDrain, Survivor,
     ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
@@ -353,7 +367,11 @@ internal static partial class FaultProfile
         (["GoesOnFromDamaged"], plan => PowerLosses(plan) with { DiskCorruption = 0.5 }),
         ([SlowSilos, "DemotesLastReplica"], Impairments),
         ([PersistedSlowSilos], plan => PowerLosses(Impairments(plan)) with { NemesisMs = 250, PowerMs = 3000, DiskSlow = 0.05 }),
-        ([DemotedReplica, "RejoinsWhileDemoted", "ReliesOnDrainingMember", "NeverRecalls"], SlowReplica.AddTo),
+        ([DemotedReplica, "RejoinsWhileDemoted", "ReliesOnDrainingMember"], SlowReplica.AddTo),
+        ([BusyJoin, "ChasesCommittedOffset", "ReportsReadyWhileJoining", "RetriesSameSeal"], ProgressScenario.Join),
+        ([LargeKey, "RetriesSameSnapshotLimit"], ProgressScenario.LargeKey),
+        ([BusyDrain, "DrainsAtFullSpeed", "OverrunsSuccessor", "AbandonsLastCopy", "UnsealsWhileCommitting"], ProgressScenario.Drain),
+        ([Survivor, "DiscardsSurvivor"], ProgressScenario.Survivor),
         ([Placements], plan => plan with { PlacementChangeMs = 150, LeaveMs = 800 }),
         ([Quiet], plan => plan with
         {

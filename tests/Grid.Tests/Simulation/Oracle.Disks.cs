@@ -81,9 +81,10 @@ internal sealed partial class Oracle
     private bool IsOnDisk(CopyName copy, LogPosition at) =>
         at.Offset == 0 || world.DiskOf(copy).CorruptCopies.Contains(copy.CopyId) || world.DiskOf(copy).Find(shard, copy.CopyId)?.Holds(at) == true;
 
-    /// <summary>Returns whether the record resumes the shard from a copy that was in sync under its silo's previous name.</summary>
+    /// <summary>Returns whether the record resumes the shard on a new branch, from a copy that it did not name before.</summary>
     private static bool IsFromDisk(ShardRecord before, ShardRecord after) =>
-        after.Epoch > before.Epoch && before.Epoch > 0 && after.Primary is { } primary && !before.Names(primary) && before.Knows(primary);
+        after.Epoch > before.Epoch && before.Epoch > 0 && after.Primary is { } primary && !before.Names(primary)
+        && (before.Knows(primary) || after.Mark != before.Mark);
 
     /// <summary>
     /// Checks a restart from disk after all in-memory copies were lost. Recently acknowledged writes may be missing, but not writes that
@@ -95,8 +96,10 @@ internal sealed partial class Oracle
         foreach (CopyName member in before.InSync)
             Require(Named(member) is not { State: CopyState.Complete } || world.Find(member.Silo) is { DeclaredDead: true }, $"14: {after} goes on from disk, and {member} has everything in memory");
 
-        // The silo may have restarted since it requested the record, and found the copy corrupt.
+        // The silo may have restarted since it requested the record, and found the copy corrupt or lost an unflushed survivor.
         KeptCopy? copy = Named(adopted) is { } there ? KeptCopy.Of(there, there.Log.EndOffset) : world.DiskOf(adopted).Find(shard, adopted.CopyId);
+        if (Named(adopted) is null && after.OnDisk.IsEmpty)
+            return;
         if (copy is null or { Flaw: not null })
         {
             Require(world.DiskOf(adopted).CorruptCopies.Contains(adopted.CopyId), $"14: {after} goes on from disk with {adopted}, which is nowhere");

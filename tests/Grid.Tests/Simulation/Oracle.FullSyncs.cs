@@ -100,7 +100,7 @@ internal sealed partial class Oracle
     {
         ShardPrimary core = primary.Core;
         long uncommitted = primary.Copy.Log.BytesFrom(core.Committed + 1);
-        Require(uncommitted > primary.Options.UncommittedBytesMax, $"12: {call} is refused while {uncommitted} bytes are uncommitted, {primary.Options.UncommittedBytesMax} may be");
+        Require(primary.IsDraining || uncommitted > primary.Options.UncommittedBytesMax, $"12: {call} is refused while {uncommitted} bytes are uncommitted, {primary.Options.UncommittedBytesMax} may be");
         foreach (PrimaryLink link in core.Links.Where(link => link.Pins && !core.RequiredMembers().Contains(link.Copy)))
         {
             long pinned = primary.Copy.Log.BytesFrom(link.NextOffset);

@@ -86,7 +86,8 @@ internal sealed partial class Oracle
             Require(primary.IsSyncing || primary.Silo.Places.IsWaiting(primary) || waited < options.SyncWindowMs, $"window: {link.Silo} has waited for {waited} ms, the window is {options.SyncWindowMs} ms long");
         }
 
-        if (primary.Job is { } job && core.Links.Any(link => link.Phase == LinkPhase.Syncing && link.SnapshotId == job.Plan.SnapshotId))
+        bool isFirstAttempt = primary.AbortedSnapshots == 0 && !primary.IsDraining;
+        if (isFirstAttempt && primary.Job is { } job && core.Links.Any(link => link.Phase == LinkPhase.Syncing && link.SnapshotId == job.Plan.SnapshotId))
             Require(job.Plan.Scan.KeptBytes <= options.SnapshotKeptBytesMax + PageBytes, $"12: a snapshot keeps {job.Plan.Scan.KeptBytes} bytes, at most {options.SnapshotKeptBytesMax} are allowed");
         foreach (PrimaryLink link in core.Links.Where(link => link.Pins && !core.RequiredMembers().Contains(link.Copy)))
         {
@@ -94,7 +95,8 @@ internal sealed partial class Oracle
             Require(pinned <= options.SyncPinBytesMax + ChunkBytes + (4 * world.Plan.ValueBytesMax), $"12: {link.Silo} pins {pinned} bytes of log, at most {options.SyncPinBytesMax} may be");
         }
 
-        int maxSealedMs = options.SealedMs * (primary.FindsDemoted(primary.Silo.Name) ? PlannedHandOver.DemotedSealFactor : 1);
+        int firstFactor = primary.IsDraining || primary.FindsDemoted(primary.Silo.Name) ? PlannedHandOver.UrgentSealFactor : 1;
+        int maxSealedMs = options.SealedMs * Math.Min(firstFactor << Math.Min(primary.AbortedHandOvers, 8), PlannedHandOver.MaxSealFactor);
         Require(!core.IsSealed || nowMs - _terms[core.Epoch].SealedAtMs < maxSealedMs, $"hand-over: epoch {core.Epoch} has been sealed for {nowMs - _terms[core.Epoch].SealedAtMs} ms, at most {maxSealedMs} are allowed");
         Require(core.BatchesKeptMost <= options.BatchesBehindHoleMax, $"12: {core.BatchesKeptMost} batches of one client wait behind a hole, at most {options.BatchesBehindHoleMax} may");
         long holeMs = core.OldestHoleMs(primary.Now);

@@ -69,6 +69,8 @@ internal sealed partial class Oracle
         ShardPrimary core = primary.Core;
         Require(core.Committed >= term.Committed, $"6: committed fell from {term.Committed} to {core.Committed} in epoch {core.Epoch}");
         Require(core.Committed <= core.LogEnd, $"6: {core.Committed} is committed of a log that ends at {core.LogEnd}");
+        if (core.Committed > term.Committed && primary.IsDraining)
+            term.SealedAtMs = primary.Now.MonotonicMs;
         if (core.Committed > term.Committed || term.Committed == 0)
             Commit(term, core.Committed, IsAbandoned(core.Record.Lineage));
         if (core.IsDown || !primary.Copy.IsOwnedBy(primary.Token))
@@ -199,7 +201,7 @@ internal sealed partial class Oracle
         /// <summary>The end of the log when the primary sealed it, or null if it is not sealed.</summary>
         public long? SealedAt { get; set; }
 
-        /// <summary>When the log was sealed.</summary>
+        /// <summary>When the log was sealed, or when a draining primary last committed.</summary>
         public long SealedAtMs { get; set; }
 
         public PathModel Model { get; } = new() { Times = new Timeline() };

@@ -197,6 +197,8 @@ internal sealed partial class Oracle(World world, int shard)
     /// <summary>Checks that the copy's values, versions and expiries are exactly the result of its mutations.</summary>
     private void CheckContents(ShardCopy copy)
     {
+        if (!world.Plan.HasOracle)
+            return;
         LogPosition applied = new(copy.History.EpochAt(copy.Applied), copy.Applied);
         if (copy.Applied > 0)
             Require(IsTrue(applied), $"4: {copy.Name} applied {applied}, which nobody ever appended");

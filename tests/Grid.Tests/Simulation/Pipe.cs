@@ -10,7 +10,7 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
 {
     private const long TimeoutUs = 700_000;
 
-    private readonly Queue<(PooledBuffer Item, long Attach, Action? Taken)> _queue = new();
+    private readonly Queue<(PooledBuffer Item, long Attach, Action? Taken, long SentAtUs)> _queue = new();
     private TaskCompletionSource? _drained;
     private long _run;
     private bool _pumping;
@@ -18,7 +18,7 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
 
     public void Send(PooledBuffer item, long attach, Action? taken = null)
     {
-        _queue.Enqueue((item, attach, taken));
+        _queue.Enqueue((item, attach, taken, world.NowUs));
         if (!_pumping)
             Pump();
     }
@@ -32,7 +32,7 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
         _run++;
         _pumping = false;
         bool tooLate = world.Chaos && world.Random.Chance(world.Plan.ItemsLeftOver);
-        while (_queue.TryDequeue(out (PooledBuffer Item, long Attach, Action? Taken) left))
+        while (_queue.TryDequeue(out (PooledBuffer Item, long, Action?, long) left))
         {
             if (tooLate)
                 ComeLate(left.Item.Span.ToArray());
@@ -63,7 +63,9 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
         }
 
         _headSinceUs = world.NowUs;
-        Try((world.CallDelayUs(world.Find(target)) / 2) + world.Plan.StreamDelayUs);
+        SimSilo? to = world.Find(target);
+        Try(world.DistantLink?.ArrivalUs(to, _queue.Peek().Item.Length, world.NowUs - _queue.Peek().SentAtUs)
+            ?? ((world.CallDelayUs(to) / 2) + world.Plan.StreamDelayUs));
     }
 
     private void Try(long delayUs)
@@ -92,7 +94,7 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
         }
 
         Slot slot = silo.Slot(shard);
-        (PooledBuffer item, _, Action? taken) = _queue.Dequeue();
+        (PooledBuffer item, _, Action? taken, _) = _queue.Dequeue();
         Hand(slot, item.Span);
         item.Release();
         long run = _run;
@@ -148,7 +150,7 @@ internal sealed class Pipe(World world, SimPrimary sender, int shard, string tar
 
     private void Fail()
     {
-        (_, long attach, _) = _queue.Peek();
+        long attach = _queue.Peek().Attach;
         Clear();
         Note("the stream failed");
         world.After(1, sender.Silo, () =>

@@ -196,6 +196,7 @@ internal sealed partial class SimPrimary
     void IPrimaryOutput.EndHandOver(CopyName receiver, bool surrendered, string details)
     {
         _world.Count(surrendered ? "Surrendered" : "HandOverGivenUp");
+        AbortedHandOvers += surrendered ? 0 : 1;
         if (surrendered)
             _oracle.OnSurrender(this, receiver);
         if (surrendered)
@@ -225,6 +226,7 @@ internal sealed partial class SimPrimary
 
     void IPrimaryOutput.Report(PrimaryEvent what, string silo, string details)
     {
+        AbortedSnapshots += what == PrimaryEvent.SnapshotGivenUp ? 1 : 0;
         _oracle.OnReport(this, what, silo, details);
         _world.Count(what.ToString());
         _world.Note($"{Silo.Name} shard {_slot.Shard} epoch {Core.Epoch}: {what} {silo} {details}");

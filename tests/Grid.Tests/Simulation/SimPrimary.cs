@@ -65,6 +65,15 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
 
     public Instant Now => _world.Now(Silo);
 
+    /// <summary>Whether the primary knows that its own silo is draining.</summary>
+    public bool IsDraining => _avoided.Contains(Silo.Name);
+
+    /// <summary>The number of handovers that were aborted in this term.</summary>
+    public int AbortedHandOvers { get; private set; }
+
+    /// <summary>The number of snapshots that were aborted in this term, because they retained too much.</summary>
+    public int AbortedSnapshots { get; private set; }
+
     private long MajorityAtMs => Silo.Contacts.MajorityAtMs(Silo.Working, Silo.Name, Now.MonotonicMs);
 
     /// <summary>Returns whether a silo is demoted, as far as this primary knows.</summary>

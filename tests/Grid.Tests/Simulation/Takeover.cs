@@ -37,7 +37,7 @@ internal sealed class Takeover(Slot slot, Action over)
             });
         }
 
-        _world.After(200_000, slot.Silo, () => Decide(record));
+        _world.After(200_000 + _world.ExtraTimeoutUs, slot.Silo, () => Decide(record));
     }
 
     /// <summary>Returns a silo's response to a poll for its copy.</summary>
@@ -53,7 +53,12 @@ internal sealed class Takeover(Slot slot, Action over)
 
         return copy is null
             ? new PolledCopy(new CopyName(there.Silo.Name, Guid.Empty), state, default, EpochSeen: 0, Reigns: false)
-            : new PolledCopy(copy.Name, state, copy.Position, copy.EpochSeen, there.Primary is not null, there.Surrendered, RecordVersionSeen: copy.RecordVersionSeen) { RestoredFrom = copy.RestoredFrom };
+            : new PolledCopy(copy.Name, state, copy.Position, copy.EpochSeen, there.Primary is not null, there.Surrendered, RecordVersionSeen: copy.RecordVersionSeen)
+            {
+                RestoredFrom = copy.RestoredFrom,
+                Lineage = copy.Lineage,
+                IsFlushed = copy.Persisted >= copy.Log.EndOffset,
+            };
     }
 
     private void Decide(ShardRecord record)
@@ -163,8 +168,10 @@ internal sealed class Takeover(Slot slot, Action over)
             copy.Observe(plan.Epoch, 0);
         slot.Retire();
         long epoch = _world.Plan.Broken.HasFlag(RuntimeBug.ReusesEpoch) ? Math.Max(record.Epoch, copy.History.LastEpoch + 1) : plan.Epoch;
-        ShardRecord next = record.WithPrimary(plan.Copy, epoch, plan.InSync, _world.Random.NextGuid());
-        Write(record, plan.IsFromDisk ? DiskResumption.Resume(next, TimeSpan.FromMilliseconds(_world.NowMs)) : next, copy, token, plan);
+        ShardRecord next = (plan with { Epoch = epoch }).Adopt(record, _world.Random.NextGuid(), TimeSpan.FromMilliseconds(_world.NowMs));
+        if (plan.Survivor is not null)
+            _world.Count("SurvivorAdopted");
+        Write(record, next, copy, token, plan);
     }
 
     private void Write(ShardRecord before, ShardRecord proposed, ShardCopy copy, long token, TakeoverPlan plan)
@@ -197,7 +204,7 @@ internal sealed class Takeover(Slot slot, Action over)
                 slot.Copy = copy;
             }
 
-            long leftMs = plan.WaitMs(copy, _world.Now(slot.Silo).MonotonicMs);
+            long leftMs = plan.WaitMs(copy, _world.Plan.Primary.LeaseMs, _world.Now(slot.Silo).MonotonicMs);
             if (leftMs > 0 && !_world.Plan.Broken.HasFlag(RuntimeBug.IgnoresOwnGrant))
                 _world.After(slot.Silo.UntilUs(leftMs), slot.Silo, () => BeginTerm(copy, token, proposed));
             else

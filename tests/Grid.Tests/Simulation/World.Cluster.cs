@@ -1,3 +1,5 @@
+using Grid.Tests.Simulation.Progress;
+
 namespace Grid.Tests.Simulation;
 
 /// <content>Silos, membership, calls and the routing to primaries.</content>
@@ -20,6 +22,12 @@ internal sealed partial class World
     public SimSilo?[] Directory { get; }
 
     public List<SimSilo> Running { get; } = [];
+
+    /// <summary>The network that replaces the plan's delays, if any.</summary>
+    public DistantLink? DistantLink { get; set; }
+
+    /// <summary>The time by which the timeouts of the simulated runtime grow, to allow for a distant silo.</summary>
+    public long ExtraTimeoutUs => 2L * (DistantLink?.RoundTripUs ?? 0);
 
     /// <summary>Returns the running silos that may have a copy of a shard. A large cluster is too slow to search after every step.</summary>
     public List<SimSilo> HostsOf(int shard) => ControlPlane is null ? Running : _hosts.GetValueOrDefault(shard) ?? (_hosts[shard] = []);
@@ -155,6 +163,8 @@ internal sealed partial class World
     /// <summary>Returns a delay that is usually short, but occasionally so long that later calls overtake this one.</summary>
     public long CallDelayUs(SimSilo? to)
     {
+        if (DistantLink is not null)
+            return DistantLink.DelayUs(to);
         if (Plan.FixedDelayUs is { } delayUs)
             return delayUs;
         long stuck = Chaos && Random.Chance(Plan.CallStuck) ? Random.Below(400_000) : 0;
@@ -170,7 +180,7 @@ internal sealed partial class World
         SimSilo? target = known[shard] ??= Directory[shard];
         if (Chaos && Random.Chance(0.3))
             target = AnyActivation(shard) ?? target;
-        After(timeoutUs, from, () => Fail());
+        After(timeoutUs + ExtraTimeoutUs, from, () => Fail());
         if (target is null || !target.Up || (target.DeclaredDead && target.Slot(shard).Primary is null))
         {
             Directory[shard] = Directory[shard] == target ? null : Directory[shard];

@@ -45,7 +45,7 @@ internal sealed class PairRoute(SimSilo from, string target, int lane) : IPairPe
         _world.After(delayUs, null, Send);
 
         // A call that times out may have arrived, may still arrive, or is lost.
-        _world.After(delayUs + CallTimeoutUs, from, () =>
+        _world.After(delayUs + CallTimeoutUs + _world.ExtraTimeoutUs, from, () =>
         {
             if (response.TrySetException(new TimeoutException("The silo did not respond.")))
                 _world.Count("PairCallFailed");

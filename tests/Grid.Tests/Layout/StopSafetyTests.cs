@@ -1,0 +1,46 @@
+using Grid.Replication.Layout;
+using Xunit;
+
+namespace Grid.Tests.Layout;
+
+/// <summary>Tests the limits of the waits that keep a rollout or a drain from losing a shard. Each letter names a silo.</summary>
+public sealed class StopSafetyTests
+{
+    [Theory]
+    [InlineData("ab", "bn", false, false, false)]
+    [InlineData("ab", "bn", true, false, true)]
+    [InlineData("a", "n", true, true, false)]
+    [InlineData("a", "", false, false, false)]
+    [InlineData("a", "", false, true, true)]
+    [InlineData("ab", "b", false, false, true)]
+    [InlineData("abc", "bcn", false, false, true)]
+    [InlineData("n", "", false, false, true)]
+    public void A_new_silo_is_ready_when_no_shard_needs_it(string inSync, string linked, bool isDemoted, bool awaitsSilos, bool isReady)
+    {
+        RolloutCheck check = new("n", Replicas: 2) { IsDemoted = isDemoted, AwaitsSilos = awaitsSilos };
+        Assert.Equal(isReady, check.FindObstacle([Shard(inSync, linked)]) is null);
+    }
+
+    [Theory]
+    [InlineData("ab", "b", "b", 0)]
+    [InlineData("a", "b", "", 0)]
+    [InlineData("a", "", "b", DrainExtension.MaxIdleMs)]
+    [InlineData("a", "b", "b", DrainExtension.MaxTransferMs)]
+    public void A_drain_is_extended_only_while_a_last_copy_can_move(string inSync, string linked, string staying, long expectedMs)
+    {
+        DrainExtension extension = new();
+        long nowMs = 0;
+        for (; nowMs <= DrainExtension.MaxTransferMs; nowMs += 1000)
+        {
+            extension.Observe([Shard(inSync, linked)], Silos(staying), nowMs);
+            if (!extension.IsNeeded(nowMs))
+                break;
+        }
+
+        Assert.Equal(expectedMs, nowMs);
+    }
+
+    private static ShardPresent Shard(string inSync, string linked) => new(0, inSync[..1], Silos(inSync), Silos(linked), null, 0);
+
+    private static string[] Silos(string letters) => [.. letters.Select(char.ToString)];
+}

@@ -1,0 +1,58 @@
+using Grid.Replication.Primary;
+using Grid.Tests.Replication.Rigs;
+using Xunit;
+
+namespace Grid.Tests.Replication;
+
+/// <summary>Tests when commits wait for a replica outside the in-sync set. The simulation shows that such a replica joins.</summary>
+public sealed class ReplicaJoinsTests
+{
+    private readonly PrimaryRig _rig = new(new PrimaryOptions { ReplicaTimeoutMs = 3000 });
+
+    public ReplicaJoinsTests() => _rig.Attach("b");
+
+    [Fact]
+    public void Commits_wait_only_once_the_lag_has_stopped_shrinking()
+    {
+        AcknowledgeAfter(0, 800, 400, 200);
+        Assert.True(_rig.Core.CommitsAlone);
+        AcknowledgeAfter(200);
+        Assert.False(_rig.Core.CommitsAlone);
+        Assert.Null(_rig.Writing);
+        AcknowledgeAfter(200);
+        Assert.True(_rig.Writing?.Names(_rig.CopyOn("b")));
+    }
+
+    [Fact]
+    public void Commits_do_not_wait_for_a_replica_that_is_far_behind()
+    {
+        AcknowledgeAfter(0, 2000, 2000, 2000);
+        Assert.False(_rig.Do(Op.Set("k")).IsWaiting);
+    }
+
+    [Theory]
+    [InlineData(true, 50)]
+    [InlineData(false, 1600)]
+    public void The_wait_ends_if_the_replica_dies_or_stalls(bool dies, int afterMs)
+    {
+        AcknowledgeAfter(0, 100, 100);
+        Ticket write = _rig.Do(Op.Set("k"));
+        Assert.True(write.IsWaiting);
+        if (dies)
+            _rig.SilosAre("a");
+        _rig.Wait(afterMs);
+        Assert.False(write.IsWaiting);
+    }
+
+    /// <summary>Acknowledges the end of the log after each delay, during which another write arrives.</summary>
+    private void AcknowledgeAfter(params int[] delaysMs)
+    {
+        foreach (int delayMs in delaysMs)
+        {
+            long end = _rig.Core.LogEnd;
+            _rig.Do(Op.Set("k"));
+            _rig.Wait(delayMs);
+            _rig.Acknowledge("b", end);
+        }
+    }
+}
