@@ -1,6 +1,6 @@
 namespace Grid.Silo;
 
-/// <summary>Specifies how much of an LZ4 snapshot is compressed.</summary>
+/// <summary>Specifies how much of the replication traffic is compressed.</summary>
 public enum CompressionEffort
 {
     /// <summary>Compresses, except while the data is incompressible or the link is clearly faster than compression.</summary>

@@ -68,7 +68,7 @@ public sealed partial class GridOptions
     public ReplicationCompression Compression { get; set; } = ReplicationCompression.Lz4;
 
     /// <summary>
-    /// Whether the primary stores the blocks of an LZ4 snapshot when compression does not pay, or tries to compress all of them.
+    /// Whether the primary skips compression where it does not pay: for blocks of an LZ4 snapshot, and for small writes within a zone.
     /// </summary>
     [Setting]
     public CompressionEffort CompressionEffort { get; set; }

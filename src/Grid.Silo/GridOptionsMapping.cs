@@ -1,8 +1,10 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Snapshots;
 using Grid.Formats.Vcs;
 using Grid.Node.FullSync;
 using Grid.Node.Settings;
+using Grid.Replication.CommandStream;
 using Grid.Replication.Delta;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
@@ -15,6 +17,9 @@ namespace Grid.Silo;
 /// <summary>Derives the options of the node, the replication protocol and the command engine from a silo's settings.</summary>
 internal static class GridOptionsMapping
 {
+    /// <summary>The silos of a process share its heap.</summary>
+    private static readonly HistoryBudget Histories = new(Heap.LimitBytes / 32);
+
     public static NodeOptions ToNodeOptions(this GridOptions options) => new()
     {
         ShardCount = options.ShardCount,
@@ -54,7 +59,10 @@ internal static class GridOptionsMapping
         MaxCohort = options.MaxCohort,
         Compress = options.Compression != ReplicationCompression.None,
         Codec = options.Compression == ReplicationCompression.Zstd ? VcsCodec.Zstd : VcsCodec.Lz4,
-        PackFromBytes = 16 << 10,
+        PackFromBytes = 64,
+        BulkFromBytes = 16 << 10,
+        PacksWithinZone = options.CompressionEffort == CompressionEffort.Full,
+        HistoryBudget = Histories,
         MixedCohort = options.MixedCohort,
         Checksums = options.Checksums,
         DualChannel = options.DualChannel,

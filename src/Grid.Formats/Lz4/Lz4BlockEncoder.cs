@@ -7,7 +7,8 @@ namespace Grid.Formats.Lz4;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The content is held in a window of several blocks, which slides when it has no space for another one.
+/// The content is held in a window of several blocks, which slides when it has no space for another one. The window grows
+/// with the content, and stays at half its maximum size while the blocks are small, because a silo has one for each link.
 /// </para>
 /// <para>
 /// Incompressible content costs as much CPU time as other content. After a run of it, the encoder stores blocks uncompressed and samples a
@@ -16,6 +17,7 @@ namespace Grid.Formats.Lz4;
 /// </remarks>
 internal sealed class Lz4BlockEncoder : IDisposable
 {
+    private const int MinWindowBytes = 16 << 10;
     private const int WindowBytes = 256 << 10;
     private const int MaxBlockStart = WindowBytes - Lz4FrameHeader.OwnBlockBytes - Lz4BlockCompressor.PaddingBytes;
 
@@ -28,6 +30,7 @@ internal sealed class Lz4BlockEncoder : IDisposable
     private const int LongestPauseBytes = 8 << 20;
 
     private byte[] _window = [];
+    private Lz4BlockCompressor? _compressor;
     private int _start;
     private int _end;
     private int _trialLeft = FirstTrialBytes;
@@ -40,18 +43,21 @@ internal sealed class Lz4BlockEncoder : IDisposable
     /// <summary>The number of bytes in the current block.</summary>
     public int BytesReady => _end - _start;
 
+    /// <summary>The current size of the window.</summary>
+    public int Capacity => _window.Length;
+
     /// <summary>Created on first use, like the window, because a frame of stored blocks needs neither.</summary>
-    private Lz4BlockCompressor Compressor => field ??= new();
+    private Lz4BlockCompressor Compressor => _compressor ??= new();
 
     /// <summary>Appends as much of <paramref name="content"/> as fits in the current block.</summary>
     /// <returns>The number of bytes taken, at least 1 unless the block is full.</returns>
     public int Append(ReadOnlySpan<byte> content)
     {
-        if (_window.Length == 0)
-            _window = BytePool.Instance.Rent(WindowBytes);
-        if (_start > MaxBlockStart)
-            Slide();
         int taken = Math.Min(content.Length, Lz4FrameHeader.OwnBlockBytes - BytesReady);
+        if (_start > MaxBlockStart || (!Fits(taken) && _start > Lz4BlockCompressor.HistoryBytes))
+            Slide();
+        if (!Fits(taken))
+            Grow(taken);
         content[..taken].CopyTo(_window.AsSpan(_end));
         _end += taken;
         return taken;
@@ -86,7 +92,7 @@ internal sealed class Lz4BlockEncoder : IDisposable
     public void ForgetHistory()
     {
         if (_end > 0)
-            Compressor.Reset();
+            _compressor?.Reset();
         _start = 0;
         _end = 0;
     }
@@ -100,9 +106,10 @@ internal sealed class Lz4BlockEncoder : IDisposable
         _pauseLeft = 0;
     }
 
-    /// <summary>Discards all content, and releases the window until more is appended.</summary>
+    /// <summary>Discards all content, and releases the window and the hash table until more is appended.</summary>
     public void ReleaseWindow()
     {
+        _compressor = null;
         ForgetHistory();
         if (_window.Length > 0)
             BytePool.Instance.Return(_window);
@@ -124,6 +131,17 @@ internal sealed class Lz4BlockEncoder : IDisposable
             _pauseLeft = _pause;
             _pause = Math.Min(2 * _pause, LongestPauseBytes);
         }
+    }
+
+    private bool Fits(int bytes) => _end + bytes + Lz4BlockCompressor.PaddingBytes <= _window.Length;
+
+    private void Grow(int bytes)
+    {
+        byte[] larger = BytePool.Instance.Rent(Math.Max(MinWindowBytes, _end + bytes + Lz4BlockCompressor.PaddingBytes));
+        _window.AsSpan(0, _end).CopyTo(larger);
+        if (_window.Length > 0)
+            BytePool.Instance.Return(_window);
+        _window = larger;
     }
 
     /// <summary>Discards content beyond the match distance.</summary>

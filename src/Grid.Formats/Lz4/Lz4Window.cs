@@ -11,8 +11,13 @@ internal sealed class Lz4Window(bool linked) : IDisposable
 {
     private const int HistoryBytes = 64 << 10;
 
-    // Holds several small blocks, so that the history is not moved for each one.
-    private const int SmallestWindow = 256 << 10;
+    private const int SmallBlockBytes = 16 << 10;
+
+    // Holds several large blocks, so that the history is not moved for each one.
+    private const int LargeWindowBytes = 256 << 10;
+
+    // A block that expands by more may have to be decoded twice.
+    private const int ExpectedRatio = 8;
 
     // A match of n bytes costs at least n / 255 bytes of input.
     private const int LargestRatio = 255;
@@ -20,14 +25,25 @@ internal sealed class Lz4Window(bool linked) : IDisposable
     private byte[] _buffer = [];
     private int _end;
 
+    /// <summary>The current size of the buffer.</summary>
+    public int Capacity => _buffer.Length;
+
     /// <summary>Decodes a compressed block of at most <paramref name="blockBytesMax"/> bytes.</summary>
     /// <returns>False if the block is malformed or decodes to more than that.</returns>
     public bool TryDecode(ReadOnlySpan<byte> block, int blockBytesMax, out ReadOnlySpan<byte> decoded)
     {
         int room = (int)Math.Min(blockBytesMax, (long)block.Length * LargestRatio);
-        MakeRoom(room);
-        int history = linked ? Math.Min(_end, HistoryBytes) : 0;
-        int length = LZ4Codec.Decode(block, _buffer.AsSpan(_end, room), _buffer.AsSpan(_end - history, history));
+        int expected = (int)Math.Min(room, (long)block.Length * ExpectedRatio);
+        bool isLarge = expected > SmallBlockBytes;
+        MakeRoom(expected, isLarge);
+        int available = Math.Min(room, _buffer.Length - _end);
+        int length = Decode(block, available);
+        if (length < 0 && available < room)
+        {
+            MakeRoom(room, isLarge);
+            length = Decode(block, room);
+        }
+
         if (length < 0)
         {
             decoded = default;
@@ -41,7 +57,7 @@ internal sealed class Lz4Window(bool linked) : IDisposable
     /// <summary>Appends an uncompressed block.</summary>
     public ReadOnlySpan<byte> Store(ReadOnlySpan<byte> block)
     {
-        MakeRoom(block.Length);
+        MakeRoom(block.Length, isLarge: block.Length > SmallBlockBytes);
         BulkCopy.Copy(block, _buffer.AsSpan(_end));
         return Commit(block.Length);
     }
@@ -68,6 +84,12 @@ internal sealed class Lz4Window(bool linked) : IDisposable
         _end = 0;
     }
 
+    private int Decode(ReadOnlySpan<byte> block, int room)
+    {
+        int history = linked ? Math.Min(_end, HistoryBytes) : 0;
+        return LZ4Codec.Decode(block, _buffer.AsSpan(_end, room), _buffer.AsSpan(_end - history, history));
+    }
+
     private ReadOnlySpan<byte> Commit(int length)
     {
         ReadOnlySpan<byte> block = _buffer.AsSpan(_end, length);
@@ -75,7 +97,7 @@ internal sealed class Lz4Window(bool linked) : IDisposable
         return block;
     }
 
-    private void MakeRoom(int room)
+    private void MakeRoom(int room, bool isLarge)
     {
         if (!linked)
             _end = 0;
@@ -84,13 +106,13 @@ internal sealed class Lz4Window(bool linked) : IDisposable
 
         int history = Math.Min(_end, HistoryBytes);
         ReadOnlySpan<byte> kept = _buffer.AsSpan(_end - history, history);
-        if (_buffer.Length - HistoryBytes >= room)
+        int size = Math.Max(linked && isLarge ? LargeWindowBytes : SmallBlockBytes, history + room);
+        if (_buffer.Length >= size)
         {
             kept.CopyTo(_buffer);
         }
         else
         {
-            int size = linked ? Math.Max(SmallestWindow, HistoryBytes + room) : Math.Max(HistoryBytes, room);
             byte[] larger = BytePool.Instance.Rent(size);
             kept.CopyTo(larger);
             if (_buffer.Length > 0)

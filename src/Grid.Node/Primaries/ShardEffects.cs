@@ -89,6 +89,9 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
 
     public void CountBacklogMiss() => owner.CountBacklogMiss();
 
+    public void CountMutationBytes(long rawBytes, long wireBytes, bool isCrossZone) =>
+        owner.CountMutationBytes(rawBytes, wireBytes, isCrossZone);
+
     public void CountLinkEnd(LinkEndReason reason) => owner.CountLinkEnd(reason);
 
     public void CountOperations(object token, Keyspace? keyspace, OperationKind kind, OperationStatus status, int count) =>

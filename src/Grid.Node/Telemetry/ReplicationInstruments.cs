@@ -24,6 +24,8 @@ internal sealed class ReplicationInstruments
     private readonly Counter<long> _linksEnded;
     private readonly Counter<long> _inSyncChanges;
     private readonly Counter<long> _becamePrimary;
+    private readonly Counter<long> _rawBytes;
+    private readonly Counter<long> _wireBytes;
     private long _calls;
     private long _direct;
     private long _items;
@@ -47,6 +49,8 @@ internal sealed class ReplicationInstruments
         _linksEnded = meter.CreateCounter<long>("grid.replication.links.ended", "{link}", "Links that a primary ended, by reason.");
         _inSyncChanges = meter.CreateCounter<long>("grid.replication.in_sync_changes", "{change}", "Changes of in-sync sets.");
         _becamePrimary = meter.CreateCounter<long>("grid.replication.reigns", "{reign}", "Times that a copy on this silo became primary.");
+        _rawBytes = meter.CreateCounter<long>("grid.replication.raw.io", "By", "Size of the mutations sent, before compression.");
+        _wireBytes = meter.CreateCounter<long>("grid.replication.wire.io", "By", "Size of the mutations as sent to replicas.");
         meter.CreateObservableCounter("grid.replication.calls", () => Volatile.Read(ref _calls), "{call}",
             "Answered replication calls to other silos.");
         meter.CreateObservableCounter("grid.replication.direct", () => Volatile.Read(ref _direct), "{call}",
@@ -72,6 +76,7 @@ internal sealed class ReplicationInstruments
             _linksEnded.Add(0, Tag(GridAttributes.ErrorType, NameOf(reason)));
         foreach (Counter<long> counter in new[] { _attaches, _tailCuts, _refused, _overruns, _laggards, _abandoned, _joined, _faulted, _inSyncChanges, _becamePrimary })
             counter.Add(0);
+        CountMutationBytes(0, 0, isCrossZone: false);
     }
 
     /// <summary>Counts an answered replication call.</summary>
@@ -80,6 +85,14 @@ internal sealed class ReplicationInstruments
         Interlocked.Increment(ref _calls);
         Interlocked.Add(ref _items, items);
         Interlocked.Add(ref _io, bytes);
+    }
+
+    /// <inheritdoc cref="IPrimaryOutput.CountMutationBytes"/>
+    public void CountMutationBytes(long rawBytes, long wireBytes, bool isCrossZone)
+    {
+        KeyValuePair<string, object?> zone = Tag("grid.replica.zone", isCrossZone ? "other" : "same");
+        _rawBytes.Add(rawBytes, zone);
+        _wireBytes.Add(wireBytes, zone);
     }
 
     /// <summary>Counts a call on a direct connection.</summary>

@@ -34,10 +34,10 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
             if (!HasCapacityFor(link, slice.Bytes.Length) || (link.Phase == LinkPhase.Syncing && !IsKept(link, slice)))
                 break;
             link.NextOffset += slice.Count;
-            if (link.Packer is { } packer && slice.Bytes.Length >= term.Options.PackFromBytes)
+            if (link.Packer is { } packer && slice.Bytes.Length >= link.Compression.PackFromBytes)
                 SendPacked(link, packer, slice, now);
             else
-                Send(link, LinkItemKind.Mutations, slice.Epoch, slice.FirstOffset, slice.Count, slice.Bytes, now);
+                SendPlain(link, slice, now);
         }
     }
 
@@ -129,14 +129,21 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
         return true;
     }
 
+    private void SendPlain(PrimaryLink link, in LogSlice slice, Instant now)
+    {
+        link.Compression.Count(slice.Bytes.Length, slice.Bytes.Length);
+        Send(link, LinkItemKind.Mutations, slice.Epoch, slice.FirstOffset, slice.Count, slice.Bytes, now);
+    }
+
     private void SendPacked(PrimaryLink link, CommandPacker packer, in LogSlice slice, Instant now)
     {
-        PooledBuffer item = PooledBuffer.Rent(LinkItem.HeadLength + slice.Bytes.Length);
+        PooledBuffer item = PooledBuffer.RentRecyclable(LinkItem.HeadLength + slice.Bytes.Length + CommandPacker.SlackBytes);
         new LinkItem(LinkItemKind.PackedMutations, link.Attach, link.Sequence++, term.Epoch, term.Committed, slice.Epoch, slice.FirstOffset, slice.Count)
         {
             ShouldPersist = AsksToPersist(link),
         }.Write(item);
         packer.Pack(slice.Bytes, item);
+        link.Compression.Count(slice.Bytes.Length, item.Length - LinkItem.HeadLength);
         LinkItem.Seal(item);
         Send(link, item, now);
     }

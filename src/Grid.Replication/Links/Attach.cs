@@ -83,6 +83,9 @@ public sealed record AttachRequest
 
     /// <summary>Whether both silos allow the link's items on the link that all shards share.</summary>
     internal bool AcceptsSharedLink { get; init; }
+
+    /// <summary>Whether the two silos have different zone names.</summary>
+    internal bool IsCrossZone { get; init; }
 }
 
 /// <summary>A primary's response to an attach request. The sync itself follows on the command stream.</summary>

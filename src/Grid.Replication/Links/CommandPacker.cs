@@ -11,14 +11,16 @@ namespace Grid.Replication.Links;
 /// the dictionary, and each item is flushed so that the replica can decode it immediately.
 /// </summary>
 /// <remarks>
-/// Items smaller than <see cref="PackFrom"/> are sent uncompressed, because a block would cost more than it saves. While the data is
-/// incompressible, the writer stores raw blocks and retries periodically. LZ4 blocks have checksums. Zstandard has one only at the end of a
-/// frame, so each Zstandard item ends with four bytes from <see cref="ChecksumOf"/>. Not thread-safe.
+/// While the data is incompressible, the writer stores raw blocks and retries periodically. LZ4 blocks have checksums. Zstandard has one
+/// only at the end of a frame, so each Zstandard item ends with four bytes from <see cref="ChecksumOf"/>. Not thread-safe.
 /// </remarks>
 internal sealed class CommandPacker(bool checksums) : IDisposable
 {
-    /// <summary>The item size from which compression pays off.</summary>
+    /// <summary>The item size from which compression pays off even without a history.</summary>
     public const int PackFrom = 512;
+
+    /// <summary>With this capacity beyond its mutations, the buffer of a small item does not grow during LZ4 encoding.</summary>
+    public const int SlackBytes = 96;
 
     /// <summary>The size of the checksum after an item's Zstandard blocks.</summary>
     public const int ChecksumBytes = sizeof(uint);

@@ -123,6 +123,14 @@ public interface IPrimaryOutput
     {
     }
 
+    /// <summary>Counts the mutations that a link has sent.</summary>
+    /// <param name="rawBytes">Their size before compression.</param>
+    /// <param name="wireBytes">Their size as sent.</param>
+    /// <param name="isCrossZone">Whether the replica is in another zone.</param>
+    void CountMutationBytes(long rawBytes, long wireBytes, bool isCrossZone)
+    {
+    }
+
     /// <summary>Counts a closed link by reason.</summary>
     void CountLinkEnd(LinkEndReason reason)
     {

@@ -27,8 +27,8 @@ internal readonly struct LinkInspector(MutationLog log, LinkTable links, LogRete
         link.Phase,
         link.DualChannel,
         link.Packer is not null,
-        link.Packer?.RawBytes ?? 0,
-        link.Packer?.WireBytes ?? 0,
+        link.Compression.RawBytes,
+        link.Compression.WireBytes,
         link.Packer?.IsBackingOff ?? false,
         link.Acknowledged,
         log.EndOffset - LastHeld(link),
@@ -39,6 +39,7 @@ internal readonly struct LinkInspector(MutationLog log, LinkTable links, LogRete
         retention.Laggards.Contains(link.Silo))
     {
         Codec = link.Packer?.Codec,
+        IsBulkOnly = link.Compression.IsBulkOnly,
         IsShared = link.Handoff.Step == HandoffStep.Done,
         StreamedMutations = link.Handoff.StreamedMutations,
     };

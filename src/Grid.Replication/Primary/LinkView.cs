@@ -8,8 +8,8 @@ namespace Grid.Replication.Primary;
 /// <param name="Phase">The link's phase.</param>
 /// <param name="DualChannel">Whether the link's snapshot uses or used a separate stream.</param>
 /// <param name="Packed">Whether mutations are compressed in a VCS frame.</param>
-/// <param name="RawBytes">The mutation bytes written to that frame, before compression.</param>
-/// <param name="WireBytes">The size of that frame.</param>
+/// <param name="RawBytes">The size of all mutations sent, before compression.</param>
+/// <param name="WireBytes">The size of those mutations as sent.</param>
 /// <param name="BackingOff">Whether compression is being skipped because the data is incompressible.</param>
 /// <param name="Acknowledged">The offset that the replica has acknowledged, or -1 while it loads.</param>
 /// <param name="LagMutations">The number of unacknowledged mutations. While the replica loads, this is the whole log.</param>
@@ -37,6 +37,9 @@ public readonly record struct LinkView(
 {
     /// <summary>The codec of the command stream, or null for plaintext.</summary>
     public VcsCodec? Codec { get; init; }
+
+    /// <inheritdoc cref="LinkCompression.IsBulkOnly"/>
+    internal bool IsBulkOnly { get; init; }
 
     /// <summary>Whether the items use the link that all shards share, instead of the command stream.</summary>
     internal bool IsShared { get; init; }

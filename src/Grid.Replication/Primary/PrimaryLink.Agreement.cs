@@ -20,11 +20,7 @@ internal sealed partial class PrimaryLink
     }
 
     /// <summary>Selects the codec of the command stream.</summary>
-    public void Agree(PrimaryOptions options)
-    {
-        Packer?.Dispose();
-        Packer = CodecBy(options) is { } codec ? new CommandPacker(options.Checksums) { Codec = codec } : null;
-    }
+    public void Agree(PrimaryOptions options) => Compression.Open(CodecBy(options), options);
 
     /// <summary>Returns the traits that tell the replica which codec was selected.</summary>
     public LinkTraits TraitsBy(PrimaryOptions options)

@@ -117,8 +117,10 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
     /// </summary>
     public bool HoldsBack { get; set; }
 
+    public LinkCompression Compression => field ??= new LinkCompression(this);
+
     /// <summary>The mutation compressor, or null for plaintext.</summary>
-    public CommandPacker? Packer { get; set; }
+    public CommandPacker? Packer => Compression.Packer;
 
     /// <summary>The send time of the replica's latest acknowledgement, on the replica's clock.</summary>
     public long AskedAtMs { get; set; }
@@ -130,5 +132,5 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
     public bool Streams => Pins && !HoldsBack;
 
     /// <inheritdoc/>
-    public void Dispose() => Packer?.Dispose();
+    public void Dispose() => Compression.Dispose();
 }

@@ -1,5 +1,6 @@
 using System.Collections.ObjectModel;
 using Grid.Formats.Vcs;
+using Grid.Replication.CommandStream;
 using Grid.Replication.Delta;
 using Grid.Replication.Links;
 using Grid.Replication.Log;
@@ -81,11 +82,20 @@ public sealed record PrimaryOptions
     /// <summary>The preferred codec. Replicas that do not support it get LZ4 if they support that.</summary>
     public VcsCodec Codec { get; init; } = VcsCodec.Lz4;
 
-    /// <summary>
-    /// The item size from which mutations are compressed. On a fast network, compressing small items accounts for a quarter of the cost of
-    /// replicated writes.
-    /// </summary>
+    /// <summary>The item size from which mutations are compressed on a command stream and between zones.</summary>
     internal int PackFromBytes { get; init; } = CommandPacker.PackFrom;
+
+    /// <summary>
+    /// The item size from which mutations are compressed on any link. On a fast network, compressing small items accounts for a quarter of
+    /// the cost of replicated writes.
+    /// </summary>
+    internal int BulkFromBytes { get; init; } = CommandPacker.PackFrom;
+
+    /// <summary>Whether <see cref="PackFromBytes"/> also applies to a shared link within a zone.</summary>
+    internal bool PacksWithinZone { get; init; }
+
+    /// <summary>Limits the links to which <see cref="PackFromBytes"/> applies, or null for no limit.</summary>
+    internal HistoryBudget? HistoryBudget { get; init; }
 
     /// <summary>The policy for a cohort whose members support different codecs.</summary>
     public MixedCohort MixedCohort { get; init; }

@@ -1,5 +1,4 @@
 using Grid.Formats.Links;
-using Grid.Formats.Vcs;
 using Grid.Replication.CommandStream;
 using Grid.Replication.FullSync;
 using Grid.Replication.Links;
@@ -157,6 +156,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
     /// <summary>Closes the links that cannot continue, and runs the timers of full syncs.</summary>
     public void Tick(Instant now)
     {
+        UpdateCompression();
         EndSilentLinks(now);
         EndLinksThatPinTooMuch(now);
         ContinueFromArchive(now);
@@ -182,6 +182,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         _endedAttach[link.Silo] = link.Attach;
         _term.InSync.OnLinkEnded(link, now.MonotonicMs);
         _term.Output.AbandonLink(link.Silo);
+        link.Compression.ReportBytes(_term.Output);
         link.Dispose();
         _term.Output.Report(PrimaryEvent.LinkEnded, link.Silo, details);
         _term.Output.CountLinkEnd(why);
@@ -195,6 +196,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         foreach (PrimaryLink link in _links)
         {
             _term.Output.AbandonLink(link.Silo);
+            link.Compression.ReportBytes(_term.Output);
             link.Dispose();
         }
 
@@ -242,8 +244,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         link.NextOffset = common + 1;
         link.Agree(_term.Options);
         _sender.Send(link, LinkItemKind.Continue, a: common, b: 0, c: (long)link.TraitsBy(_term.Options), [], now);
-        string codec = link.Packer?.Codec switch { null => "plain", VcsCodec.Zstd => "zstd", _ => "lz4" };
-        string details = $"resumes after {common}, {_term.LogEnd - common} mutations to catch up, {codec}";
+        string details = $"resumes after {common}, {_term.LogEnd - common} mutations to catch up, {link.Compression.Describe()}";
         _term.Output.Report(PrimaryEvent.PartialResync, link.Silo, details);
         _sender.SendMutations(link, now);
         _lease.AskGrants([link.Copy], now);
@@ -301,6 +302,15 @@ internal sealed class ReplicaLinks : IFullSyncLinks
             return;
         _targets.ForgetAsked(link.Silo);
         End(link, LinkEndReason.SettingsChanged, "compression was changed; it resumes with a partial resync", now);
+    }
+
+    private void UpdateCompression()
+    {
+        foreach (PrimaryLink link in _links)
+        {
+            link.Compression.Update(_term.Options);
+            link.Compression.ReportBytes(_term.Output);
+        }
     }
 
     private void EndSilentLinks(Instant now)

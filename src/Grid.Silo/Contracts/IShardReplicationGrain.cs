@@ -128,6 +128,9 @@ internal sealed record AttachCall
     /// <summary>False from versions without delta syncs.</summary>
     [Id(17)] public bool AcceptsDelta { get; init; }
 
+    /// <summary>The zone of the replica's silo, whose facts can arrive later than this call. Null before version 0.6.0.</summary>
+    [Id(18)] public string? Zone { get; init; }
+
     public static AttachCall From(AttachRequest request, string? traceParent) => new()
     {
         SupportedFormatLevel = FormatLevels.Supported,

@@ -308,6 +308,7 @@ internal sealed class GridSiloService(
         RawBytes = link.RawBytes,
         WireBytes = link.WireBytes,
         BackingOff = link.BackingOff,
+        CompressesBulkOnly = link.IsBulkOnly,
         PinnedBytes = link.PinnedBytes,
         PinBudgetBytes = link.PinBudgetBytes,
         KeptBytes = link.KeptBytes,

@@ -32,6 +32,9 @@ internal sealed partial class PrimaryReports(
     /// <summary>Counts a complete copy that needs a full sync because the backlog no longer covers its offset.</summary>
     public void OnBacklogMiss() => instruments.CountBacklogMiss();
 
+    public void OnMutationsSent(long rawBytes, long wireBytes, bool isCrossZone) =>
+        instruments.CountMutationBytes(rawBytes, wireBytes, isCrossZone);
+
     /// <summary>Counts an ended link.</summary>
     public void OnLinkEnded(LinkEndReason reason) => instruments.Count(reason);
 

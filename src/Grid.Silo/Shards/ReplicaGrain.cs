@@ -14,6 +14,7 @@ using Grid.Silo.Events;
 using Grid.Silo.Pairs;
 using Grid.Silo.Shards;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Concurrency;
 using Orleans.Placement;
 using Orleans.Streams;
@@ -36,6 +37,7 @@ internal sealed partial class ReplicaGrain(
     CommandSubscribers subscribers,
     ShardSupervisor supervisor,
     PrimaryHints hints,
+    IOptions<GridZoneOptions> zone,
     ILogger<ReplicaGrain> logger) : Grain, IReplicaGrain, IReplicaOwner, IStreamSubscriptionObserver
 {
     private int _shard;
@@ -136,7 +138,11 @@ internal sealed partial class ReplicaGrain(
         AttachAnswer? answer;
         try
         {
-            AttachCall call = AttachCall.From(request, _sync!.TraceParent) with { TakesPairCalls = !subscribers.RequireStreams };
+            AttachCall call = AttachCall.From(request, _sync!.TraceParent) with
+            {
+                TakesPairCalls = !subscribers.RequireStreams,
+                Zone = zone.Value.Zone,
+            };
             answer = await _primary!.AttachAsync(call).AsTask()
                 .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding);
         }

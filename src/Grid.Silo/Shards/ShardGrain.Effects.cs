@@ -81,6 +81,9 @@ internal sealed partial class ShardGrain : IShardOwner
 
     void IPrimaryOutput.CountBacklogMiss() => reports.OnBacklogMiss();
 
+    void IPrimaryOutput.CountMutationBytes(long rawBytes, long wireBytes, bool isCrossZone) =>
+        reports.OnMutationsSent(rawBytes, wireBytes, isCrossZone);
+
     void IPrimaryOutput.CountLinkEnd(LinkEndReason reason) => reports.OnLinkEnded(reason);
 
     void IShardOwner.SetIdle(bool isIdle) => _wakes!.Rests = isIdle;

@@ -14,11 +14,13 @@ using Grid.Silo.Commands;
 using Grid.Silo.CommandStream;
 using Grid.Silo.Contracts;
 using Grid.Silo.Keyspaces;
+using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Grid.Silo.Requests;
 using Grid.Silo.Shards;
 using Grid.Silo.Telemetry;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Concurrency;
 using Orleans.Placement;
 
@@ -45,6 +47,8 @@ internal sealed partial class ShardGrain(
     UsageExchange usage,
     ShardSupervisor supervisor,
     ShardMessenger messenger,
+    SiloFactsCache silos,
+    IOptions<GridZoneOptions> zone,
     GridSettings settings,
     TimeProvider time) : Grain, IShardGrain, IShardReplicationGrain, IPrimaryTurns, IDisposable
 {
@@ -129,7 +133,11 @@ internal sealed partial class ShardGrain(
                 _snapshots!.Traces.OnAttach(call.Silo, call.TraceParent);
                 answer = primary.OnAttach(request, now);
             },
-            call.ToRequest() with { AcceptsSharedLink = call.TakesPairCalls && _streams!.AllowsSharedLink });
+            call.ToRequest() with
+            {
+                AcceptsSharedLink = call.TakesPairCalls && _streams!.AllowsSharedLink,
+                IsCrossZone = (call.Zone ?? silos.Of(call.Silo).Zone) != zone.Value.Zone,
+            });
         return answer;
     }
 

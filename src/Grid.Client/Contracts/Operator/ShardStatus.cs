@@ -113,10 +113,10 @@ public sealed record LinkStatus
     /// <summary>The codec of the command stream, such as plain or lz4.</summary>
     [Id(3)] public required string Codec { get; init; }
 
-    /// <summary>The mutation bytes passed to the compressor since the link opened.</summary>
+    /// <summary>The size of the mutations sent since the link opened, before compression.</summary>
     [Id(4)] public long RawBytes { get; init; }
 
-    /// <summary>The compressed size of those bytes.</summary>
+    /// <summary>The size of those mutations as sent, whether compressed or not.</summary>
     [Id(5)] public long WireBytes { get; init; }
 
     /// <summary>Whether compression is paused because the data is incompressible.</summary>
@@ -136,4 +136,7 @@ public sealed record LinkStatus
 
     /// <summary>The number of mutations that the command stream had carried when the replica caught up after its sync.</summary>
     [Id(11)] public long StreamedMutations { get; init; }
+
+    /// <summary>Whether <see cref="Codec"/> applies only to items of at least 16 KiB, as on a shared link within a zone.</summary>
+    [Id(12)] public bool CompressesBulkOnly { get; init; }
 }

@@ -208,8 +208,17 @@ internal sealed class StatusView(bool all)
         if (link is { Phase: "Waiting" or "Leaving" })
             text += " [yellow]waiting for a snapshot[/]";
         if (link is { Phase: "Online" })
-            text += $", {link.Codec}{(link.BackingOff ? " (paused: incompressible)" : "")}";
+            text += $", {CompressionOf(link)}";
         return text;
+    }
+
+    private static string CompressionOf(LinkStatus link)
+    {
+        string codec = link.CompressesBulkOnly ? $"{link.Codec} for bulk writes" : link.Codec;
+        if (link.BackingOff)
+            return $"{codec} (paused: incompressible)";
+        long savedPercent = 100 * (link.RawBytes - link.WireBytes) / Math.Max(1, link.RawBytes);
+        return savedPercent > 0 ? $"{codec}, {savedPercent}% saved" : codec;
     }
 
     private string RateOf(CopyStatus copy)
