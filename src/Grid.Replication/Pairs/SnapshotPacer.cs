@@ -20,13 +20,19 @@ internal sealed class SnapshotPacer
     /// <summary>The limit at the start of a sync. It doubles in each round until writes are delayed.</summary>
     public const int FirstPieceBytes = 32 << 10;
 
+    /// <summary>With two pieces in flight, a snapshot gets at least twice this rate on a long route, up to the size of its chunks.</summary>
+    public const int MinBytesPerSecond = 4_000_000;
+
+    /// <summary>The jitter of a route grows with its length, so a write may be late by this part of the round trip.</summary>
+    private const int AllowedDelayPart = 8;
+
     /// <summary>Pieces shrink if fewer than one in this many writes is on time.</summary>
     private const int OnTimeShare = 4;
 
     /// <summary>A round waits for this many writes, so that one stall does not decide it.</summary>
     private const int RoundWrites = 12;
 
-    private static readonly TimeSpan AllowedDelay = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan MinAllowedDelay = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan MinRoundTime = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MaxRoundTime = TimeSpan.FromMilliseconds(80);
     private static readonly TimeSpan IdleAfter = TimeSpan.FromSeconds(1);
@@ -44,6 +50,8 @@ internal sealed class SnapshotPacer
     private int _writesOnTime;
     private int _limit;
     private bool _isStarting;
+
+    private TimeSpan Baseline => _shortest < _shortestBefore ? _shortest : _shortestBefore;
 
     /// <summary>Returns the size of the next piece, which is <paramref name="chunkBytes"/> if there is no need to limit it.</summary>
     /// <param name="chunkBytes">The configured chunk size.</param>
@@ -65,7 +73,7 @@ internal sealed class SnapshotPacer
             BeginRound(now);
         }
 
-        return _limit = Math.Min(_limit, chunkBytes);
+        return _limit = (int)Math.Min(Math.Max(_limit, MinBytesPerSecond * Baseline.TotalSeconds), chunkBytes);
     }
 
     /// <summary>Records the response to a small call.</summary>
@@ -84,7 +92,8 @@ internal sealed class SnapshotPacer
         if (now >= _syncingUntil)
             return;
         _writes++;
-        if (roundTrip - AllowedDelay <= (_shortest < _shortestBefore ? _shortest : _shortestBefore))
+        TimeSpan delay = roundTrip - Baseline;
+        if (delay <= MinAllowedDelay || delay <= Baseline / AllowedDelayPart)
             _writesOnTime++;
     }
 

@@ -37,6 +37,24 @@ public sealed class SnapshotPacerTests
         Assert.Equal(SnapshotPacer.MinPieceBytes, Run(seconds: 1, static _ => 10)[^1]);
     }
 
+    [Theory]
+    [InlineData(15, 60_000)]
+    [InlineData(500, ChunkBytes)]
+    public void A_long_route_keeps_a_minimum_rate_while_all_writes_are_late(double distanceMs, int pieceBytes)
+    {
+        Answer(distanceMs);
+
+        Assert.Equal(pieceBytes, Run(seconds: 1, _ => 2 * distanceMs).Min());
+    }
+
+    [Fact]
+    public void The_jitter_of_a_long_route_does_not_shrink_pieces()
+    {
+        Answer(40);
+
+        Assert.Equal(ChunkBytes, Run(seconds: 1, static _ => 44)[^1]);
+    }
+
     [Fact]
     public void Delays_that_spare_some_writes_do_not_shrink_pieces()
     {
