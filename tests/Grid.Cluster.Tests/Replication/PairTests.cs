@@ -1,3 +1,4 @@
+using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Grid.Silo;
 using Grid.Silo.Pairs;
@@ -48,6 +49,34 @@ public sealed class PairTests
         Assert.Equal(attaches, cluster.Counters["grid.replication.attaches"]);
     }
 
+    [Theory]
+    [InlineData(1, "same")]
+    [InlineData(2, "other")]
+    public async Task The_shared_link_compresses_small_writes_only_between_zones(int zones, string tag)
+    {
+        int silos = 0;
+        await using GridCluster cluster = await StartAsync(services =>
+        {
+            string zone = $"zone-{Interlocked.Increment(ref silos) % zones}";
+            services.Configure<GridZoneOptions>(options => options.Zone = zone);
+        });
+        await Until.AnswersAsync(
+            "every link has its final compression",
+            async () => (await LinksAsync()).Count(link => link.CompressesBulkOnly == (zones == 1)) == Shards);
+
+        // Random text shrinks only as a reference to an earlier write.
+        Task writing = WriteAsync(cluster, new Random(1).GetHexString(100));
+        Cut(cluster);
+        await writing;
+
+        await cluster.UntilDigestsAreEqualAsync(copies: 2);
+        await Until.TrueAsync("the writes are counted", () => cluster.Counters["grid.replication.raw.io", tag] > 100 * Keys);
+        long wireBytes = cluster.Counters["grid.replication.wire.io", tag];
+        Assert.Equal(zones > 1, 2 * wireBytes < cluster.Counters["grid.replication.raw.io", tag]);
+
+        async Task<LinkStatus[]> LinksAsync() => [.. (await cluster.StatusAsync()).Shards.SelectMany(static shard => shard.Links)];
+    }
+
     /// <summary>With the setting, a silo neither accepts nor makes shared calls, like one of an earlier version.</summary>
     [Fact]
     public async Task A_silo_switches_to_the_command_streams_in_both_directions_and_back_without_a_full_sync()
@@ -82,7 +111,7 @@ public sealed class PairTests
         Assert.Equal(full, cluster.Counters.Syncs("full", "completed"));
     }
 
-    private static async Task<GridCluster> StartAsync()
+    private static async Task<GridCluster> StartAsync(Action<IServiceCollection>? services = null)
     {
         GridCluster cluster = await GridCluster.StartAsync(
             2,
@@ -92,7 +121,8 @@ public sealed class PairTests
                 options.ReplicaTimeoutMs = 20_000;
                 options.PollTimeoutMs = 10_000;
             },
-            probeMs: 5000);
+            probeMs: 5000,
+            services: services);
         await cluster.UntilHealthyAsync(copies: 2);
         return cluster;
     }

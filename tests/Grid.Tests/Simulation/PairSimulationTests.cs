@@ -38,6 +38,20 @@ public sealed class PairSimulationTests(ITestOutputHelper output)
         Pass(FaultProfile.MixedVersions, RandomSeeds, "DuplexRead", "OneWayRead", "PairCall", "PairReset")
             .Expect(timesPerSeed: 0, "PairCallFailed");
 
+    /// <summary>A call that is lost, repeated or overtaken must not put the history of a replica's decoder out of step.</summary>
+    [Theory]
+    [InlineData(FaultProfile.FrameTakeovers, true)]
+    [InlineData(FaultProfile.MixedVersions, true)]
+    [InlineData(FaultProfile.MixedLanes, false)]
+    public void Small_compressed_items_survive_broken_connections_and_handoffs(string profile, bool packsAfterHandoff)
+    {
+        SeedRun run = SeedRun.Pass(output, RandomSeeds, plan => PackEveryItem(FaultProfile.For(profile, plan)));
+        run.Expect(timesPerSeed: 1, "PairReset", "SharedPackedItem");
+
+        SimPlan PackEveryItem(SimPlan plan) =>
+            plan with { Primary = plan.Primary with { Compress = true, PackFromBytes = 1, PacksWithinZone = packsAfterHandoff } };
+    }
+
     [Theory]
     [MemberData(nameof(HandoffFaults))]
     public void No_item_or_write_is_lost_by_a_failure_at_any_step_of_a_handoff(HandoffFault fault)

@@ -69,6 +69,19 @@ public sealed class StatusViewTests
         Assert.DoesNotContain("Last full syncs", Render(Shard(0, null)), StringComparison.Ordinal);
 
     [Theory]
+    [InlineData(false, "lz4, 48% saved")]
+    [InlineData(true, "lz4 for bulk writes, 48% saved")]
+    public void A_replica_shows_what_its_link_compresses_and_saves(bool isBulkOnly, string expected)
+    {
+        ShardStatus shard = Shard(0, null) with
+        {
+            Copies = [new CopyStatus { Shard = 0, Silo = B, CopyId = "1", State = "Complete", Phase = "Following" }],
+            Links = [new() { Silo = B, Phase = "Online", Codec = "lz4", CompressesBulkOnly = isBulkOnly, RawBytes = 100, WireBytes = 52 }],
+        };
+        Assert.Contains(expected, Render(shard), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(0, "beta faulted online")]
     [InlineData(5, "beta faulted syncing")]
     public void A_faulted_replica_is_marked_whatever_it_does(long loadedBytes, string expected)

@@ -72,6 +72,9 @@ internal sealed class PrimaryRig : IPrimaryOutput
     /// <summary>The number of times that a complete copy was too far behind for the backlog.</summary>
     public int BacklogMisses { get; private set; }
 
+    /// <summary>The size of the mutations that the primary has reported, before and after compression.</summary>
+    public (long Raw, long Wire) MutationBytes { get; private set; }
+
     public Instant Now => new(Ms, 1_700_000_000_000 + Ms) { WallAheadMs = WallAheadMs };
 
     /// <summary>How far the wall clock is ahead of the expiry clock, as after a clock adjustment.</summary>
@@ -323,6 +326,13 @@ internal sealed class PrimaryRig : IPrimaryOutput
     }
 
     void IPrimaryOutput.CountBacklogMiss() => BacklogMisses++;
+
+    void IPrimaryOutput.CountMutationBytes(long rawBytes, long wireBytes, bool isCrossZone) =>
+        MutationBytes = (MutationBytes.Raw + rawBytes, MutationBytes.Wire + wireBytes);
+
+    void IPrimaryOutput.UseSharedLink(string silo, long attach)
+    {
+    }
 
     void IPrimaryOutput.SendSnapshot(SavedSnapshot saved, SnapshotMember member) => SavedSent.Add((saved, member));
 

@@ -1,4 +1,5 @@
 using Grid.Formats.Buffers;
+using Grid.Formats.Links;
 using Grid.Node.Pairs;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
@@ -24,6 +25,8 @@ internal sealed class PairLinks(SimPrimary primary, SimPairs pairs)
         World world = primary.Silo.World;
         if (world.Find(silo)?.Slot(primary.Copy.Shard).Replica?.Core is { Phase: ReplicaPhase.Loading } core && core.AttachNumber == attach)
             world.Fail($"Invariant 25: shard {primary.Copy.Shard} uses the shared link to {silo} while that replica loads.");
+        if (item.Span[1] == (byte)LinkItemKind.PackedMutations)
+            world.Count("SharedPackedItem");
         primary.Host.NoteSending(_links[silo].Link.SendAsync(item), silo, attach);
     }
 
