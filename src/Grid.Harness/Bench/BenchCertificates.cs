@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using Grid.Harness.Processes;
 using StackExchange.Redis;
 
@@ -35,6 +37,21 @@ internal sealed record BenchCertificates(string Folder)
         options.CheckCertificateRevocation = false;
         options.TrustIssuer(Authority);
         options.SetUserPemCertificate(Client, KeyOf(Client));
+    }
+
+    /// <summary>Performs a client's TLS handshake. The result owns <paramref name="plain"/>.</summary>
+    public async Task<Stream> EncryptAsync(Stream plain, CancellationToken cancellation)
+    {
+        SslClientAuthenticationOptions options = new()
+        {
+            TargetHost = "localhost",
+            ClientCertificates = [X509Certificate2.CreateFromPemFile(Client, KeyOf(Client))],
+            CertificateChainPolicy = new() { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck },
+        };
+        options.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile(Authority);
+        SslStream encrypted = new(plain);
+        await encrypted.AuthenticateAsClientAsync(options, cancellation);
+        return encrypted;
     }
 
     private static string KeyOf(string certificate) => Path.ChangeExtension(certificate, "key");

@@ -12,27 +12,32 @@ namespace Grid.Harness.Bench.Sync;
 internal sealed class RedisConnection : IDisposable
 {
     private readonly TcpClient _client;
-    private readonly NetworkStream _stream;
+    private readonly Stream _stream;
     private readonly ArrayBufferWriter<byte> _command = new();
     private readonly Queue<TaskCompletionSource<string>> _waiting = new();
     private readonly Lock _lock = new();
     private readonly Thread _reader;
 
-    private RedisConnection(TcpClient client)
+    private RedisConnection(TcpClient client, Stream stream)
     {
         _client = client;
-        _stream = client.GetStream();
+        _stream = stream;
         _reader = new Thread(ReadReplies) { IsBackground = true, Name = "redis replies" };
         _reader.Start();
     }
 
-    public static async Task<RedisConnection> OpenAsync(IPEndPoint server, CancellationToken cancellation)
+    public static Task<RedisConnection> OpenAsync(IPEndPoint server, CancellationToken cancellation) =>
+        OpenAsync(server, certificates: null, cancellation);
+
+    /// <summary>Connects, with mutual TLS if there are certificates.</summary>
+    public static async Task<RedisConnection> OpenAsync(IPEndPoint server, BenchCertificates? certificates, CancellationToken cancellation)
     {
         TcpClient client = new(server.AddressFamily) { NoDelay = true };
         try
         {
             await client.ConnectAsync(server, cancellation);
-            return new RedisConnection(client);
+            Stream stream = client.GetStream();
+            return new RedisConnection(client, certificates is null ? stream : await certificates.EncryptAsync(stream, cancellation));
         }
         catch
         {

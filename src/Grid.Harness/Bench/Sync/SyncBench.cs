@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
 using Grid.Server.Clusters;
@@ -27,12 +28,14 @@ internal sealed class SyncBench
     private readonly SyncBenchOptions _options;
     private readonly int[] _ports;
     private readonly Action<string> _progress;
+    private BenchCertificates? _certificates;
+    private string? _dataDirectory;
     private long _dataBytes;
     private int _siloStarts;
 
     /// <summary>Prepares a run.</summary>
     /// <param name="options">The options.</param>
-    /// <param name="ports">Free ports: two for each silo, then one for each of the two redis-servers.</param>
+    /// <param name="ports">Free ports: two for each silo, then one for each redis-server.</param>
     /// <param name="progress">Receives progress messages.</param>
     public SyncBench(SyncBenchOptions options, int[] ports, Action<string> progress)
     {
@@ -44,6 +47,9 @@ internal sealed class SyncBench
     /// <summary>Runs all measurements in sequence. Always stops the processes that it started.</summary>
     public async Task<SyncBenchReport> RunAsync(string link, CancellationToken cancellation)
     {
+        using BenchFolder folder = BenchFolder.CreatePrivate();
+        _certificates = _options.UsesTls ? await BenchCertificates.CreateAsync(Path.Combine(folder.FullName, "tls")) : null;
+        _dataDirectory = _options.UsesDisk ? Path.Combine(folder.FullName, "data") : null;
         SyncRound joined;
         List<SyncRound> rounds = [];
         DeltaBenchReport? delta = null;
@@ -77,10 +83,14 @@ internal sealed class SyncBench
             equal = await AreEqualAsync(cluster.Operator, cancellation);
         }
 
-        SyncRound? redis = _options.Redis ? await SyncBenchRedis.RunAsync(_options, _ports[^2], _ports[^1], _progress, cancellation) : null;
+        await using SyncBenchRedis servers = new(_options, folder.FullName, _certificates);
+        SyncRound? redis = _options.Redis ? await servers.RunAsync(_ports[^(1 + _options.Replicas)..], _progress, cancellation) : null;
         return new SyncBenchReport(_options.Data.Name, _options.Records, _dataBytes, _options.Compression.ToString(), link, loadSeconds, joined, rounds, equal, redis)
         {
             Replicas = _options.Replicas,
+            Tls = _options.UsesTls,
+            Disk = _options.UsesDisk,
+            Zones = _options.UsesZones,
             Delta = delta,
         };
     }
@@ -93,6 +103,12 @@ internal sealed class SyncBench
         string[] settings = ["Grid:BootstrapSilos=1", $"Grid:Replicas={_options.Replicas}", "Grid:MinInSync=0", "Grid:Rebalance=false", "Grid:DrainMs=0", $"Grid:Compression={_options.Compression}", .. _options.Settings];
         if (_options.ChangedPercent > 0)
             settings = [$"Grid:BacklogMsMax={DeltaBench.BacklogMs}", .. settings];
+        if (_certificates is not null)
+            settings = [$"Security:Certificate={_certificates.Server}", .. settings];
+        if (_dataDirectory is not null)
+            settings = [$"Grid:DataDirectory={_dataDirectory}", .. settings];
+        if (_options.UsesZones)
+            settings = [$"Silo:Zone={name}", .. settings];
         string? log = _options.Logs is { } folder ? Path.Combine(folder, $"{name}-{_siloStarts++}.log") : null;
         return SyncBenchSilo.StartAsync(name, address, siloPort, gatewayPort, new IPEndPoint(_options.Address, _ports[0]), settings, within, log, cancellation);
     }
@@ -103,7 +119,7 @@ internal sealed class SyncBench
     /// <summary>Returns the silos' security settings, which the client also uses.</summary>
     private GridSecurityOptions Security()
     {
-        GridSecurityOptions security = new();
+        GridSecurityOptions security = new() { Certificate = _certificates?.Client ?? "" };
         IEnumerable<KeyValuePair<string, string?>> settings = _options.Settings
             .Select(static setting => setting.Split('=', 2))
             .Select(static pair => KeyValuePair.Create(pair[0], (string?)pair[^1]));

@@ -31,8 +31,11 @@ internal static class SyncBenchCommand
             "--rounds", defaults.Rounds, "The number of later syncs, after that of the newly joined silo. The median is reported.")
             .Limit(1, 100);
         Option<int> replicas = command.AddOption(
-            "--replicas", defaults.Replicas, "The number of replica silos, which form a cohort. redis-server always has one replica.")
+            "--replicas", defaults.Replicas, "The number of replicas that share a snapshot, for both Grid and redis-server.")
             .Limit(1, 6);
+        Option<bool> tls = command.AddOption<bool>("--tls", "Connect the clients and replicas of every server with mutual TLS.");
+        Option<bool> disk = command.AddOption<bool>("--disk", "Give the silos a data directory, and redis-server an append-only file.");
+        Option<bool> zones = command.AddOption<bool>("--zones", "Put each silo in its own zone, so that small writes are compressed too.");
         Option<double> changed = command.AddOption<double>(
             "--changed", "Also measure delta syncs: pause the replica silo while this percentage of the records changes.")
             .WithHelpName("PERCENT").Limit(0, 100);
@@ -43,7 +46,7 @@ internal static class SyncBenchCommand
             "--link", "Connect the two sides through network namespaces at this rate, such as 1gbit or 200mbit. Requires root.")
             .WithHelpName("RATE");
         Option<int> port = command.AddOption<int>(
-            "--port", "The first of six consecutive ports, and two more for each further replica. Default: free ports.")
+            "--port", "The first of six consecutive ports, and three more for each further replica. Default: free ports.")
             .WithHelpName("PORT").Limit(1, 65_530);
         Option<string[]> set = command.AddOption<string[]>("--set", "A setting for all silos.").WithHelpName("SECTION:KEY=VALUE");
         Option<string?> logs = command.AddOption<string?>("--logs", "The directory for the silos' logs.").WithHelpName("FOLDER");
@@ -60,6 +63,9 @@ internal static class SyncBenchCommand
                 Before = run.GetSeconds(before),
                 Rounds = run.Get(rounds),
                 Replicas = run.Get(replicas),
+                UsesTls = run.Get(tls),
+                UsesDisk = run.Get(disk),
+                UsesZones = run.Get(zones),
                 ChangedPercent = run.Get(changed),
                 Redis = !run.Get(noRedis) && !run.Get(account),
                 Account = run.Get(account),
@@ -87,7 +93,7 @@ internal static class SyncBenchCommand
 
     private static async Task<BenchReport> RunAsync(SyncBenchOptions options, string link, int firstPort, BenchRun run)
     {
-        int portsNeeded = 4 + (2 * options.Replicas);
+        int portsNeeded = 3 * (1 + options.Replicas);
         int[] ports = firstPort > 0 ? [.. Enumerable.Range(firstPort, portsNeeded)] : FreePorts.Find(portsNeeded);
         bool areCopiesEqual = true;
         if (options.Account)

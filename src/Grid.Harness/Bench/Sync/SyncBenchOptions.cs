@@ -27,6 +27,15 @@ internal sealed record SyncBenchOptions
     /// <summary>The number of replica silos, which form a cohort. Default: 1.</summary>
     public int Replicas { get; init; } = 1;
 
+    /// <summary>Whether clients and replicas connect with mutual TLS.</summary>
+    public bool UsesTls { get; init; }
+
+    /// <summary>Whether the silos have a data directory, and redis-server an append-only file.</summary>
+    public bool UsesDisk { get; init; }
+
+    /// <summary>Whether each silo is in a zone of its own.</summary>
+    public bool UsesZones { get; init; }
+
     /// <summary>The percentage of the records that changes while the replica silo is paused, or 0 to measure no delta syncs.</summary>
     public double ChangedPercent { get; init; }
 

@@ -15,7 +15,16 @@ internal sealed record SyncRound(double Seconds, ForegroundLatency Before, Foreg
 
     /// <summary>For a new silo, the time from the start of its process until it joined. Otherwise, 0.</summary>
     public double StartupSeconds { get; init; }
+
+    /// <summary>The cost of the writes before the sync, or null if there was no replica yet.</summary>
+    public ReplicatedWrites? Replicated { get; init; }
 }
+
+/// <summary>The cost of the write load while all replicas are in sync.</summary>
+/// <param name="RawBytes">The size of the mutations sent, before compression.</param>
+/// <param name="WireBytes">The size of those mutations as sent.</param>
+/// <param name="CpuMs">The CPU time of the primary's silo and one replica's silo, in milliseconds.</param>
+internal sealed record ReplicatedWrites(long RawBytes, long WireBytes, double CpuMs);
 
 /// <summary>The results of a run. This is also the JSON output.</summary>
 /// <param name="Data">The name of the data set.</param>
@@ -40,8 +49,17 @@ internal sealed record SyncBenchReport(
     bool CopiesEqual,
     SyncRound? Redis)
 {
-    /// <summary>The number of Grid's replica silos.</summary>
+    /// <summary>The number of replicas.</summary>
     public int Replicas { get; init; } = 1;
+
+    /// <inheritdoc cref="SyncBenchOptions.UsesTls"/>
+    public bool Tls { get; init; }
+
+    /// <inheritdoc cref="SyncBenchOptions.UsesDisk"/>
+    public bool Disk { get; init; }
+
+    /// <inheritdoc cref="SyncBenchOptions.UsesZones"/>
+    public bool Zones { get; init; }
 
     /// <summary>The delta syncs, or null if none were measured.</summary>
     public DeltaBenchReport? Delta { get; init; }

@@ -15,13 +15,14 @@ internal sealed class SyncBenchRound(
     SyncBenchOptions options, HarnessClient cluster, AnsweringProcess primary, int shards, SyncForeground foreground, Action<string> progress)
 {
     private ForegroundLatency? _before;
+    private ReplicatedWrites? _replicated;
     private long _began;
     private TimeSpan _startup;
 
     /// <summary>Starts the replica silos. Timing starts when the primary silo sees one as a member.</summary>
     public async Task StartReplicasAsync(Func<Task> start, CancellationToken cancellation)
     {
-        await MeasureBeforeAsync(cancellation);
+        await MeasureBeforeAsync([], cancellation);
 
         // The first report compiles its serializer, which must not count as part of the sync.
         await AskAsync(primary, SyncBenchSilo.BeginRequest, cancellation);
@@ -39,7 +40,7 @@ internal sealed class SyncBenchRound(
     /// <summary>Drops all replicas at once. Timing starts just before the first request.</summary>
     public async Task DropReplicasAsync(AnsweringProcess replica, CancellationToken cancellation)
     {
-        await MeasureBeforeAsync(cancellation);
+        await MeasureBeforeAsync([primary, replica], cancellation);
 
         // A status omits a silo, and its replicas, if the silo takes more than a second to respond.
         ClusterStatus? whole = null;
@@ -64,7 +65,12 @@ internal sealed class SyncBenchRound(
         ForegroundLatency during = foreground.Take();
         SyncSiloReport sent = await AskAsync(primary, SyncBenchSilo.ReportRequest, cancellation);
         SyncSiloReport loaded = await AskAsync(replica, SyncBenchSilo.ReportRequest, cancellation);
-        SyncRound round = new(seconds, _before!, during, sent, loaded) { BeganAt = _began, StartupSeconds = _startup.TotalSeconds };
+        SyncRound round = new(seconds, _before!, during, sent, loaded)
+        {
+            BeganAt = _began,
+            StartupSeconds = _startup.TotalSeconds,
+            Replicated = _replicated,
+        };
         progress($"grid: synced in {round.Seconds:0.00} s; write p99 {round.Before.P99Ms:0.00} ms before, {round.During.P99Ms:0.00} ms during, max {round.During.MaxMs:0.0} ms");
         return round;
     }
@@ -87,12 +93,16 @@ internal sealed class SyncBenchRound(
     private static async Task<SyncSiloReport> AskAsync(AnsweringProcess silo, string question, CancellationToken cancellation) =>
         JsonSerializer.Deserialize<SyncSiloReport>(await silo.AskAsync(question, cancellation))!;
 
-    /// <summary>Lets the write load settle, then measures its baseline latency.</summary>
-    private async Task MeasureBeforeAsync(CancellationToken cancellation)
+    /// <summary>Lets the write load settle, then measures its baseline latency and its cost on the given silos.</summary>
+    private async Task MeasureBeforeAsync(AnsweringProcess[] silos, CancellationToken cancellation)
     {
         await Task.Delay(options.Before / 2, cancellation);
+        await Task.WhenAll(silos.Select(silo => AskAsync(silo, SyncBenchSilo.BeginRequest, cancellation)));
         foreground.Take();
         await Task.Delay(options.Before, cancellation);
         _before = foreground.Take();
+        SyncSiloReport[] reports = await Task.WhenAll(silos.Select(silo => AskAsync(silo, SyncBenchSilo.ReportRequest, cancellation)));
+        if (reports is [var sender, var receiver])
+            _replicated = new ReplicatedWrites(sender.MutationRawBytes, sender.MutationWireBytes, sender.CpuMs + receiver.CpuMs);
     }
 }

@@ -131,4 +131,11 @@ internal sealed record SyncSiloReport(
     long WireBytes,
     double CpuMs,
     long MethodsCompiled,
-    double CompilingMs);
+    double CompilingMs)
+{
+    /// <summary>The size of the mutations sent, before compression.</summary>
+    public long MutationRawBytes { get; init; }
+
+    /// <summary>The size of those mutations as sent.</summary>
+    public long MutationWireBytes { get; init; }
+}

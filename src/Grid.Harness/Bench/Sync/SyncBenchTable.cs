@@ -11,7 +11,9 @@ internal static class SyncBenchTable
         double dataBytes = report.DataBytes;
         string cohort = report.Replicas > 1 ? $", {report.Replicas} replicas" : "";
         string data = $"{report.Data}: {Cell(report.Records)} records, {Cell(dataBytes / 1e6)} MB";
-        ReportTable table = new($"{data}, {report.Compression}, {report.Link}{cohort}", "grid, new silo", "grid, later", "redis-server");
+        string settings = (report.Tls ? ", TLS" : "") + (report.Disk ? ", disk" : "") + (report.Zones ? ", zones" : "");
+        string title = $"{data}, {report.Compression}, {report.Link}{cohort}{settings}";
+        ReportTable table = new(title, "grid, new silo", "grid, later", "redis-server");
         Row("full sync, seconds", "0.00", static round => round.Seconds);
         table.AddRow("  all later rounds", "", string.Join(' ', report.Grid.Select(static round => Cell(round.Seconds, "0.00"))), "");
         if (report.Redis is not null)
@@ -29,6 +31,9 @@ internal static class SyncBenchTable
         Row("  p99 during / before", "0.0", static round => round.During.P99Ms / round.Before.P99Ms);
         Row("  max during", "0.0", static round => round.During.MaxMs);
         Row("  failed", "N0", static round => round.During.Failed);
+        Row("mutations before: on the wire / raw, percent", "0.0",
+            static round => round.Replicated is { RawBytes: > 0 } writes ? 100.0 * writes.WireBytes / writes.RawBytes : null);
+        Row("  CPU time of two silos per write, us", "N0", static round => 1e3 * round.Replicated?.CpuMs / Math.Max(1, round.Before.Writes));
         Row("primary: resident memory growth, MiB", "N0", static round => Mebibytes(round.Primary?.ResidentPeakBytes - round.Primary?.ResidentBytes));
         Row("  accounted by Grid, MiB", "N0", static round => Mebibytes(round.Primary?.AccountedPeakBytes));
         Row("  limit: 5% of the data + 64 MiB", "N0", round => round.Primary is null ? null : Mebibytes(dataBytes * 0.05) + 64);

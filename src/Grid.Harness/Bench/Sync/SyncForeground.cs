@@ -19,8 +19,11 @@ internal sealed class SyncForeground : IDisposable
 {
     private const int OutstandingMax = 20_000;
 
-    /// <summary>The values are generated in advance, because that would take a tenth of a core from the servers.</summary>
-    private const int DistinctValues = 1024;
+    /// <summary>
+    /// The values are generated in advance, because that would take a tenth of a core from the servers. With fewer of them, a link's
+    /// compression would often find a whole value in its history.
+    /// </summary>
+    private const int DistinctValues = 16_384;
 
     private readonly DataSet _set;
     private readonly long _records;

@@ -15,6 +15,9 @@ namespace Grid.Harness.Bench.Sync;
 /// <summary>Samples the memory of this process and counts its full sync traffic.</summary>
 internal sealed class SyncSiloMeter : IDisposable
 {
+    private const string MutationRawBytes = "grid.replication.raw.io";
+    private const string MutationWireBytes = "grid.replication.wire.io";
+
     private static readonly TimeSpan SampleEvery = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan CountLimit = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
@@ -51,7 +54,8 @@ internal sealed class SyncSiloMeter : IDisposable
         _membership = silo.GetRequiredService<IClusterMembershipService>();
         _listener.InstrumentPublished = static (instrument, listener) =>
         {
-            if (instrument.Meter.Name == "Grid" && instrument.Name.StartsWith("grid.sync.", StringComparison.Ordinal))
+            bool isSync = instrument.Name.StartsWith("grid.sync.", StringComparison.Ordinal);
+            if (instrument.Meter.Name == "Grid" && (isSync || instrument.Name is MutationRawBytes or MutationWireBytes))
                 listener.EnableMeasurementEvents(instrument);
         };
         _listener.SetMeasurementEventCallback<long>((instrument, value, _, _) => Count(instrument.Name, value));
@@ -115,7 +119,11 @@ internal sealed class SyncSiloMeter : IDisposable
                 _counted.GetValueOrDefault("grid.sync.wire.io"),
                 (Environment.CpuUsage.TotalTime - _cpuBefore).TotalMilliseconds,
                 JitInfo.GetCompiledMethodCount() - _compiledBefore,
-                (JitInfo.GetCompilationTime() - _compilingBefore).TotalMilliseconds);
+                (JitInfo.GetCompilationTime() - _compilingBefore).TotalMilliseconds)
+            {
+                MutationRawBytes = _counted.GetValueOrDefault(MutationRawBytes),
+                MutationWireBytes = _counted.GetValueOrDefault(MutationWireBytes),
+            };
         }
     }
 
