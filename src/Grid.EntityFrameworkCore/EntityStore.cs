@@ -1,6 +1,7 @@
 using System.Data;
 using System.Runtime.CompilerServices;
 using Grid.Client;
+using Grid.EntityFrameworkCore.Caching.Invalidation;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
 using Grid.EntityFrameworkCore.Values;
@@ -120,7 +121,17 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     private async Task<T> UseContextAsync<T>(Func<DbContext, Task<T>> use)
     {
         await using AsyncServiceScope scope = _contexts.CreateScope();
-        return await use(_contexts.Resolve(scope));
+        DbContext context = _contexts.Resolve(scope);
+        StoreEvictions.OwnWriters.AddOrUpdate(context, null);
+        try
+        {
+            return await use(context);
+        }
+        finally
+        {
+            // The context can return to the application's pool.
+            StoreEvictions.OwnWriters.Remove(context);
+        }
     }
 
     /// <summary>A failure that a row has caused splits the keys, so that the others are loaded.</summary>

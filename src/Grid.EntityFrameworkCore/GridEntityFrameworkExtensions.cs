@@ -1,5 +1,7 @@
 using Grid.Client;
 using Grid.Client.Serialization;
+using Grid.EntityFrameworkCore.Caching.Invalidation;
+using Grid.EntityFrameworkCore.Mapping;
 using Grid.EntityFrameworkCore.Values;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -59,6 +61,8 @@ public static class GridEntityFrameworkExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(keyspace);
+        services.AddSingleton<IStoreKeyspace>(
+            root => new StoreKeyspace<TKey, TEntity>(new ContextSource(root, typeof(TContext), keyspace), keyspace));
         return services.AddSingleton<KeyspaceContract>(root => new EntityContract<TContext, TKey, TEntity>(root, keyspace));
     }
 

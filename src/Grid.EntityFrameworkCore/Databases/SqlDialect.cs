@@ -20,11 +20,11 @@ internal sealed class SqlDialect(DbContext context)
     /// <summary>The statement that reverts <see cref="LimitSession"/> before the connection returns to its pool, or null.</summary>
     public string? ResetSession => IsMySql ? "SET SESSION innodb_lock_wait_timeout = DEFAULT" : IsSqlServer ? "SET LOCK_TIMEOUT -1" : null;
 
-    private bool IsPostgreSql => _provider == "Npgsql.EntityFrameworkCore.PostgreSQL";
+    public bool IsPostgreSql => _provider == "Npgsql.EntityFrameworkCore.PostgreSQL";
 
-    private bool IsSqlServer => _provider == "Microsoft.EntityFrameworkCore.SqlServer";
+    public bool IsSqlServer => _provider == "Microsoft.EntityFrameworkCore.SqlServer";
 
-    private bool IsMySql => _provider.Contains("MySql", StringComparison.OrdinalIgnoreCase);
+    public bool IsMySql => _provider.Contains("MySql", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns the statement that limits a session's waits for locks, or null. MySQL's minimum is one second.</summary>
     public string? LimitSession(int lockWaitMs) =>

@@ -1,7 +1,7 @@
 using System.Reflection;
+using Grid.EntityFrameworkCore.Caching;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
-using Microsoft.EntityFrameworkCore.Infrastructure;
 
 namespace Grid.EntityFrameworkCore.Writing;
 
@@ -35,6 +35,5 @@ internal static class SaveHooks
         method.IsVirtual && method.Name.Split('.')[^1] == name && method.DeclaringType!.Assembly != typeof(DbContext).Assembly);
 
     private static IEnumerable<ISaveChangesInterceptor> InterceptorsOf(DbContext context) =>
-        context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>()?.Interceptors?.OfType<ISaveChangesInterceptor>()
-            ?? [];
+        context.ApplicationInterceptors().OfType<ISaveChangesInterceptor>();
 }

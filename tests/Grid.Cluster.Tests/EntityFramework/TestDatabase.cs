@@ -36,16 +36,24 @@ public abstract class TestDatabase : IAsyncLifetime
     internal ShopContext Open(IInterceptor? interceptor = null, bool retries = false, string? connection = null)
     {
         DbContextOptionsBuilder<ShopContext> options = new();
-        Use(options, connection ?? Connection, retries ? static given => new Retries(given) : static given => new NonRetryingExecutionStrategy(given));
+        Use(options, connection ?? Connection, StrategyOf(retries));
         options.UseQueryTrackingBehavior(QueryTrackingBehavior.NoTracking).AddInterceptors(interceptor is null ? [] : [interceptor]);
         return new ShopContext(options.Options);
     }
+
+    /// <summary>Selects another database in the same place.</summary>
+    internal void Use(DbContextOptionsBuilder options, string name, bool retries = false) => Use(options, ConnectionOf(name), StrategyOf(retries));
+
+    protected abstract string ConnectionOf(string name);
 
     protected abstract Task<string> StartAsync();
 
     protected virtual ValueTask StopAsync() => ValueTask.CompletedTask;
 
     protected abstract void Use(DbContextOptionsBuilder options, string connection, Func<ExecutionStrategyDependencies, IExecutionStrategy> strategy);
+
+    private static Func<ExecutionStrategyDependencies, IExecutionStrategy> StrategyOf(bool retries) =>
+        retries ? static given => new Retries(given) : static given => new NonRetryingExecutionStrategy(given);
 
     private sealed class Retries(ExecutionStrategyDependencies dependencies) : ExecutionStrategy(dependencies, 3, TimeSpan.Zero)
     {
@@ -56,6 +64,8 @@ public abstract class TestDatabase : IAsyncLifetime
 public sealed class SqliteDatabase : TestDatabase
 {
     internal override string Unreachable => $"Data Source={Path.Combine(Folder, "missing", "shop.db")}";
+
+    protected override string ConnectionOf(string name) => $"Data Source={Path.Combine(Folder, name)}";
 
     protected override Task<string> StartAsync() => Task.FromResult($"Data Source={Path.Combine(Folder, "shop.db")};Pooling=false");
 
@@ -69,6 +79,8 @@ public sealed class PostgreSqlDatabase : TestDatabase
 
     /// <summary>A directory without a socket.</summary>
     internal override string Unreachable => $"Host={Folder};Username=grid";
+
+    protected override string ConnectionOf(string name) => $"{Connection};Database={name}";
 
     protected override async Task<string> StartAsync()
     {

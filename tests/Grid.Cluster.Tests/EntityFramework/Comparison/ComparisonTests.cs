@@ -1,4 +1,3 @@
-using System.Globalization;
 using Grid.Cluster.Tests.Server;
 using Grid.Cluster.Tests.Stores;
 using Grid.Testing;
@@ -52,13 +51,10 @@ public sealed class ComparisonTests : IDisposable
     private static async Task RunAsync(
         int firstSeed, Func<DbContextOptionsBuilder, string, DbContextOptionsBuilder> use, Action? afterSeed = null)
     {
-        foreach (int seed in Enumerable.Range(Setting("GRID_FROM") ?? firstSeed, Setting("GRID_SEEDS") ?? 4))
+        foreach (int seed in Seeds.From(firstSeed, count: 4))
         {
             await new ComparisonRun(seed, name => use(new DbContextOptionsBuilder(), name)).RunAsync();
             afterSeed?.Invoke();
         }
     }
-
-    private static int? Setting(string name) =>
-        int.TryParse(Environment.GetEnvironmentVariable(name), CultureInfo.InvariantCulture, out int value) ? value : null;
 }

@@ -1,0 +1,41 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Grid.Client.Telemetry;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Grid.EntityFrameworkCore.Caching;
+
+/// <summary>The log messages and the metric of an entity cache. Thread-safe.</summary>
+internal sealed partial class CacheTelemetry(ILoggerFactory? loggers, IMeterFactory? meters)
+{
+    private const int MaxReported = 1000;
+
+    private static readonly Meter SharedMeter = new(GridTelemetry.MeterName);
+
+    private readonly ILogger _logger = loggers?.CreateLogger("Grid.EntityFrameworkCore.Cache") ?? NullLogger.Instance;
+    private readonly ConcurrentDictionary<(string Entity, string Reason), bool> _reported = [];
+    private readonly Counter<long> _lookups = (meters?.Create(GridTelemetry.MeterName) ?? SharedMeter).CreateCounter<long>(
+        "grid.entity_cache.lookups", "{lookup}", "Calls of FindCachedAsync for entities that the context does not track.");
+
+    public void CountLookup(string entity, string result) => _lookups.Add(1, new("grid.entity", entity), new("grid.outcome", result));
+
+    /// <summary>Logs each reason once for each entity type.</summary>
+    public void ReportUncached(string entity, string reason)
+    {
+        if (!_reported.ContainsKey((entity, reason)) && _reported.Count < MaxReported && _reported.TryAdd((entity, reason), true))
+            LogUncached(entity, reason);
+    }
+
+    [LoggerMessage(LogLevel.Warning, "Failed to use the entity cache; lookups read the database for the next {Seconds} s. {Error}")]
+    public partial void LogBypassing(double seconds, string error);
+
+    [LoggerMessage(LogLevel.Warning, "Failed to invalidate cached rows; retrying. Until then, other instances can read old rows. {Error}")]
+    public partial void LogPostponed(string error);
+
+    [LoggerMessage(LogLevel.Warning, "Failed to evict committed changes from keyspace '{Keyspace}', which can serve old rows. {Error}")]
+    public partial void LogNotEvicted(string keyspace, string error);
+
+    [LoggerMessage(LogLevel.Warning, "Lookups of {Entity} read the database, because {Reason}.")]
+    private partial void LogUncached(string entity, string reason);
+}

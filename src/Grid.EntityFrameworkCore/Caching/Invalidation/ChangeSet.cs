@@ -1,0 +1,98 @@
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Update;
+
+namespace Grid.EntityFrameworkCore.Caching.Invalidation;
+
+/// <summary>The rows that one save or statement can change.</summary>
+internal sealed class ChangeSet(TableCatalog tables, StoreEvictions stores, string database)
+{
+    /// <summary>The number of rows from which their whole table is invalidated.</summary>
+    public const int MaxRows = 1000;
+
+    /// <summary>The names of the changed rows for the token of each table, or null for all rows.</summary>
+    private readonly Dictionary<string, HashSet<string>?> _rows = [];
+
+    public bool HasTokens => _rows.Count > 0;
+
+    public bool IsEmpty => _rows.Count + Evictions.Count == 0;
+
+    public IEnumerable<string> TableTokens => _rows.Keys;
+
+    public IEnumerable<string> Tokens =>
+        _rows.SelectMany(static table => table.Value?.Select(row => CacheKeys.OfRow(table.Key, row)) ?? [table.Key]);
+
+    public List<Eviction> Evictions { get; } = [];
+
+    /// <summary>Adds the entities that a context is saving. All of its save hooks must have run.</summary>
+    public void AddEntries(DbContext context)
+    {
+        IUpdateAdapter tracker = context.GetService<IUpdateAdapterFactory>().Create();
+        foreach (IUpdateEntry entry in tracker.Entries)
+        {
+            foreach (RowMapping mapping in entry.EntityState == EntityState.Unchanged ? [] : tables.MappingsOf(entry.EntityType))
+                Add(entry, mapping, IsInsert(tracker, entry, mapping.OwnsRow));
+        }
+    }
+
+    /// <summary>Adds every table whose name occurs in a statement.</summary>
+    public void AddStatement(IModel model, string sql)
+    {
+        bool onlyInserts = !SqlText.CanChangeRows(sql);
+        foreach (ITable table in model.GetRelationalModel().Tables.Where(table => SqlText.Mentions(sql, table.Name)))
+        {
+            if (onlyInserts)
+                Evictions.AddRange(stores.Of(table, key: null));
+            else
+                AddTables(SqlText.CanDeleteRows(sql) ? [table, .. TableCatalog.CascadesOf(table)] : [table]);
+        }
+    }
+
+    public void AddTables(IEnumerable<ITable> changed)
+    {
+        foreach (ITable table in changed)
+        {
+            Evictions.AddRange(stores.Of(table, key: null));
+            if (tables.IsCached(table))
+                _rows[CacheKeys.OfTable(database, table.Name)] = null;
+        }
+    }
+
+    /// <summary>An added entity is an update if it replaces a deleted one, or shares the row of an existing one.</summary>
+    private bool IsInsert(IUpdateAdapter tracker, IUpdateEntry entry, bool ownsRow)
+    {
+        if (entry is not { EntityState: EntityState.Added, SharedIdentityEntry: null })
+            return false;
+        return ownsRow || (entry.EntityType.FindOwnership() is { } ownership && tracker.FindPrincipal(entry, ownership) is { } owner
+            && IsInsert(tracker, owner, Array.TrueForAll(tables.MappingsOf(owner.EntityType), static mapping => mapping.OwnsRow)));
+    }
+
+    private void Add(IUpdateEntry entry, RowMapping mapping, bool isInsert)
+    {
+        // The cache has no missing rows, but an entity store can. The database may have yet to generate the key.
+        if (isInsert)
+        {
+            Evictions.AddRange(mapping.OwnsRow ? stores.Of(mapping.Table, ReadKey) : []);
+            return;
+        }
+
+        object?[] key = ReadKey();
+        Evictions.AddRange(stores.Of(mapping.Table, () => key));
+        if (mapping.IsCached)
+            AddRow(CacheKeys.OfTable(database, mapping.Table.Name), RowMapping.NameOf(mapping.ToProvider(key)));
+        if (entry.EntityState == EntityState.Deleted && mapping.OwnsRow)
+            AddTables(mapping.Cascades);
+
+        object?[] ReadKey() => Array.ConvertAll(mapping.Key, part => part is null ? null : entry.GetCurrentValue(part));
+    }
+
+    private void AddRow(string table, string? row)
+    {
+        _rows.TryAdd(table, []);
+        if (row is not null && _rows[table] is { Count: < MaxRows } rows)
+            rows.Add(row);
+        else
+            _rows[table] = null;
+    }
+}

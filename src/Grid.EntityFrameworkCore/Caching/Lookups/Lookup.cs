@@ -1,0 +1,90 @@
+using System.Data;
+using System.Data.Common;
+using Grid.EntityFrameworkCore.Databases;
+
+namespace Grid.EntityFrameworkCore.Caching.Lookups;
+
+/// <summary>One call of <c>FindCachedAsync</c>. A retrying execution strategy can run its query several times.</summary>
+internal sealed class Lookup(CachedEntity entity, object?[] key, string session, RowCache cache, CacheTelemetry telemetry)
+{
+    public const string Bypass = "bypass";
+
+    private Miss? _miss;
+
+    /// <summary>The result for the metric, or null if no query has run.</summary>
+    public string? Result { get; private set; }
+
+    /// <summary>Returns the cached result of a query, or null if the query must run.</summary>
+    public async ValueTask<DbDataReader?> ReadAsync(DbCommand query, CancellationToken cancellation)
+    {
+        _miss = null;
+        Result = Bypass;
+        object?[] columns = entity.Mapping.ToProvider(key);
+        if (RowMapping.NameOf(columns) is not { } name)
+            return Decline("the key is a time, a decimal, text outside ASCII or another value whose equality depends on the database");
+        if (entity.Query.Fingerprint(query, session) is not { } fingerprint)
+            return Decline("the query uses other tables, functions or unusual parameters, as in a filter, an owned table or an AutoInclude");
+        string table = CacheKeys.OfTable(CacheKeys.OfDatabase(query.Connection!), entity.Mapping.Table.Name);
+        string row = CacheKeys.OfRow(table, name);
+        RowAddress address = new(table, row, row + fingerprint);
+        CacheRead read = await cache.ReadAsync(address, cancellation).ConfigureAwait(false);
+        if (!read.Columns.IsEmpty)
+        {
+            Result = "hit";
+            return new RowReader(entity.Codec.Decode(read.Columns.Span));
+        }
+
+        if (read.Tokens is null)
+            return null;
+        Result = "miss";
+        if (await IsUnlockedAsync(query, cancellation).ConfigureAwait(false))
+            _miss = new Miss(query, name, address, read.Tokens);
+        return null;
+    }
+
+    /// <summary>Caches the row that a query has returned after a miss, and returns the reader that EF Core should use.</summary>
+    public async ValueTask<DbDataReader> StoreAsync(DbCommand query, DbDataReader result, CancellationToken cancellation)
+    {
+        // A later interceptor can have changed the query. A missing row is never cached, because no lock shows its pending insert.
+        if (_miss is not { } miss || miss.Query != query || !entity.Query.ReadsOneTable(query.CommandText) || !result.HasRows
+            || !entity.Codec.CanRead(result))
+        {
+            return result;
+        }
+
+        ColumnValue[] row;
+        await using (result.ConfigureAwait(false))
+        {
+            await result.ReadAsync(cancellation).ConfigureAwait(false);
+            row = entity.Codec.Read(result);
+        }
+
+        if (entity.NameOf(row) == miss.Name && RowCodec.Encode(row) is { } encoded)
+            await cache.StoreAsync(miss.Address, miss.Tokens, encoded, cancellation).ConfigureAwait(false);
+        return new RowReader(row);
+    }
+
+    private async ValueTask<bool> IsUnlockedAsync(DbCommand query, CancellationToken cancellation)
+    {
+        try
+        {
+            RowLock found = await entity.Probe.RunAsync(query, key, cancellation).ConfigureAwait(false);
+            if (found == RowLock.Unknown)
+                telemetry.ReportUncached(entity.Name, "the table has row-level security, or the connection is read-only");
+            return found == RowLock.Free;
+        }
+        catch (DbException failure) when (!failure.IsTransient && query.Connection!.State == ConnectionState.Open)
+        {
+            telemetry.ReportUncached(entity.Name, $"the check for a row lock failed: {DatabaseErrors.Describe(failure)}");
+            return false;
+        }
+    }
+
+    private DbDataReader? Decline(string reason)
+    {
+        telemetry.ReportUncached(entity.Name, reason);
+        return null;
+    }
+
+    private sealed record Miss(DbCommand Query, string Name, RowAddress Address, byte[] Tokens);
+}
