@@ -31,11 +31,13 @@ internal sealed class HarnessDatabase : IAsyncDisposable
     {
         _folder = folder;
         _server = server;
-        _contexts = new(new DbContextOptionsBuilder<ItemContext>().UseNpgsql($"{server.ConnectionString};{Connection}").Options);
+        _contexts = new(new DbContextOptionsBuilder<ItemContext>().UseNpgsql(ConnectionString).Options);
     }
 
     /// <summary>The arguments that give a silo the backing stores.</summary>
     public string[] SiloArguments => [OptionName, ConnectionFile];
+
+    public string ConnectionString => $"{_server.ConnectionString};{Connection}";
 
     private string ConnectionFile => Path.Combine(_folder, "connection");
 
@@ -51,7 +53,7 @@ internal sealed class HarnessDatabase : IAsyncDisposable
         {
             string[] settings = ["max_connections=300", "log_min_error_statement=panic"];
             database = new HarnessDatabase(folder, await PostgreSqlProcess.StartAsync(folder, settings, cancellation, network: network));
-            await File.WriteAllTextAsync(database.ConnectionFile, $"{database._server.ConnectionString};{Connection}", cancellation);
+            await File.WriteAllTextAsync(database.ConnectionFile, database.ConnectionString, cancellation);
             await using ItemContext context = database.Open();
             await context.Database.EnsureCreatedAsync(cancellation);
             await context.Database.ExecuteSqlRawAsync(ItemContext.CreateView, cancellation);

@@ -83,7 +83,8 @@ internal sealed class DatabaseBench(DatabaseBenchOptions options, Action<string>
         DatabaseRow[]? FindRounds(Row? row) => row is null ? null : rounds[Array.IndexOf(rows, row)];
     }
 
-    private static Task<BenchCluster> StartAsync(string folder, string[] arguments, CancellationToken cancellation)
+    /// <summary>Starts three silos with three copies and a disk.</summary>
+    public static Task<BenchCluster> StartAsync(string folder, string[] arguments, CancellationToken cancellation)
     {
         Directory.CreateDirectory(folder);
         (string, object)[] settings = [("Grid:Replicas", Silos - 1), ("Grid:MinInSync", 1), ("Grid:DataDirectory", Path.Combine(folder, "data"))];

@@ -20,15 +20,26 @@ internal static class DatabaseBenchCommand
             .WithAlias("-t").Limit(0.1, 3600);
         Option<double> warmUp = command.AddOption("--warm-up", 5.0, "The duration of each row's warm-up, in seconds.").Limit(0.1, 1800);
         Option<bool> writes = command.AddOption<bool>("--writes", "Measure only the writes that reach the database.");
+        Option<bool> cache = command.AddOption<bool>("--cache", "Measure the entity cache instead, with the database 2 ms away.");
         return command.Runs(async run =>
         {
             TimeSpan duration = run.GetSeconds(seconds);
             DatabaseBenchOptions options = new(
                 run.Get(rounds), duration, run.GetSeconds(warmUp), WriteFactor * duration, run.Get(writes));
             using BenchFolder folder = BenchFolder.Create();
+            if (run.Get(cache))
+                return Describe(await new EntityCacheBench(options, run.Progress).RunAsync(folder.FullName, run.Cancellation));
             DatabaseReport report = await new DatabaseBench(options, run.Progress).RunAsync(folder.FullName, run.Cancellation);
             return Describe(report);
         });
+    }
+
+    private static BenchReport Describe(EntityCacheRow[] rows)
+    {
+        ReportTable table = new("call", "p50, µs", "ratio to EF Core alone");
+        foreach (EntityCacheRow row in rows)
+            table.AddRow(row.Name, Cell(row.P50Us), Cell(row.Ratio, "0.000"));
+        return new BenchReport(rows, table);
     }
 
     private static BenchReport Describe(DatabaseReport report)
