@@ -92,7 +92,25 @@ public sealed record BackingStoreStatus
 /// <param name="IsDelete">Whether the unsaved change is a delete.</param>
 /// <param name="UnsavedSince">The time of the oldest unsaved write of the key.</param>
 /// <param name="Error">The store's error.</param>
-public sealed record SetAsideEntry(GridKey Key, bool IsDelete, DateTimeOffset UnsavedSince, string Error);
+public sealed record SetAsideEntry(GridKey Key, bool IsDelete, DateTimeOffset UnsavedSince, string Error)
+{
+    /// <summary>
+    /// Gets whether another writer has changed the row first. The key then has the row again, and the value is never retried.
+    /// </summary>
+    public bool IsConflict { get; init; }
+
+    /// <summary>
+    /// Gets the rejected value. It is empty for a delete, beyond 1 MiB of values in one shard, and while a silo has version 0.5.0.
+    /// </summary>
+    public ReadOnlyMemory<byte> Value { get; init; }
+
+    /// <summary>Returns whether two entries describe the same rejection. It does not compare their values.</summary>
+    public bool Equals(SetAsideEntry? other) =>
+        other is not null && Key == other.Key && IsDelete == other.IsDelete && UnsavedSince == other.UnsavedSince && Error == other.Error;
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Key, UnsavedSince);
+}
 
 /// <summary>The progress of a preload.</summary>
 /// <param name="Keys">The number of keys processed.</param>

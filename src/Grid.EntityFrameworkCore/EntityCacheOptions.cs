@@ -21,7 +21,9 @@ public sealed class EntityCacheOptions
     /// </summary>
     public TimeSpan? MaxStaleness { get; set; }
 
-    /// <summary>Gets or sets how long a lookup waits for Grid before it uses the database, from 1 ms to 1 day. The default is 1 s.</summary>
+    /// <summary>
+    /// Gets or sets how long a lookup waits for Grid before it uses the database, from 1 ms to 1 day. The default is 1 s.
+    /// </summary>
     public TimeSpan LookupTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>

@@ -1,16 +1,19 @@
 using Grid.Client;
+using Grid.EntityFrameworkCore.Admission;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
 using Grid.EntityFrameworkCore.Values;
 using Grid.Silo.Stores;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Grid.EntityFrameworkCore;
 
 /// <summary>An entity store as the application has registered it.</summary>
 internal sealed class EntityRegistration<TKey, TEntity>(
-    Type contextType, string keyspace, Action<BackingStoreOptions>? configure, Func<IQueryable<TEntity>, IQueryable<TEntity>>? preload)
+    IServiceCollection registrations, Type contextType, string keyspace, Action<BackingStoreOptions>? configure,
+    Func<IQueryable<TEntity>, IQueryable<TEntity>>? preload)
     : StoreRegistration(keyspace, configure)
     where TKey : notnull
     where TEntity : class
@@ -28,6 +31,8 @@ internal sealed class EntityRegistration<TKey, TEntity>(
     public void Check(IServiceProvider services) => new ContextSource(services, contextType, Keyspace).Inspect(context =>
     {
         EntityTable<TKey, TEntity> table = new(context, Keyspace, Options.Mode);
+        if (services.GetService<ILoggerFactory>() is { } loggers)
+            StartupWarnings.Log(loggers, Keyspace, table.Type, FindRefusal(context));
         object?[][] keys =
             [[.. table.Key.Properties.Select(static part => part.ClrType.IsValueType ? Activator.CreateInstance(part.ClrType) : null)]];
         List<IQueryable<object>> queries = [.. table.Queries(context, keys, QueryTrackingBehavior.NoTracking)];
@@ -36,12 +41,19 @@ internal sealed class EntityRegistration<TKey, TEntity>(
         if (context.Model.FindEntityType(typeof(GridFence)) is { } fences)
         {
             queries.AddRange(table.Queries(context, keys, QueryTrackingBehavior.TrackAll));
+            queries.AddRange(table.KeyQueries(context, keys));
             queries.Add(new FenceTable(fences, new SqlDialect(context), Keyspace).Query(context));
         }
 
         // Creating an enumerator compiles its query without running it.
         return queries.ConvertAll(static query => query.AsAsyncEnumerable().GetAsyncEnumerator());
     });
+
+    /// <summary>Returns the reason why the store must not write through a context, with its remedy, or null.</summary>
+    public string? FindRefusal(DbContext context) =>
+        Options.Mode != BackingStoreMode.ReadOnly && new ContextCheck(context, contextType, registrations).FindProblem() is { } problem
+            ? $"Grid cannot write {typeof(TEntity).Name}, because {problem}. {ContextCheck.Remedy}, or give the store a plain context"
+            : null;
 
     public IQueryable<object?[]> PreloadKeys(DbContext context, EntityTable<TKey, TEntity> table) =>
         (preload is null ? context.Set<TEntity>() : preload(context.Set<TEntity>())).ValuesOf(table.Key.Properties);

@@ -47,7 +47,10 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
         TimestampResets resets = new(_table.Type, SaveHooks.Exist(sample));
         _rows = new RowWriter<TKey, TEntity>(_table, _codec, _dialect, writers, resets, SaveHooks.AreSynchronous(sample));
         _database = sample.Database.GetConnectionString() ?? "";
-        Rules = new EntityRules<TKey, TEntity>(_table, _codec, writers, resets, catalog.HasKeyspace);
+        Rules = new EntityRules<TKey, TEntity>(_table, _codec, writers, resets, _rows, catalog.HasKeyspace)
+        {
+            Refusal = registration.FindRefusal(sample),
+        };
         EntityKeyspace keyspace = new(registration.Keyspace, _database, _table.Type, registration.Options.Mode, _codec.WriteKey);
         catalog.Add(keyspace, _dialect, registration.Options);
     }

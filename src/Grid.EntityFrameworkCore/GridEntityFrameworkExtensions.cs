@@ -17,6 +17,8 @@ public static class GridEntityFrameworkExtensions
     /// <remarks>
     /// Unless the mode is <see cref="BackingStoreMode.ReadOnly"/>, the model also needs <see cref="AddGridFences"/>. The host fails to
     /// start with an <see cref="InvalidOperationException"/> if the model is not supported. It starts even if the database is down.
+    /// Writes are refused if the context depends on its caller. For a table that the application also saves, prefer
+    /// <see cref="GridEntityCacheExtensions.AddGridEntityCache"/>.
     /// </remarks>
     /// <typeparam name="TContext">The context, which must be a service. Each load and each batch resolves it from a new scope.</typeparam>
     /// <typeparam name="TKey">The type of the primary key. For a composite key, it is a tuple or a record of the parts, in order.</typeparam>
@@ -36,7 +38,7 @@ public static class GridEntityFrameworkExtensions
         where TEntity : class
     {
         ArgumentNullException.ThrowIfNull(services);
-        EntityRegistration<TKey, TEntity> registration = new(typeof(TContext), keyspace, configure, preload);
+        EntityRegistration<TKey, TEntity> registration = new(services, typeof(TContext), keyspace, configure, preload);
         if (preload is not null && !registration.Options.Preload)
             throw new ArgumentException($"Keyspace '{keyspace}' has a preload query, so set Preload to true.", nameof(preload));
         registration.AddTo(services).TryAddSingleton<EntityCatalog>();

@@ -55,12 +55,13 @@ internal sealed class StoreCalls(IKeyspace keyspace)
         List<SetAsideEntry> entries = [];
         for (long left = reader.Read().Number; left > 0; left--)
         {
-            reader.Read();
-            entries.Add(new SetAsideEntry(
+            bool hasValue = reader.Read().Number > 4;
+            SetAsideEntry entry = new(
                 Key: new GridKey(reader.Read().Text),
                 IsDelete: reader.Read().Number != 0,
                 UnsavedSince: DateTimeOffset.FromUnixTimeMilliseconds(reader.Read().Number),
-                Error: TextOf(reader.Read()) ?? ""));
+                Error: TextOf(reader.Read()) ?? "");
+            entries.Add(hasValue ? entry with { IsConflict = reader.Read().Number != 0, Value = reader.Read().Text.ToArray() } : entry);
         }
 
         return entries;
@@ -109,7 +110,17 @@ internal sealed class StoreCalls(IKeyspace keyspace)
 
     public async ValueTask<IReadOnlyList<SetAsideEntry>> ListSetAsideAsync(CancellationToken token)
     {
-        List<SetAsideEntry>[] shards = await AskAllAsync(Encode("GRID.STORE.LIST"u8), ReadEntries, token).ConfigureAwait(false);
+        List<SetAsideEntry>[] shards;
+        try
+        {
+            shards = await AskAllAsync(Encode("GRID.STORE.LIST"u8, [.. "VALUES"u8]), ReadEntries, token).ConfigureAwait(false);
+        }
+        catch (GridCommandException error) when (error.Code == "ERR")
+        {
+            // A primary of version 0.5.0 lacks the option.
+            shards = await AskAllAsync(Encode("GRID.STORE.LIST"u8), ReadEntries, token).ConfigureAwait(false);
+        }
+
         return [.. shards.SelectMany(static entries => entries).OrderBy(static entry => entry.UnsavedSince)];
     }
 

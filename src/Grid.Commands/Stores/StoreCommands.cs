@@ -17,7 +17,8 @@ internal enum StoreRequestKind
     Flush,
 
     /// <summary>
-    /// <c>GRID.STORE.LIST</c> replies with the key, whether it is a delete, the time and the error of entries that are set aside.
+    /// <c>GRID.STORE.LIST [VALUES]</c> replies with the key, whether it is a delete, the time and the error of entries that are set aside.
+    /// The option, which version 0.5.0 rejects, adds whether each is a conflict, and its value.
     /// </summary>
     List,
 
@@ -50,6 +51,9 @@ internal sealed record StoreRequest(StoreRequestKind Kind, byte[] Key, ulong Ver
 {
     /// <summary>The keys to invalidate.</summary>
     public List<byte[]> Keys { get; } = [];
+
+    /// <summary>Whether a list includes the values.</summary>
+    public bool HasValues { get; init; }
 }
 
 /// <summary>
@@ -72,7 +76,7 @@ internal static class StoreCommands
 
     private static CommandSpec Define(StoreRequestKind kind, KeyAccess access, bool hasKey = false, bool hasVersion = false)
     {
-        int arity = kind == StoreRequestKind.Invalidate ? -1 : 1 + (hasKey ? 1 : 0) + (hasVersion ? 1 : 0);
+        int arity = kind is StoreRequestKind.Invalidate or StoreRequestKind.List ? -1 : 1 + (hasKey ? 1 : 0) + (hasVersion ? 1 : 0);
         return new CommandSpec($"GRID.STORE.{kind.ToString().ToUpperInvariant()}", arity, access, Request)
         {
             Keys = hasKey ? (1, 1, 1) : (0, 0, 1),
@@ -89,7 +93,7 @@ internal static class StoreCommands
             // A transaction across shards may have been acknowledged before this shard has applied it. A scan waits for that.
             if (kind is StoreRequestKind.Flush or StoreRequestKind.Attempt && version == 0)
                 context.Transaction.Scan(context.Keyspace, out _);
-            context.Transaction.StoreRequest = new StoreRequest(kind, key, version);
+            context.Transaction.StoreRequest = new StoreRequest(kind, key, version) { HasValues = arguments.Count > 1 };
             for (int i = 1; kind == StoreRequestKind.Invalidate && i < arguments.Count; i++)
                 context.Transaction.StoreRequest.Keys.Add(arguments[i].ToArray());
         }

@@ -21,7 +21,9 @@ internal static class CacheKeys
     /// <summary>The hash tag keeps a row's token and entries in one shard.</summary>
     public static string OfRow(string tableKey, string row) => $"{{{tableKey}:{row}}}";
 
-    /// <summary>Returns the name of a key column's value, or null if it is unknown which other values the database treats as equal.</summary>
+    /// <summary>
+    /// Returns the name of a key column's value, or null if it is unknown which other values the database treats as equal.
+    /// </summary>
     public static string? OfValue(object? value) => value switch
     {
         string text => text.AsSpan().ContainsAnyExceptInRange(' ', '~') ? null : Fold(text),

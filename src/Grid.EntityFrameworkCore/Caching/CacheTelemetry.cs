@@ -16,7 +16,7 @@ internal sealed partial class CacheTelemetry(ILoggerFactory? loggers, IMeterFact
     private readonly ILogger _logger = loggers?.CreateLogger("Grid.EntityFrameworkCore.Cache") ?? NullLogger.Instance;
     private readonly ConcurrentDictionary<(string Entity, string Reason), bool> _reported = [];
     private readonly Counter<long> _lookups = (meters?.Create(GridTelemetry.MeterName) ?? SharedMeter).CreateCounter<long>(
-        "grid.entity_cache.lookups", "{lookup}", "Calls of FindCachedAsync for entities that the context does not track.");
+        "grid.entity_cache.lookups", "{lookup}", "Calls of FindCachedAsync.");
 
     public void CountLookup(string entity, string result) => _lookups.Add(1, new("grid.entity", entity), new("grid.outcome", result));
 

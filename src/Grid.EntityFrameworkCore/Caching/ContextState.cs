@@ -22,5 +22,6 @@ internal static class ContextState
         $"{context.Name} has no entity cache. Call AddGridEntityCache<{context.Name}>(). If the context does not get its "
         + $"DbContextOptions from AddDbContext, also call UseGridEntityCache<{context.Name}>(services) where you build them.");
 
-    public static Transaction? AmbientTransaction(this DbContext context) => context.Database.GetEnlistedTransaction() ?? Transaction.Current;
+    public static Transaction? AmbientTransaction(this DbContext context) =>
+        context.Database.GetEnlistedTransaction() ?? Transaction.Current;
 }

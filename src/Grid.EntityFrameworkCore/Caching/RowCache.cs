@@ -68,7 +68,8 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     {
         try
         {
-            await Entries.SetAsync(address.Entry, [.. tokens, .. columns], SetOptions.ExpireAfter(options.TimeToLive), _lookup, cancellation)
+            await Entries
+                .SetAsync(address.Entry, [.. tokens, .. columns], SetOptions.ExpireAfter(options.TimeToLive), _lookup, cancellation)
                 .ConfigureAwait(false);
         }
         catch (Exception failure) when (IsOutage(failure))
@@ -95,7 +96,7 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
                 return;
             throw new DbUpdateException(
                 $"Failed to invalidate cached rows in keyspace '{options.Keyspace}', so the change must not commit. {failure.Message} "
-                + $"To save before the host has started or while Grid is down, set {nameof(options.AllowSavesDuringOutage)}.", failure);
+                + $"Start the host before seeding. To save while Grid is down, set {nameof(options.AllowSavesDuringOutage)}.", failure);
         }
     }
 

@@ -26,6 +26,17 @@ internal sealed class SqlDialect(DbContext context)
 
     public bool IsMySql => _provider.Contains("MySql", StringComparison.OrdinalIgnoreCase);
 
+    public bool CanLockRows => IsPostgreSql || IsMySql || IsSqlServer;
+
+    /// <summary>Makes a query of one table lock its rows until the end of the transaction.</summary>
+    public string LockRows(string query) => IsSqlServer
+        ? query.Insert(query.IndexOf("\nWHERE ", StringComparison.Ordinal), " WITH (UPDLOCK, ROWLOCK)")
+        : $"{query} FOR {(IsPostgreSql ? "NO KEY " : "")}UPDATE";
+
+    /// <summary>Returns the length to which the database pads a text column's values with spaces, or 0.</summary>
+    public int PaddedLengthOf(IProperty column) => (IsPostgreSql || IsSqlServer)
+        && column.GetRelationalTypeMapping() is { StoreTypeNameBase: "char" or "character" or "nchar", Size: { } size } ? size : 0;
+
     /// <summary>Returns the statement that limits a session's waits for locks, or null. MySQL's minimum is one second.</summary>
     public string? LimitSession(int lockWaitMs) =>
         IsMySql ? "SET SESSION innodb_lock_wait_timeout = 1" : IsSqlServer ? $"SET LOCK_TIMEOUT {lockWaitMs}" : null;

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.EntityFrameworkCore.Databases;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
 
@@ -11,6 +12,7 @@ internal sealed class EntityTable<TKey, TEntity>
 {
     private readonly bool _hasExactKeys;
     private readonly bool _hasRelatedMembers;
+    private readonly int[] _paddedLengths;
 
     /// <exception cref="InvalidOperationException">The model is not supported.</exception>
     public EntityTable(DbContext context, string keyspace, BackingStoreMode mode)
@@ -21,6 +23,7 @@ internal sealed class EntityTable<TKey, TEntity>
         Key = new EntityKey<TKey>(Type);
         Members = [.. Type.StoredMembers()];
         Tokens = [.. ConcurrencyToken.AllOf(Type)];
+        _paddedLengths = [.. Key.Properties.Select(new SqlDialect(context).PaddedLengthOf)];
         _hasExactKeys =
             Key.Properties.All(static part => part.ClrType == typeof(int) || part.ClrType == typeof(long) || part.ClrType == typeof(Guid));
         _hasRelatedMembers = Type.WithNested().Any(static type => type.RelatedMembers().Any());
@@ -40,6 +43,10 @@ internal sealed class EntityTable<TKey, TEntity>
 
     public IEnumerable<IQueryable<TEntity>> Queries(DbContext context, IEnumerable<object?[]> keys, QueryTrackingBehavior tracking) =>
         context.Set<TEntity>().IgnoreAutoIncludes().AsTracking(tracking).Matching(Key.Properties, keys);
+
+    /// <summary>Returns queries for only the keys of some rows, including those that a filter hides.</summary>
+    public IEnumerable<IQueryable<object?[]>> KeyQueries(DbContext context, IEnumerable<object?[]> keys) =>
+        context.Set<TEntity>().IgnoreQueryFilters().Matching(Key.Properties, keys).Select(rows => rows.ValuesOf(Key.Properties));
 
     /// <summary>Returns the rows that <c>Find</c> would return for some keys.</summary>
     /// <exception cref="BackingStoreRejectedException">The database matches a key with a row whose key differs in .NET.</exception>
@@ -84,13 +91,34 @@ internal sealed class EntityTable<TKey, TEntity>
             CheckNavigations(Type, value);
     }
 
+    /// <exception cref="BackingStoreRejectedException">An insert would give the row another key.</exception>
+    public void CheckNewKey(TEntity value)
+    {
+        foreach ((IProperty part, int paddedLength) in Key.Properties.Zip(_paddedLengths))
+        {
+            if (part.ValueGenerated != ValueGenerated.Never && Equals(part.ValueIn(value), part.Sentinel))
+            {
+                throw new BackingStoreRejectedException(
+                    $"{part.FullName()} has its default value, which EF Core would replace with a generated one. "
+                    + "Insert the row with EF Core, use another key, or configure the property with ValueGeneratedNever().");
+            }
+
+            if ((part.ValueIn(value) as string)?.EnumerateRunes().Count() < paddedLength)
+            {
+                throw new BackingStoreRejectedException(
+                    $"The database pads {part.FullName()} to {paddedLength} characters. Pad the key with spaces, "
+                    + "or save the row with EF Core and cache it with AddGridEntityCache.");
+            }
+        }
+    }
+
     private static void CheckNavigations(ITypeBase type, object value)
     {
         if (type.RelatedMembers().FirstOrDefault(member => member.TargetsIn(value).Any()) is { } navigation)
         {
             throw new BackingStoreRejectedException(
                 $"{type.ClrType.Name}.{navigation.Name} refers to other entities, which are not stored with it. "
-                + "Leave it empty, and set the foreign key property.");
+                + "Leave it empty and set the foreign key property, or save with EF Core and cache with AddGridEntityCache.");
         }
 
         foreach (INavigation owned in type.StoredMembers().OfType<INavigation>())

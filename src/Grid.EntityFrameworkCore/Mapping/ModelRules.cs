@@ -8,7 +8,7 @@ namespace Grid.EntityFrameworkCore.Mapping;
 /// <summary>Finds the models in which a key and a value would not correspond to exactly one row.</summary>
 internal static class ModelRules
 {
-    private const string OwnStore = "implement IBackingStore<TKey, TValue> yourself";
+    private const string OwnStore = "use AddGridEntityCache or your own IBackingStore<TKey, TValue>";
 
     /// <summary>Returns the first problem and its remedy, or null if the entity type is supported.</summary>
     public static string? FindProblem(DbContext context, Type keyType, Type valueType, BackingStoreMode mode)
@@ -50,7 +50,7 @@ internal static class ModelRules
         if (entity.BaseType is not null || entity.GetDirectlyDerivedTypes().Any())
             return $"it is part of an inheritance hierarchy, in which a write could change a row's type. Map it alone, or {OwnStore}";
         if (entity.GetDeclaredQueryFilters().Any(static filter => ContextFinder.IsUsedBy(filter.Expression)))
-            return "its query filter depends on the context, such as on its tenant, but entries are shared. Use another context";
+            return "its query filter depends on the context, such as on its tenant, but entries are shared. Use AddGridEntityCache";
         if (entity.GetServiceProperties().Any())
             return "it uses lazy loading or injected services, which cannot be serialized. Use a context without them";
         return FindSeparateOwned(entity) is { } owned

@@ -26,6 +26,9 @@ internal sealed class EntityContract<TContext, TKey, TEntity>(IServiceProvider s
             values = EntityJson.CreateForm<TEntity>(table.Type, binary: null, isForClient: true);
         else if (SerializerProbe.FindOmitted<TEntity>(table.Type, values.Encode) is not null)
             values = EntityJson.CreateForm(table.Type, binary: values, isForClient: true);
-        return serializer.With(table.Key.Canonicalize(Form<TKey>.For(serializer))).With(values);
+        Form<TKey> keys = Form<TKey>.For(serializer);
+        if (keys is JsonForm<TKey> && table.Key.Properties is [var key] && !EntityJson.RoundTrips(typeof(TKey)))
+            keys = EntityJson.CreateKeyForm<TKey>(key);
+        return serializer.With(table.Key.Canonicalize(keys)).With(values);
     }
 }

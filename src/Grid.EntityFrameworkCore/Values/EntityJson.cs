@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization;
+using Grid.EntityFrameworkCore.Admission;
 using Grid.EntityFrameworkCore.Mapping;
 using Microsoft.EntityFrameworkCore.Metadata;
 
@@ -24,6 +25,14 @@ internal static class EntityJson
             IsExplicit = isForClient,
             Binary = binary,
         };
+
+    /// <summary>Returns the form that writes a typed ID as the value of its column.</summary>
+    public static JsonForm<TKey> CreateKeyForm<TKey>(IProperty key)
+    {
+        JsonSerializerOptions options = new(JsonSettings.Options) { Converters = { ColumnJson.CreateConverter(key, typeof(TKey)) } };
+        options.MakeReadOnly();
+        return new JsonForm<TKey>((JsonTypeInfo<TKey>)options.GetTypeInfo(typeof(TKey)));
+    }
 
     /// <summary>Returns whether the default contract restores all of a type's state.</summary>
     public static bool RoundTrips(Type type)
@@ -82,9 +91,36 @@ internal static class EntityJson
         }
 
         foreach (JsonPropertyInfo property in contract.Properties)
+        {
             property.IsRequired = false;
+            if (property.AttributeProvider is PropertyInfo own && own.HasCode() && types.All(type => type.FindMember(own.Name) is null))
+                MakeComputed(property);
+        }
+
+        foreach (FieldInfo collection in isForClient ? ClassMembers.UnmappedCollections(types[0]) : [])
+            contract.OnSerializing += instance => ClassMembers.DemandEmpty(collection, instance);
         foreach (IPropertyBase column in types[0].StoredMembers().Where(member => isForClient && IsExcluded(member) && member.IsWritable()))
             contract.OnSerializing += instance => DemandUnset(column, instance);
+    }
+
+    /// <summary>A query runs no code of an unmapped property. Other readers of the JSON still get its value, if it has one.</summary>
+    private static void MakeComputed(JsonPropertyInfo property)
+    {
+        property.Set = null;
+        if (property.Get is not { } get)
+            return;
+        property.Get = instance =>
+        {
+            try
+            {
+                return get(instance);
+            }
+            catch (Exception failure) when (failure is not OutOfMemoryException)
+            {
+                // The getter can need a navigation, which an entry lacks.
+                return property.PropertyType.IsValueType ? Activator.CreateInstance(property.PropertyType) : null;
+            }
+        };
     }
 
     private static void DemandUnset(IPropertyBase column, object instance)
@@ -104,8 +140,9 @@ internal static class EntityJson
             return;
         }
 
-        // A setter can have side effects, such as a domain event. It stays only if clients without the model can use the type too.
-        bool needsField = property is not { Get: not null, Set: not null } || !RoundTrips(contract.Type);
+        // A setter can have side effects, such as a domain event. A query does not run it either.
+        bool needsField =
+            property is not { Get: not null, Set: not null } || member.PropertyInfo?.HasCode() is true || !RoundTrips(contract.Type);
         if (needsField && (member.FieldInfo is not null || member.PropertyInfo!.CanWrite))
             property = Replace(contract, member, property);
         if (property is null || (member is not IProperty && member.NestedType() is null))

@@ -1,6 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
+using Grid.EntityFrameworkCore.Admission;
+using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
+using Grid.EntityFrameworkCore.Writing;
 using Grid.Formats.Operations;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
@@ -10,13 +13,14 @@ namespace Grid.EntityFrameworkCore.Values;
 /// <summary>Derives the rules that the primaries apply to a keyspace's writes from its entity type. Thread-safe.</summary>
 internal sealed class EntityRules<TKey, TEntity>(
     EntityTable<TKey, TEntity> table, EntityCodec<TKey, TEntity> codec, WriterCheck<TKey, TEntity> writers, TimestampResets resets,
-    Func<IEntityType, bool> hasKeyspace)
+    RowWriter<TKey, TEntity> rows, Func<IEntityType, bool> hasKeyspace)
     : IRowRules
     where TKey : notnull
     where TEntity : class
 {
     private readonly EntityCodec<TKey, TEntity> _codec = codec;
     private readonly WriterCheck<TKey, TEntity> _writers = writers;
+    private readonly ClassCheck<TKey, TEntity> _classes = new(table.Type, codec);
 
     /// <summary>The members whose intermediate values can decide whether another write succeeds.</summary>
     private readonly IPropertyBase[] _ordered = Array.FindAll(table.Members, IsOrdered);
@@ -28,6 +32,8 @@ internal sealed class EntityRules<TKey, TEntity>(
 
     /// <remarks>Tables without keyspaces have no unsaved writes to wait for, and no entries to evict.</remarks>
     public bool DeletesCascade => _cascaded.Any(hasKeyspace);
+
+    public string? Refusal { get; init; }
 
     public bool HasConcurrencyTokens => table.Tokens.Length > 0;
 
@@ -53,7 +59,34 @@ internal sealed class EntityRules<TKey, TEntity>(
             ?? (JsonMembers.TrimSuffix(value) is var trimmed && trimmed.Length < value.Length ? trimmed.ToArray() : null);
 
     public string? FindLoss(ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) =>
-        Try(value, current, static (own, one, other) => own._writers.FindAmbiguity(one, other));
+        Try(value, current, static (own, one, other) => own._writers.FindAmbiguity(one, other) ?? own._classes.FindProblem(one, other));
+
+    public string? FindRejection(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ReadOnlySpan<byte> current)
+    {
+        try
+        {
+            rows.Validate(key.ToArray(), value.ToArray(), current.IsEmpty ? null : current.ToArray());
+            return null;
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            return $"Cannot store {typeof(TEntity).Name}: {DatabaseErrors.Describe(failure).TrimEnd('.')}";
+        }
+    }
+
+    public byte[]? ExpectedRow(byte[]? original, byte[]? expected, byte[] stored, byte[] row)
+    {
+        if (row.AsSpan().SequenceEqual(stored))
+            return null;
+        return original is null ? row : Try([], [], (_, _, _) =>
+        {
+            TEntity next = _codec.Read(row);
+            RowConflicts.Expect(
+                table.Type, _codec.ReadOriginal(original, stored), _codec.ReadChange(stored, original),
+                _codec.ReadChange(expected ?? original, row), next);
+            return _codec.Write(next);
+        });
+    }
 
     public bool CanCoalesce(ReadOnlySpan<byte> earlier, ReadOnlySpan<byte> later) =>
         _ordered.Length == 0 || Try(earlier, later, static (own, one, other) => own.HaveSameOrderedMembers(one, other));

@@ -71,7 +71,7 @@ internal sealed class WriterCheck<TKey, TEntity>(IEntityType type, EntityCodec<T
         {
             throw new BackingStoreRejectedException(
                 $"The value sets '{name}', which the silo's {typeof(TEntity).Name} does not store. "
-                + "Deploy a new property to all silos first, and save an entity that has domain events with EF Core.");
+                + "Deploy a new property to all silos first. Save an entity with domain events with EF Core, and use AddGridEntityCache.");
         }
 
         if (!isJson && DropsFields(value, rewritten, original))

@@ -55,8 +55,14 @@ internal sealed class BatchTransaction(
             }
         }
 
-        SaveResult[] Fail(SaveOutcome outcome, Exception failure) =>
-            [.. Enumerable.Repeat(new SaveResult(outcome, $"Cannot store {entity}: {DatabaseErrors.Describe(failure)}"), batches.Length)];
+        SaveResult[] Fail(SaveOutcome outcome, Exception failure)
+        {
+            SaveResult result = new(outcome, $"Cannot store {entity}: {DatabaseErrors.Describe(failure)}")
+            {
+                IsConflict = failure is RowConflictException,
+            };
+            return [.. Enumerable.Repeat(result, batches.Length)];
+        }
     }
 
     private SaveOutcome? Classify(Exception failure)

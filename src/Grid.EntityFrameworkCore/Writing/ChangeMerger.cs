@@ -24,7 +24,7 @@ internal static class ChangeMerger
         return isChanged;
     }
 
-    private static bool IsChanged(IPropertyBase member, object original, object value) =>
+    public static bool IsChanged(IPropertyBase member, object original, object value) =>
         (member as IProperty)?.GetAfterSaveBehavior() != PropertySaveBehavior.Ignore && !member.IsSameIn(original, value);
 
     /// <summary>Changes owned entities in place, which keeps their shadow properties. Returns false if they must be replaced.</summary>

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Grid.Client;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
@@ -34,7 +35,7 @@ internal sealed class RowWriter<TKey, TEntity>(
             if (codec.TryReadKey(change.Key, out TKey? key))
                 keyed.Add((key, change));
             else if (change.Value is not null)
-                throw new BackingStoreRejectedException($"The key is not a {typeof(TKey).Name}.");
+                throw InvalidKey();
         }
 
         foreach (var phase in keyed.GroupBy(one => _dependsOnItself && one.Change.Value is null).OrderBy(static phase => phase.Key))
@@ -50,10 +51,33 @@ internal sealed class RowWriter<TKey, TEntity>(
         return Array.ConvertAll(decoded, one => one.IsValid && rows.TryGetValue(one.Key, out TEntity? row) ? codec.Write(row) : null);
     }
 
+    /// <summary>Checks what needs no database, so that a write behind can be refused before it is acknowledged.</summary>
+    /// <exception cref="BackingStoreRejectedException">The value can never be stored.</exception>
+    public void Validate(byte[] key, byte[] value, byte[]? original)
+    {
+        TEntity entity = ReadValue(codec.TryReadKey(key, out TKey? decoded) ? decoded : throw InvalidKey(), value, original);
+        if (original is null)
+            table.CheckNewKey(entity);
+    }
+
+    private static BackingStoreRejectedException InvalidKey() => new($"The key is not a {typeof(TKey).Name}.");
+
+    /// <summary>Keeps other writers from changing the rows between their comparison and their update. SQLite has only one writer.</summary>
+    private async Task LockAsync(DbContext context, IEnumerable<TKey> keys, CancellationToken cancellation)
+    {
+        foreach (IQueryable query in dialect.CanLockRows ? table.KeyQueries(context, keys.Select(table.Key.Split)) : [])
+        {
+            await using DbCommand command = query.CreateDbCommand();
+            command.CommandText = dialect.LockRows(command.CommandText);
+            await command.ExecuteNonQueryAsync(cancellation);
+        }
+    }
+
     private async Task SaveAsync(
         DbContext context, (TKey Key, RowChange Change)[] changes, AffectedRows affected, CancellationToken cancellation)
     {
         context.ChangeTracker.Clear();
+        await LockAsync(context, changes.Select(static one => one.Key), cancellation);
         Dictionary<TKey, TEntity> rows =
             await table.FindAsync(context, changes.Select(static one => one.Key), QueryTrackingBehavior.TrackAll, cancellation);
         StalenessCheck staleness = new(table.Tokens, resets);
@@ -95,10 +119,12 @@ internal sealed class RowWriter<TKey, TEntity>(
     private void Update(EntityEntry<TEntity> row, TKey key, RowChange change, StalenessCheck staleness)
     {
         if (change is { HasOriginal: true, Original: null })
-            throw new BackingStoreRejectedException("Another writer has inserted a row with the same key.");
+            throw new RowConflictException("Another writer has inserted a row with the same key.");
 
         // The round trip resets the members that the serializer omits, so that they do not look changed.
-        byte[] before = change.Original ?? codec.Write(row.Entity);
+        byte[] encoded = codec.Write(row.Entity);
+        byte[] before = change.Original ?? encoded;
+        byte[] expected = change.Row ?? before;
         if (change.Original is null)
             writers.CheckCleared(change.Value!, before);
         TEntity original = codec.ReadOriginal(before, change.Value);
@@ -108,23 +134,37 @@ internal sealed class RowWriter<TKey, TEntity>(
         ConcurrencyToken? stale = null;
         if (table.Tokens.Length > 0)
         {
-            byte[] encoded = codec.Write(row.Entity);
             TEntity current = codec.Read(encoded);
             stale = change.Basis == WriteBasis.Unversioned
                 ? table.FindOtherToken(current, value)
-                : staleness.FindStale(row.Entity, current, codec.ReadChange(change.Row ?? before, encoded), original, value);
+                : staleness.FindStale(row.Entity, current, codec.ReadChange(expected, encoded), original, value);
 
             // A value with the row's tokens was derived from the row, even if the entry is older.
             if (change.Basis == WriteBasis.Unversioned && table.FindOtherToken(current, original) is not null)
             {
                 original = current;
+                expected = encoded;
                 value = ReadValue(key, change.Value!, encoded);
             }
         }
 
+        if (stale is null && !expected.AsSpan().SequenceEqual(encoded))
+            CheckColumns(change.Basis, original, value, codec.ReadChange(expected, encoded), codec.Read(encoded));
         bool isChanged = ChangeMerger.Merge(row, table.Members, original, value);
         if (stale is not null && (isChanged || change.Basis == WriteBasis.Unversioned))
-            throw new BackingStoreRejectedException(stale.DescribeStale());
+            throw new RowConflictException(stale.DescribeStale());
+    }
+
+    private void CheckColumns(WriteBasis basis, TEntity original, TEntity value, TEntity expected, TEntity row)
+    {
+        // A set that repeats an outdated entry has no changed column, but its caller expects the row to have its value.
+        bool isRepeated = basis != WriteBasis.Unknown && Array.TrueForAll(table.Members, member => member.IsSameIn(original, value));
+        if (RowConflicts.Find(table.Type, isRepeated ? row : original, value, expected, row) is IPropertyBase column)
+        {
+            throw new RowConflictException(
+                $"Another writer has changed {column.FullName()} since Grid read the row. Read the entry again. "
+                + "If your application also saves this table, register AddGridEntityCache.");
+        }
     }
 
     private TEntity ReadValue(TKey key, byte[] bytes, byte[]? original)
@@ -138,18 +178,9 @@ internal sealed class RowWriter<TKey, TEntity>(
     private TEntity Insert(DbContext context, TKey key, RowChange change)
     {
         if (change.Original is not null)
-            throw new BackingStoreRejectedException("Another writer or a cascade has deleted the row since it was read.");
+            throw new RowConflictException("Another writer or a cascade has deleted the row since it was read.");
         TEntity value = ReadValue(key, change.Value!, original: null);
-        foreach (IProperty part in table.Key.Properties)
-        {
-            if (part.ValueGenerated != ValueGenerated.Never && Equals(part.ValueIn(value), part.Sentinel))
-            {
-                throw new BackingStoreRejectedException(
-                    $"{typeof(TEntity).Name}.{part.Name} has its default value, which EF Core would replace with a generated one. " +
-                    "Insert the row with EF Core, use another key, or configure the property with ValueGeneratedNever().");
-            }
-        }
-
+        table.CheckNewKey(value);
         context.Add(value);
         return value;
     }

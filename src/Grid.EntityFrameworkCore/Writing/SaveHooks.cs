@@ -13,6 +13,13 @@ internal static class SaveHooks
         || IsImplemented(context.GetType().GetMethods(), nameof(context.SaveChanges))
         || IsImplemented(context.GetType().GetMethods(), nameof(context.SaveChangesAsync));
 
+    /// <summary>Returns the methods of a context and its interceptors that a save calls.</summary>
+    public static IEnumerable<MethodInfo> MethodsOf(DbContext context) => InterceptorsOf(context)
+        .SelectMany(static interceptor => interceptor.GetType().GetInterfaceMap(typeof(ISaveChangesInterceptor)).TargetMethods)
+        .Concat(context.GetType().GetMethods().Where(static method =>
+            method.GetBaseDefinition().DeclaringType == typeof(DbContext)
+            && method.Name is nameof(context.SaveChanges) or nameof(context.SaveChangesAsync)));
+
     /// <summary>Returns whether only <c>SaveChanges</c> runs them all. If neither method does, the context's own override decides.</summary>
     public static bool AreSynchronous(DbContext context)
     {

@@ -48,7 +48,7 @@ internal sealed class StalenessCheck(ConcurrencyToken[] tokens, TimestampResets 
         foreach ((ConcurrencyToken token, object row, object value) in _written)
         {
             if (!token.IsSameIn(row, value))
-                throw new BackingStoreRejectedException(token.DescribeStale());
+                throw new RowConflictException(token.DescribeStale());
         }
 
         if (_reset.SelectMany(update => resets.Find(update.Original, update.Row)).FirstOrDefault() is { } timestamp)

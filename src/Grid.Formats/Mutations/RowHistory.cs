@@ -47,7 +47,7 @@ internal sealed record RowHistory
     /// <summary>The value that the first unsaved write replaced, or null.</summary>
     public byte[]? Original { get; init; }
 
-    /// <summary>The row after <see cref="Original"/> was stored, if a newer write has kept it from reaching memory. Otherwise null.</summary>
+    /// <summary>The row that is expected after <see cref="Original"/> was stored, or null if that is the original itself.</summary>
     public byte[]? Row { get; init; }
 
     /// <summary>The states that precede the key's current one, oldest first. The last can equal the current one.</summary>

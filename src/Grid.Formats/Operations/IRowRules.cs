@@ -19,6 +19,19 @@ internal interface IRowRules
     /// <summary>The members with <c>[JsonIgnore]</c> that a client without the model should read and write.</summary>
     string[] IgnoredColumns { get; }
 
+    /// <summary>The reason why the store accepts no write at all, with its remedy, or null.</summary>
+    string? Refusal => null;
+
+    /// <summary>Returns the reason why the store is certain to reject a value, or null. The current one can be empty.</summary>
+    string? FindRejection(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) => null;
+
+    /// <summary>Returns the row with which to compare the write that follows a stored one, or null to use the stored value.</summary>
+    /// <param name="original">The value that the stored one has replaced, or null.</param>
+    /// <param name="expected">The previous result of this method.</param>
+    /// <param name="stored">The stored value.</param>
+    /// <param name="row">The resulting row.</param>
+    byte[]? ExpectedRow(byte[]? original, byte[]? expected, byte[] stored, byte[] row) => null;
+
     /// <summary>Returns whether only the database can tell if a set is stale. It is then written through in every mode.</summary>
     /// <param name="value">The new value.</param>
     /// <param name="current">The entry's value, which is empty if it is not in memory.</param>

@@ -26,6 +26,7 @@ internal sealed class BackedShard
         Through = new WriteThrough(stores, this);
         Saver = new StoreSaver(stores, this);
         Stale = new StaleEntries(stores, this);
+        Conflicts = new ConflictLog(stores, this);
     }
 
     public string Name { get; }
@@ -46,10 +47,12 @@ internal sealed class BackedShard
 
     public StaleEntries Stale { get; }
 
+    public ConflictLog Conflicts { get; }
+
     /// <summary>The entries, or null if the shard lacks the keyspace.</summary>
     public Keyspace? Data => _stores.Keyspaces.Find(Name)?.Data;
 
-    public bool IsFull => Settings.CanStore && Unsaved.Count >= Settings.MaxUnsavedEntries;
+    public bool IsFull => Settings.CanStore && Unsaved.Count + Conflicts.All.Count >= Settings.MaxUnsavedEntries;
 
     /// <inheritdoc cref="ShardStores.IsBusy"/>
     public bool IsBusy => Through.HasWaiting || !Stale.IsEmpty || Unsaved.Count > Unsaved.SetAside.Count;
@@ -60,7 +63,7 @@ internal sealed class BackedShard
     {
         UnsavedEntries = Unsaved.Count,
         OldestUnsavedAtMs = Unsaved.Count == Through.Marks.Count ? 0 : now.ToWall(Behind.OldestAtMs),
-        SetAsideEntries = Unsaved.SetAsideCount,
+        SetAsideEntries = Unsaved.SetAsideCount + Conflicts.All.Count,
         IsFailing = Saver.IsFailing,
         IsFull = IsFull,
         LastError = _lastError,

@@ -94,6 +94,9 @@ internal readonly record struct SaveResult(SaveOutcome Outcome, string Error = "
     /// <summary>The row of each change, or null for none: after a tracking store's commit, and if the outcome is unknown.</summary>
     public byte[]?[]? Rows { get; init; }
 
+    /// <summary>Whether a rejection is final, because another writer has changed the row since the change's original.</summary>
+    public bool IsConflict { get; init; }
+
     /// <summary>From a tracking store, the fence that the database had before.</summary>
     public FencePosition? Previous { get; init; }
 }

@@ -39,11 +39,17 @@ internal sealed class MarkLog(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
     public IEnumerable<(string Keyspace, UnsavedEntry Entry, bool IsStale)> Read()
     {
         MarkSink sink = new(this);
+        Scan(sink);
+        return sink.Found.OrderBy(static mark => mark.Entry.MarkId);
+    }
+
+    /// <summary>Passes all entries of the staging keyspace to a sink.</summary>
+    public void Scan(IEntrySink sink)
+    {
         ulong cursor = 0;
         do
             cursor = term.Copy.Store.Staging?.Scan(cursor, entriesMax: 1024, bytesMax: int.MaxValue, nowMs: 0, sink) ?? 0;
         while (cursor != 0);
-        return sink.Found.OrderBy(static mark => mark.Entry.MarkId);
     }
 
     /// <summary>Reports the write of a key by the next mutation. Returns whether that has added a mark to the mutation.</summary>
@@ -139,6 +145,14 @@ internal sealed class MarkLog(PrimaryTerm term, KeyspaceTable keyspaces, EntryWr
         _value.Buffer.Write(value);
         AddChange(KeyChangeKind.Set, key, expiryUnixMs);
     }
+
+    public void AddConflict(byte[] key, StoreConflict conflict, ReadOnlySpan<byte> value)
+    {
+        conflict.Write(_value.Buffer, value);
+        AddChange(KeyChangeKind.Set, key);
+    }
+
+    public void AddRecordRemoval(byte[] key) => AddChange(KeyChangeKind.Delete, key);
 
     public bool TryReadRecord(byte[] key, out EntryView record)
     {

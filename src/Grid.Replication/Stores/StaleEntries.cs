@@ -26,9 +26,17 @@ internal sealed class StaleEntries(ShardStores stores, BackedShard backing)
     {
         ulong hash = KeyHash.Compute(key);
         backing.Fetches.Void(key, hash);
+        if (backing.Unsaved.Find(key, hash) is { } unsaved)
+            backing.Behind.OnRowChanged(unsaved);
         if (!TryEvict(key, hash, now))
             _delayed[hash] = key;
         stores.Wake(isUrgent: false);
+    }
+
+    public void OnEvicted(byte[] key)
+    {
+        if (backing.Settings.AllowsScans)
+            _reloads.Enqueue(key);
     }
 
     public void AddAll(Instant now)
@@ -84,8 +92,7 @@ internal sealed class StaleEntries(ShardStores stores, BackedShard backing)
             return true;
         if (stores.Term.Locks.IsPinned(backing.Name, hash) || !stores.TryEvict(backing, key, hash, EntryRemoval.Evicted, now))
             return false;
-        if (backing.Settings.AllowsScans)
-            _reloads.Enqueue(key);
+        OnEvicted(key);
         return true;
     }
 

@@ -144,8 +144,16 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         bool needsRow = !isBlind || NeedsRow(backing, operation.Key, hash, operation.Value, run.Now);
         long bytes = operation.Value.Length;
         return (needsRow ? Demand(backing, operation.Key, hash, refreshes: false, run.Now) : null)
-            ?? CheckValue(backing, operation.Key, hash, operation.Value, ref bytes);
+            ?? CheckValue(backing, operation.Key, hash, operation.Value, ref bytes)
+            ?? (operation.Kind == OperationKind.Set ? CheckStorable(backing, operation.Key, hash, operation.Value) : null);
     }
+
+    /// <summary>Refuses a write behind that the store would reject whatever the database has.</summary>
+    private static Obstacle? CheckStorable(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value) =>
+        backing.Settings is { MarksWrites: true, Rules: { } rules }
+        && rules.FindRejection(key, value, backing.StateOf(key, hash).Value) is { } why
+            ? Obstacle.Error($"{StoreErrorCodes.Rejected} {why}")
+            : null;
 
     /// <summary>Returns whether a value lacks members that must be loaded, because readers would otherwise get their defaults.</summary>
     private static bool NeedsRow(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, Instant now) =>
@@ -244,6 +252,8 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
             return unattached;
         if (!backing.Settings.MarksWrites)
             return null;
+        if (backing.Settings.Rules?.Refusal is { } refusal)
+            return Unsupported(refusal);
         if (Term.Copy.Store.Staging is null)
         {
             return Obstacle.NoCapacity(
@@ -259,8 +269,9 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         if (!backing.Saver.IsFailing && backing.Unsaved.SetAsideCount < backing.Unsaved.Count)
             return Behind;
         return Obstacle.NoCapacity(
-            $"the shard has {backing.Unsaved.Count} unsaved entries of keyspace '{backing.Name}' (MaxUnsavedEntriesPerShard), "
-            + $"and its backing store is failing: {backing.LastError}. Repair the database, and see 'grid status'");
+            $"the shard has {backing.Unsaved.Count + backing.Conflicts.All.Count} unsaved entries of keyspace '{backing.Name}' "
+            + $"(MaxUnsavedEntriesPerShard), and its backing store is failing: {backing.LastError}. "
+            + "Repair the database, and see 'grid status'");
     }
 
     /// <summary>Starts all loads of a void evaluation at once. A failure takes precedence over a deferral.</summary>
@@ -316,7 +327,33 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
                 return conflict;
         }
 
-        return isVoid ? null : _tokens.CheckRemote(transaction);
+        return isVoid ? null : _tokens.CheckRemote(transaction) ?? CheckMessages(transaction, through);
+    }
+
+    /// <summary>
+    /// Refuses a call whose job or event could be delivered before its row is committed, or although the row is rejected.
+    /// </summary>
+    private Obstacle? CheckMessages(Transaction transaction, BackedShard? through)
+    {
+        BackedShard? behind = null;
+        bool hasMessage = false;
+        foreach (Entry entry in transaction.Entries)
+            Note(entry);
+        foreach (Entry entry in transaction.RemoteEntries)
+            Note(entry);
+        return behind is null || !hasMessage ? null : Unsupported(
+            $"keyspace '{behind.Name}' is write-behind, so a job or event of the same transaction could run before its row is committed. "
+            + "Use write-through, enqueue after FlushAsync, or save with EF Core and cache with AddGridEntityCache");
+
+        void Note(Entry entry)
+        {
+            if (!entry.IsChanged || entry.HasOnlyNewExpiry)
+                return;
+            hasMessage |= entry.Keyspace.StartsWith("grid-queue:", StringComparison.Ordinal)
+                || entry.Keyspace.StartsWith("orleans:streams:", StringComparison.Ordinal);
+            if (stores.Find(entry.Keyspace) is { Settings: { Mode: StoreMode.WriteBehind, Rules: not null } } backing && backing != through)
+                behind = backing;
+        }
     }
 
     /// <summary>Returns a keyspace whose changes a call must store first, or null. One with a cascading delete takes precedence.</summary>
@@ -353,7 +390,10 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         if (isThrough || (entry.Exists && NeedsRow(backing, entry.Key, entry.Hash, value, stores.Marks.Now)))
             entry.DemandStored();
         bytes += entry.Key.Length + UnsavedMark.MaxOverheadBytes;
-        return bytes > Transaction.MaxWrittenBytes ? TooLarge() : CheckValue(backing, entry.Key, entry.Hash, value, ref bytes);
+        if (bytes > Transaction.MaxWrittenBytes)
+            return TooLarge();
+        return CheckValue(backing, entry.Key, entry.Hash, value, ref bytes)
+            ?? (entry.Exists && !isThrough ? CheckStorable(backing, entry.Key, entry.Hash, value) : null);
     }
 
     private void RenewAbsences(Transaction transaction, Instant now)

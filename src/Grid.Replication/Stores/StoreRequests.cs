@@ -10,7 +10,8 @@ namespace Grid.Replication.Stores;
 /// <summary>Executes the commands that control a backing store. Each can be repeated, also on a later primary.</summary>
 internal sealed class StoreRequests(ShardStores stores)
 {
-    private const int MaxListed = 100;
+    /// <summary>A version below that of any write, with which a discard is repeated if only conflicts have needed it.</summary>
+    private const ulong BeforeAllWrites = 1;
 
     /// <summary>Executes a request and writes its reply. The caller must wait for the commit of the whole log.</summary>
     public void Execute(string keyspace, StoreRequest request, RespWriter reply, Instant now)
@@ -23,7 +24,7 @@ internal sealed class StoreRequests(ShardStores stores)
         else if (request.Kind == StoreRequestKind.Status)
             WriteStatus(backing.StatusAt(now), reply, now);
         else if (request.Kind == StoreRequestKind.List)
-            List(backing, reply, now);
+            SetAsideList.Write(backing, request.HasValues, reply, now);
         else if (request.Kind == StoreRequestKind.Evict)
             Evict(backing, request.Key, reply, now);
         else if (request.Kind == StoreRequestKind.Invalidate)
@@ -48,24 +49,6 @@ internal sealed class StoreRequests(ShardStores stores)
             reply.Bulk(text);
     }
 
-    private static void List(BackedShard backing, RespWriter reply, Instant now)
-    {
-        UnsavedEntries unsaved = backing.Unsaved;
-        UnsavedEntry[] listed = [.. unsaved.SetAside.Concat(unsaved.Suspects).Concat(unsaved.Discarded)
-            .Where(static entry => entry.Error is not null)
-            .OrderBy(static entry => entry.Oldest.AtMs)
-            .Take(MaxListed)];
-        reply.Array(listed.Length);
-        foreach (UnsavedEntry entry in listed)
-        {
-            reply.Array(4);
-            reply.Bulk(entry.Key);
-            reply.Integer(backing.Lookup(entry.Key, entry.Hash, nowMs: 0, out _) == EntryState.Missing);
-            reply.Integer(now.ToWall(entry.Oldest.AtMs));
-            reply.Bulk(entry.Error!);
-        }
-    }
-
     private static void Flush(BackedShard backing, ulong version, RespWriter reply)
     {
         bool isPending = backing.Behind.HasPending(version) || backing.Through.Marks.HasPending(version);
@@ -74,7 +57,8 @@ internal sealed class StoreRequests(ShardStores stores)
         reply.Array(3);
         reply.Integer((long)version);
         reply.Integer(isPending);
-        WriteText(reply, backing.Unsaved.SetAside.FirstOrDefault(entry => entry.Oldest.Version <= version)?.Error);
+        string? conflict = backing.Conflicts.All is [var first, ..] ? first.Conflict.Error : null;
+        WriteText(reply, backing.Unsaved.SetAside.FirstOrDefault(entry => entry.Oldest.Version <= version)?.Error ?? conflict);
     }
 
     private static void Attempt(BackedShard backing, ulong version, RespWriter reply)
@@ -109,9 +93,10 @@ internal sealed class StoreRequests(ShardStores stores)
     /// <summary>A new primary does not know that the entry was set aside, so a repeated request waits until it has failed again.</summary>
     private static ulong Discard(BackedShard backing, byte[] key, ulong version)
     {
+        bool hadConflicts = backing.Conflicts.Discard(key);
         if (backing.Unsaved.Find(key, KeyHash.Compute(key)) is not { } entry
             || (version == 0 ? entry.Error is null : entry.Oldest.Version > version))
-            return 0;
+            return hadConflicts ? BeforeAllWrites : 0;
         if (entry is { Error: not null, Node.List: not null })
             UnsavedEntries.MoveTo(backing.Unsaved.Discarded, entry);
         backing.Behind.Hurry();

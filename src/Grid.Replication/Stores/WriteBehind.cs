@@ -75,6 +75,14 @@ internal sealed class WriteBehind(ShardStores stores, BackedShard backing) : IBa
         stores.Wake(isUrgent: true);
     }
 
+    /// <summary>Retries a rejected entry at once, because the change of its row may have made it a conflict.</summary>
+    public void OnRowChanged(UnsavedEntry entry)
+    {
+        // An entry from before an accepted loss has no time for a retry, because it waits for an operator.
+        if (entry is { History: not null, RetryAtMs: < long.MaxValue } && entry.Node.List == Unsaved.SetAside)
+            UnsavedEntries.MoveTo(Unsaved.Suspects, entry);
+    }
+
     /// <summary>Returns whether a write up to a version is waiting to be stored, and is not set aside.</summary>
     public bool HasPending(ulong version) => Active.Any(entry => entry.Oldest.Version <= version);
 
@@ -129,6 +137,8 @@ internal sealed class WriteBehind(ShardStores stores, BackedShard backing) : IBa
             entry.History = entry.History! with { HasOriginal = false, Original = null, Row = null };
         if (result.Outcome is SaveOutcome.Unsent or SaveOutcome.Fenced || _inFlight.Count == 0)
             PutBack(_wasSuspect ? Unsaved.Suspects : Unsaved.Queue);
+        else if (_inFlight is [var loser] && result.IsConflict && !HasDelete(loser))
+            OnConflict(loser, result, now);
         else if (_inFlight is [var alone])
             OnFailedAlone(alone, result, now);
         else if (result.Outcome == SaveOutcome.Blocked && _inFlight[0].Blocked is null)
@@ -208,7 +218,7 @@ internal sealed class WriteBehind(ShardStores stores, BackedShard backing) : IBa
     /// <summary>Later writes were derived from the stored step and not from its row, so the step becomes their original.</summary>
     private bool TryRequeue(UnsavedEntry entry, byte[]? row, UnsavedWrite oldest)
     {
-        if (entry.History is { Steps: [var stored, .. var later] })
+        if (entry.History is { Steps: [var stored, .. var later] } history)
         {
             // A save hook or a query filter can keep a deleted row, or hide a written one.
             bool isKnown = stored.Value is null == row is null;
@@ -217,7 +227,7 @@ internal sealed class WriteBehind(ShardStores stores, BackedShard backing) : IBa
                 OldestVersion = oldest.Version,
                 HasOriginal = isKnown,
                 Original = isKnown ? stored.Value : null,
-                Row = isKnown && Settings.Rules is { HasConcurrencyTokens: true } ? row : null,
+                Row = isKnown && row is not null ? Settings.Rules?.ExpectedRow(history.Original, history.Row, stored.Value!, row) : null,
                 Steps = later,
             });
             if (!stores.Marks.TryAppend())
@@ -290,6 +300,23 @@ internal sealed class WriteBehind(ShardStores stores, BackedShard backing) : IBa
         for (int i = _inFlight.Count - 1; i >= 0; i--)
             list.AddFirst(_inFlight[i].Node);
         _hurried += list == Unsaved.Queue ? _inFlight.Count : 0;
+    }
+
+    /// <summary>A delete does not depend on the states before it, so it replaces one that has a conflict.</summary>
+    private bool HasDelete(UnsavedEntry entry) =>
+        !backing.StateOf(entry.Key, entry.Hash).Exists || Array.Exists(entry.History!.Steps, static step => step.Value is null);
+
+    /// <summary>Gives up all unsaved states of a key, because each was derived from the one that has lost.</summary>
+    private void OnConflict(UnsavedEntry entry, SaveResult result, Instant now)
+    {
+        if (backing.Conflicts.TryAdd(entry, backing.NoteError(result.Error, now)))
+            return;
+
+        // Further writes wait, because they would be given up too.
+        Unsaved.SetError(entry, null);
+        entry.IsAwaited = true;
+        entry.RetryAtMs = now.MonotonicMs + LockedRetryMs;
+        Unsaved.Locked.AddLast(entry.Node);
     }
 
     private void OnFailedAlone(UnsavedEntry entry, SaveResult result, Instant now)

@@ -59,7 +59,8 @@ internal sealed class StoreControl(Func<IGrid> grid)
     /// <summary>Returns whether one of some keys, or any key for null, may be set aside.</summary>
     public async Task<bool> IsSetAsideAsync(string keyspace, IEnumerable<byte[]>? keys, CancellationToken cancellation)
     {
-        IReadOnlyList<SetAsideEntry> entries = await CallsOf(keyspace).ListSetAsideAsync(cancellation).ConfigureAwait(false);
+        IReadOnlyList<SetAsideEntry> listed = await CallsOf(keyspace).ListSetAsideAsync(cancellation).ConfigureAwait(false);
+        List<SetAsideEntry> entries = [.. listed.Where(static entry => !entry.IsConflict)];
         return keys is null || entries.Count >= MaxListed
             ? entries.Count > 0
             : entries.Select(static entry => entry.Key).Intersect(keys.Select(static key => new GridKey(key))).Any();

@@ -96,12 +96,8 @@ public sealed class EntityValueTests(PostgreSqlDatabase database) : IClassFixtur
     }
 
     [Fact]
-    public async Task A_new_member_of_an_element_is_rejected()
-    {
-        await Posts.Bytes.SetAsync("5"u8, """{"id":5,"secret":null,"address":null,"links":[{"url":"a","rank":2}]}"""u8);
-
-        Assert.Contains("'rank'", (await Assert.ThrowsAsync<GridCommandException>(() => ReadAsync(5))).Message, StringComparison.Ordinal);
-    }
+    public Task A_new_member_of_an_element_is_rejected() =>
+        RefuseAsync("'rank'", Posts.Bytes.SetAsync("5"u8, """{"id":5,"secret":null,"address":null,"links":[{"url":"a","rank":2}]}"""u8));
 
     [Fact]
     public async Task A_new_member_of_a_binary_value_is_rejected_once_it_is_set()
@@ -111,10 +107,7 @@ public sealed class EntityValueTests(PostgreSqlDatabase database) : IClassFixtur
         await authors.SetAsync(1, unset);
         await authors.FlushAsync();
 
-        await authors.SetAsync(1, unset with { Fee = 5 });
-
-        GridCommandException rejection = await Assert.ThrowsAsync<GridCommandException>(() => authors.FlushAsync().AsTask());
-        Assert.Contains("Author lacks", rejection.Message, StringComparison.Ordinal);
+        await RefuseAsync("Author lacks", authors.SetAsync(1, unset with { Fee = 5 }));
     }
 
     [Fact]

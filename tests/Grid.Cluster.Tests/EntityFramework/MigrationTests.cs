@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.EntityFramework;
 
-/// <summary>Restarts a real silo on its data directory with a model that has another column.</summary>
+/// <summary>Restarts a real silo on its data directory, also with a model that has another column.</summary>
 public sealed class MigrationTests : IDisposable
 {
     private readonly TemporaryDirectory _home = new();
@@ -38,6 +38,28 @@ public sealed class MigrationTests : IDisposable
             await accounts.FlushAsync();
             Assert.Equal(new Account(1, "Ada", 501), (await accounts.GetAsync(1)).Value);
             Assert.Equal(new Account(2, "Bob M.", 500), (await accounts.GetAsync(2)).Value);
+        });
+    }
+
+    [Fact]
+    public async Task A_conflict_stays_listed_after_a_restart()
+    {
+        await using AccountContext<OldAccount> database = new(_home.Sub("database"));
+        await database.Database.EnsureCreatedAsync();
+        await database.Database.ExecuteSqlRawAsync("INSERT INTO accounts VALUES (1, 'Ada')");
+        await RunAsync<OldAccount>(async accounts =>
+        {
+            await accounts.GetAsync(1);
+            await database.Database.ExecuteSqlRawAsync("UPDATE accounts SET Name = 'Eve'");
+            await accounts.UpdateAsync(1, static old => old.Value! with { Name = "Lost" });
+            await Assert.ThrowsAsync<GridCommandException>(() => accounts.FlushAsync().AsTask());
+        });
+
+        await RunAsync<OldAccount>(static async accounts =>
+        {
+            Assert.Equal("Eve", (await accounts.GetAsync(1)).Value!.Name);
+            SetAsideEntry lost = Assert.Single(await accounts.Bytes.GetSetAsideEntriesAsync());
+            Assert.Equal("""{"id":1,"name":"Lost"}"""u8, lost.Value.Span);
         });
     }
 

@@ -1,6 +1,8 @@
 using System.Data.Common;
 using Grid.Client;
 using Grid.EntityFrameworkCore;
+using Grid.EntityFrameworkCore.Caching;
+using Grid.EntityFrameworkCore.Caching.Lookups;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
 using Microsoft.EntityFrameworkCore;
@@ -31,6 +33,22 @@ public sealed class SqlServerTests
         string sql = table.Queries(context, [["a", 1]], QueryTrackingBehavior.NoTracking).Single().ToQueryString();
 
         Assert.Matches(@"WHERE \[g\].\[Keyspace\] = @\w+ AND \[g\].\[Shard\] = @\w+$", sql);
+    }
+
+    [Fact]
+    public void A_store_locks_its_rows_and_the_cache_skips_a_locked_one()
+    {
+        using ServerContext context = new(new Recorder());
+        EntityTable<long, Invoice> table = new(context, "rows", BackingStoreMode.ReadOnly);
+        using DbCommand keys = table.KeyQueries(context, [[1L]]).Single().CreateDbCommand();
+        CachedEntity cached = CachedEntity.Create(context, table.Type, new TableCatalog([]), new CacheTelemetry(null, null))!;
+
+        Assert.Matches(@"AS \[i\]\s+WITH \(UPDLOCK, ROWLOCK\)\sWHERE", new SqlDialect(context).LockRows(keys.CommandText));
+        Assert.EndsWith(
+            "FROM [shop].[Invoice] WITH (UPDLOCK, ROWLOCK, READPAST) WHERE [Id] = @k0", cached.Probe.Sql, StringComparison.Ordinal);
+        const string Find = "SELECT TOP(1) [i].[Id], [i].[Total]\r\nFROM [shop].[Invoice] AS [i]\r\nWHERE [i].[Id] = @p";
+        Assert.True(cached.Query.ReadsOneTable($"{Find} AND [i].[IsDeleted] = CAST(0 AS bit) AND [i].[Kind] = N'it''s'"));
+        Assert.False(cached.Query.ReadsOneTable($"{Find} AND [dbo].[IsVisible]([i].[Id]) = 1"));
     }
 
     [Fact]

@@ -50,6 +50,7 @@ public sealed class StoreClusterTests : IAsyncLifetime
                 await _items.WriteAsync(grid, Behind);
                 await _items.RepairAsync();
                 await _items.CheckAsync(grid);
+                Assert.Empty(await grid.GetKeyspace(Behind).GetSetAsideEntriesAsync());
             });
         }
 

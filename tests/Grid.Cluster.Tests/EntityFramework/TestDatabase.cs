@@ -42,7 +42,8 @@ public abstract class TestDatabase : IAsyncLifetime
     }
 
     /// <summary>Selects another database in the same place.</summary>
-    internal void Use(DbContextOptionsBuilder options, string name, bool retries = false) => Use(options, ConnectionOf(name), StrategyOf(retries));
+    internal void Use(DbContextOptionsBuilder options, string name, bool retries = false) =>
+        Use(options, ConnectionOf(name), StrategyOf(retries));
 
     protected abstract string ConnectionOf(string name);
 

@@ -71,7 +71,8 @@ public sealed class InstrumentsPageTests
 
     /// <summary>Optional packages publish these instruments, so they exist only if another test in this process has used the package.</summary>
     private static bool IsOptional(string instrument) =>
-        instrument.StartsWith("grid.queue.", StringComparison.Ordinal) || instrument.StartsWith("grid.durable_stream", StringComparison.Ordinal)
+        instrument.StartsWith("grid.queue.", StringComparison.Ordinal)
+        || instrument.StartsWith("grid.durable_stream", StringComparison.Ordinal)
         || instrument.StartsWith("grid.entity_cache.", StringComparison.Ordinal);
 
     private static string KindOf(Instrument instrument)

@@ -75,6 +75,18 @@ public sealed class StoreRecordTests
         Assert.Throws<MalformedException>(static () => UnsavedMark.Read(Convert.FromHexString("02" + MarkValue[2..])));
 
     [Fact]
+    public void A_conflict_has_its_documented_bytes()
+    {
+        const string Bytes = "05" + "016B" + "0165" + "027B7D";
+        StoreConflict conflict = StoreConflict.Read(Convert.FromHexString(Bytes), out ReadOnlySpan<byte> value);
+        PooledBuffer record = PooledBuffer.Rent(8);
+        conflict.Write(record, value);
+        Assert.Equal((5, "e", Bytes), (conflict.SinceMs, conflict.Error, Convert.ToHexString(record.Span)));
+        Assert.Equal("store-conflict:rows 1f"u8.ToArray(), StoreConflict.KeyOf("rows", 31));
+        record.Release();
+    }
+
+    [Fact]
     public void A_fence_record_has_its_documented_bytes()
     {
         PooledBuffer value = PooledBuffer.Rent(8);

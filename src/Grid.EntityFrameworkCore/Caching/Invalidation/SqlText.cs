@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Grid.EntityFrameworkCore.Caching.Invalidation;
 
-/// <summary>Classifies SQL by its words, without parsing it. A word in a literal or a comment only causes a needless invalidation.</summary>
+/// <summary>
+/// Classifies SQL by its words, without parsing it. A word in a literal or a comment only causes a needless invalidation.
+/// </summary>
 internal static partial class SqlText
 {
     private const RegexOptions Options = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.Singleline;

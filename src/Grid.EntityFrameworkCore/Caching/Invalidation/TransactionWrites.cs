@@ -45,7 +45,9 @@ internal sealed class TransactionWrites(RowCache cache, StoreEvictions stores)
         return evictions.Length == 0 ? Task.CompletedTask : stores.EvictAsync(evictions);
     }
 
-    /// <summary>Call this only when the statements have ended, so that their rows are locked. The commit repeats it after a failure.</summary>
+    /// <summary>
+    /// Call this only when the statements have ended, so that their rows are locked. The commit repeats it after a failure.
+    /// </summary>
     public async Task InvalidateAsync()
     {
         if (_uninvalidated.Count == 0)
@@ -73,7 +75,9 @@ internal sealed class TransactionWrites(RowCache cache, StoreEvictions stores)
             EvictAsync().GetAwaiter().GetResult();
     }
 
-    /// <summary>Aborts an ambient transaction at its commit. After an immediate rollback, its later statements could commit alone.</summary>
+    /// <summary>
+    /// Aborts an ambient transaction at its commit. After an immediate rollback, its later statements could commit alone.
+    /// </summary>
     private sealed class Veto(Exception cause) : IEnlistmentNotification
     {
         public void Prepare(PreparingEnlistment preparingEnlistment) => preparingEnlistment.ForceRollback(cause);

@@ -18,7 +18,9 @@ internal enum RowLock
     Unknown,
 }
 
-/// <summary>Asks the database whether a row has an uncommitted change. It neither waits for a row lock nor keeps one. Thread-safe.</summary>
+/// <summary>
+/// Asks the database whether a row has an uncommitted change. It neither waits for a row lock nor keeps one. Thread-safe.
+/// </summary>
 internal sealed class LockProbe
 {
     private readonly RowMapping _mapping;
@@ -71,17 +73,22 @@ internal sealed class LockProbe
         };
     }
 
-    /// <summary>Locking a row writes to it. That is unnecessary if <c>xmax</c> shows that no transaction has touched this version.</summary>
+    /// <summary>
+    /// Locking a row writes to it. That is unnecessary if <c>xmax</c> shows that no transaction has touched this version.
+    /// </summary>
     /// <remarks>A standby refuses the statement.</remarks>
     private static string ForPostgreSql(string table, string test) =>
         $"SELECT CASE WHEN row_security_active('{table.Replace("'", "''", StringComparison.Ordinal)}') THEN 0 WHEN xmax = 0 THEN 1 "
         + $"ELSE (SELECT 1 FROM {table} WHERE {test} FOR SHARE SKIP LOCKED) END FROM {table} WHERE {test}";
 
-    /// <summary>SQLite has one write lock. A command would wait for it for at least a second, so this uses the connection's handle.</summary>
+    /// <summary>
+    /// SQLite has one write lock. A command would wait for it for at least a second, so this uses the connection's handle.
+    /// </summary>
     private static RowLock ProbeSqlite(DbConnection connection)
     {
         object? handle = connection.GetType().GetProperty("Handle")?.GetValue(connection);
-        MethodInfo? execute = handle?.GetType().Assembly.GetType("SQLitePCL.raw")?.GetMethod("sqlite3_exec", [handle.GetType(), typeof(string)]);
+        MethodInfo? execute =
+            handle?.GetType().Assembly.GetType("SQLitePCL.raw")?.GetMethod("sqlite3_exec", [handle.GetType(), typeof(string)]);
 
         // A read-only connection begins any transaction without the lock.
         MethodInfo? isReadOnly = execute?.DeclaringType!.GetMethod("sqlite3_db_readonly", [handle!.GetType(), typeof(string)]);

@@ -23,7 +23,7 @@ internal sealed class Lookup(CachedEntity entity, object?[] key, string session,
         if (RowMapping.NameOf(columns) is not { } name)
             return Decline("the key is a time, a decimal, text outside ASCII or another value whose equality depends on the database");
         if (entity.Query.Fingerprint(query, session) is not { } fingerprint)
-            return Decline("the query uses other tables, functions or unusual parameters, as in a filter, an owned table or an AutoInclude");
+            return Decline("the query uses other tables, functions or unusual parameters, as in a filter, an owned table or AutoInclude");
         string table = CacheKeys.OfTable(CacheKeys.OfDatabase(query.Connection!), entity.Mapping.Table.Name);
         string row = CacheKeys.OfRow(table, name);
         RowAddress address = new(table, row, row + fingerprint);

@@ -8,14 +8,17 @@ using Microsoft.EntityFrameworkCore.Metadata;
 
 namespace Grid.EntityFrameworkCore.Caching.Lookups;
 
-/// <summary>Runs <c>FindAsync</c>, and replaces the result of its query with a cached row, which EF Core materializes. Thread-safe.</summary>
+/// <summary>
+/// Runs <c>FindAsync</c>, and replaces the result of its query with a cached row, which EF Core materializes. Thread-safe.
+/// </summary>
 internal sealed class LookupInterceptor(RowCache cache, TableCatalog tables, EntityCacheOptions options, CacheTelemetry telemetry)
     : DbCommandInterceptor
 {
     private readonly ConditionalWeakTable<IEntityType, CachedEntity?> _entities = [];
     private readonly ConcurrentDictionary<DbContext, Lookup> _running = new(ReferenceEqualityComparer.Instance);
 
-    public async ValueTask<TEntity?> FindAsync<TEntity>(DbContext context, DbSet<TEntity> set, object?[] key, CancellationToken cancellation)
+    public async ValueTask<TEntity?> FindAsync<TEntity>(
+        DbContext context, DbSet<TEntity> set, object?[] key, CancellationToken cancellation)
         where TEntity : class
     {
         CachedEntity? entity = _entities.GetOrAdd(
@@ -43,7 +46,8 @@ internal sealed class LookupInterceptor(RowCache cache, TableCatalog tables, Ent
     }
 
     public override async ValueTask<InterceptionResult<DbDataReader>> ReaderExecutingAsync(
-        DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result, CancellationToken cancellationToken = default)
+        DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result,
+        CancellationToken cancellationToken = default)
     {
         if (result.HasResult || LookupOf(eventData) is not { } lookup)
             return result;
@@ -57,7 +61,9 @@ internal sealed class LookupInterceptor(RowCache cache, TableCatalog tables, Ent
 
     private Lookup? LookupOf(CommandEventData data) => data.Context is null ? null : _running.GetValueOrDefault(data.Context);
 
-    /// <summary>A transaction has its own view of the rows. An open connection can have one, or settings, that EF Core does not know.</summary>
+    /// <summary>
+    /// A transaction has its own view of the rows. An open connection can have one, or settings, that EF Core does not know.
+    /// </summary>
     private bool CanShareRows(DbContext context, CachedEntity entity)
     {
         if (context.Database.GetDbConnection().State != ConnectionState.Closed || context.AmbientTransaction() is not null)

@@ -19,7 +19,8 @@ internal sealed partial class LookupQuery(string table, string format)
     private const string Column = $@"{Identifier}\.{Identifier}";
 
     private static readonly HashSet<string> PureWords = new(
-        "AND OR NOT IS NULL IN ANY TRUE FALSE LIKE COALESCE CASE WHEN THEN ELSE END CAST AS BIT TINYINT SMALLINT INT BIGINT LIMIT".Split(' '),
+        "AND OR NOT IS NULL IN ANY TRUE FALSE LIKE COALESCE CASE WHEN THEN ELSE END CAST AS BIT TINYINT SMALLINT INT BIGINT LIMIT"
+            .Split(' '),
         StringComparer.OrdinalIgnoreCase);
 
     /// <summary>The hash of each accepted text, and null for the others.</summary>

@@ -110,7 +110,8 @@ internal sealed class RowCodec(ITable table)
     {
         if (type.IsSZArray)
             return IsExact(type.GetElementType()!);
-        if (type.IsGenericType && type.GetGenericTypeDefinition() is var generic && (generic == typeof(List<>) || generic == typeof(Nullable<>)))
+        Type? generic = type.IsGenericType ? type.GetGenericTypeDefinition() : null;
+        if (generic == typeof(List<>) || generic == typeof(Nullable<>))
             return IsExact(type.GenericTypeArguments[0]);
         return type.IsPrimitive || type.IsEnum || ExactTypes.Contains(type);
     }
@@ -119,6 +120,8 @@ internal sealed class RowCodec(ITable table)
     private string? NameOf(DbDataReader result, int index)
     {
         string name = result.GetName(index);
-        return _getters.ContainsKey(name) ? name : _getters.Keys.FirstOrDefault(own => own.Equals(name, StringComparison.OrdinalIgnoreCase));
+        return _getters.ContainsKey(name)
+            ? name
+            : _getters.Keys.FirstOrDefault(own => own.Equals(name, StringComparison.OrdinalIgnoreCase));
     }
 }

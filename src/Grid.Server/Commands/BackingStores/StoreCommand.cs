@@ -217,7 +217,18 @@ internal static class StoreCommand
     {
         string? text = StoredText.TryText(entry.Key.Span);
         string? base64 = text is null ? Convert.ToBase64String(entry.Key.Span) : null;
-        return new { Key = text, KeyBase64 = base64, entry.IsDelete, entry.UnsavedSince, entry.Error };
+        string? value = StoredText.TryText(entry.Value.Span);
+        return new
+        {
+            Key = text,
+            KeyBase64 = base64,
+            entry.IsDelete,
+            entry.UnsavedSince,
+            entry.Error,
+            entry.IsConflict,
+            Value = value,
+            ValueBase64 = value is null ? Convert.ToBase64String(entry.Value.Span) : null,
+        };
     }
 
     private static Argument<string?> KeyspaceArgument() => new("KEYSPACE") { Description = "The keyspace.", Arity = ArgumentArity.ExactlyOne };

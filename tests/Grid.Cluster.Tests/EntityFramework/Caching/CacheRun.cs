@@ -8,7 +8,9 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.EntityFramework.Caching;
 
-/// <summary>Runs readers and writers on several instances, and checks that each read has a state that its row had during the read.</summary>
+/// <summary>
+/// Runs readers and writers on several instances, and checks that each read has a state that its row had during the read.
+/// </summary>
 /// <remarks>
 /// A commit increments a ward's beds, so queries before and after a read give its range. A change that is rolled back adds a million. The
 /// seed selects each worker's calls, pauses and kills, but not the interleaving of the workers.
@@ -39,14 +41,17 @@ internal sealed class CacheRun(int seed, Action<DbContextOptionsBuilder> use, pa
     public async Task RunAsync()
     {
         Steps steps = new(context => _steps.GetValueOrDefault(context)?.Invoke() ?? Task.CompletedTask);
-        ClinicApp[] apps = Array.ConvertAll(grids, grid => new ClinicApp(grid, options => use(options.AddInterceptors(steps)), null, steps));
+        ClinicApp[] apps =
+            Array.ConvertAll(grids, grid => new ClinicApp(grid, options => use(options.AddInterceptors(steps)), null, steps));
         await apps[0].SaveAsync(context => context.AddRange(_wards));
         Task fault = FailLaterAsync();
-        await Task.WhenAll(apps.Concat(apps).Select((app, index) => Task.Run(() => WorkAsync(app, new Random((100 * seed) + index), fault))));
+        await Task.WhenAll(
+            apps.Concat(apps).Select((app, index) => Task.Run(() => WorkAsync(app, new Random((100 * seed) + index), fault))));
         await fault;
         int hits = apps.Sum(static app => app.Hits);
         Array.ForEach(apps, static app => app.Dispose());
-        TestContext.Current.TestOutputHelper?.WriteLine($"Seed {seed}: {_calls} calls, {hits} hits, {_kills} kills, {Violations.Count} wrong");
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"Seed {seed}: {_calls} calls, {hits} hits, {_kills} kills, {Violations.Count} wrong");
         Assert.True(_kills > 0 && (hits > 0 || DeletesAfterSave), $"Seed {seed} had {hits} hits and {_kills} kills.");
     }
 
@@ -109,7 +114,9 @@ internal sealed class CacheRun(int seed, Action<DbContextOptionsBuilder> use, pa
         return (await context.Wards.FindAsync(id))!.Beds;
     }
 
-    /// <summary>Before each step, the writer's row is read. A killed writer loses its connection and never resumes, not even in a finally.</summary>
+    /// <summary>
+    /// Before each step, the writer's row is read. A killed writer loses its connection and never resumes, not even in a finally.
+    /// </summary>
     private async Task WriteOrDieAsync(ClinicApp app, int id, Random random)
     {
         await using ClinicContext context = app.Open();

@@ -21,7 +21,8 @@ internal sealed class ClinicApp : DbCommandInterceptor, IDisposable
     /// <param name="use">Selects the database, and adds the interceptors that precede the cache's.</param>
     /// <param name="configure">Configures the cache.</param>
     /// <param name="later">The interceptors that follow the cache's.</param>
-    public ClinicApp(IGrid grid, Action<DbContextOptionsBuilder> use, Action<EntityCacheOptions>? configure = null, params IInterceptor[] later)
+    public ClinicApp(
+        IGrid grid, Action<DbContextOptionsBuilder> use, Action<EntityCacheOptions>? configure = null, params IInterceptor[] later)
     {
         _services = new ServiceCollection()
             .AddSingleton(grid)
@@ -85,13 +86,15 @@ internal sealed class Steps(Func<DbContext, Task> step) : IDbCommandInterceptor,
         DbCommand command, DataReaderClosingEventData eventData, InterceptionResult result) => StepAsync(eventData, result);
 
     public ValueTask<int> NonQueryExecutedAsync(
-        DbCommand command, CommandExecutedEventData eventData, int result, CancellationToken cancellationToken) => StepAsync(eventData, result);
+        DbCommand command, CommandExecutedEventData eventData, int result, CancellationToken cancellationToken) =>
+            StepAsync(eventData, result);
 
     public ValueTask<InterceptionResult> TransactionCommittingAsync(
         DbTransaction transaction, TransactionEventData eventData, InterceptionResult result, CancellationToken cancellationToken) =>
         StepAsync(eventData, result);
 
-    public Task TransactionCommittedAsync(DbTransaction transaction, TransactionEndEventData eventData, CancellationToken cancellationToken) =>
+    public Task TransactionCommittedAsync(
+        DbTransaction transaction, TransactionEndEventData eventData, CancellationToken cancellationToken) =>
         step(eventData.Context!);
 
     private async ValueTask<T> StepAsync<T>(DbContextEventData data, T result)

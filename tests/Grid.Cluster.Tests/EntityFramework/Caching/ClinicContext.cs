@@ -1,5 +1,4 @@
 using System.Text;
-using Grid.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore;
 
 namespace Grid.Cluster.Tests.EntityFramework.Caching;
@@ -99,9 +98,16 @@ internal sealed class ClinicContext(DbContextOptions<ClinicContext> options) : D
 
     protected override void OnModelCreating(ModelBuilder modelBuilder)
     {
-        modelBuilder.AddGridFences();
         modelBuilder.Entity<Ward>().ToTable("wards", static table => table.HasCheckConstraint("has_beds", "beds >= 0"))
             .Property(ward => ward.Beds).HasColumnName("beds").IsConcurrencyToken();
+
+        // This provider has no JSON columns.
+        if (Database.ProviderName == "MySql.EntityFrameworkCore")
+        {
+            modelBuilder.Ignore<Patient>().Ignore<Address>().Ignore<Visit>().Ignore<Phone>().Ignore<Limits>();
+            return;
+        }
+
         modelBuilder.Entity<Patient>(patients =>
         {
             patients.HasQueryFilter(patient => patient.Tenant == Tenant);

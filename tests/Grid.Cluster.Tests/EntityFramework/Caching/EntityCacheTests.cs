@@ -20,7 +20,8 @@ public abstract class EntityCacheTests(TestDatabase database) : IAsyncLifetime
 {
     private readonly List<ClinicApp> _apps = [];
 
-    private protected InProcessGrid Client { get; } = new(null, static grid => grid.ShardCount = 4, static own => own.Timeout = Until.Limit);
+    private protected InProcessGrid Client { get; } =
+        new(null, static grid => grid.ShardCount = 4, static own => own.Timeout = Until.Limit);
 
     private protected ClinicApp App => field ??= Start();
 
@@ -46,7 +47,7 @@ public abstract class EntityCacheTests(TestDatabase database) : IAsyncLifetime
     {
         foreach (int seed in Seeds.From(0, count: 1))
         {
-            await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(shards: 6), probeMs: GridCluster.QuickProbeMs);
+            await using GridCluster cluster = await GridCluster.StartAsync(3, GridCluster.Small(shards: 6));
             await cluster.UntilHealthyAsync(copies: 2);
             InProcessSiloHandle victim = cluster.PrimaryOf(seed % cluster.Shards);
             IGrid[] grids = [.. cluster.Silos.Except([victim]).Select(silo => cluster.ServicesOf(silo).GetRequiredService<IGrid>())];
@@ -112,7 +113,8 @@ public abstract class EntityCacheTests(TestDatabase database) : IAsyncLifetime
             static (_, patient) => patient.Limits = new(1, 2),
             static (context, _) => context.Patients.ExecuteUpdate(set => set.SetProperty(row => row.Diagnosis, "bulk")),
             static (context, _) => context.Database.ExecuteSql($"""UPDATE "Patients" SET "Password" = 'raw'"""),
-            static (context, _) => Assert.NotEmpty(context.Database.SqlQuery<int>($"""UPDATE "Patients" SET "Password" = '' RETURNING 1""").ToList()),
+            static (context, _) =>
+                Assert.NotEmpty(context.Database.SqlQuery<int>($"""UPDATE "Patients" SET "Password" = '' RETURNING 1""").ToList()),
             static (context, patient) => context.Remove(patient),
         ];
         foreach (Action<ClinicContext, Patient> change in changes)
@@ -332,7 +334,8 @@ public abstract class EntityCacheTests(TestDatabase database) : IAsyncLifetime
     private protected async Task<int> BedsAsync(ClinicApp app) => (await app.FindAsync<Ward>(Ward.Id))!.Beds;
 
     private protected ClinicApp Start(
-        Action<EntityCacheOptions>? configure = null, IGrid? grid = null, Action<DbContextOptionsBuilder>? use = null, IInterceptor? later = null)
+        Action<EntityCacheOptions>? configure = null, IGrid? grid = null, Action<DbContextOptionsBuilder>? use = null,
+        IInterceptor? later = null)
     {
         _apps.Add(new ClinicApp(grid ?? Client, use ?? Use, configure, later is null ? [] : [later]));
         return _apps[^1];
@@ -356,7 +359,8 @@ public abstract class EntityCacheTests(TestDatabase database) : IAsyncLifetime
         public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) => throw new NotSupportedException();
 
         public IKeyspace<TKey, TValue> GetKeyspace<TKey, TValue>(string name, KeyspaceOptions? options = null)
-            where TKey : notnull => IsDown ? throw new GridUnavailableException("Grid is down.") : grid.GetKeyspace<TKey, TValue>(name, options);
+            where TKey : notnull =>
+                IsDown ? throw new GridUnavailableException("Grid is down.") : grid.GetKeyspace<TKey, TValue>(name, options);
     }
 
     private sealed class SessionHook : DbConnectionInterceptor

@@ -12,7 +12,8 @@ public sealed class PostgreSqlEntityCacheTests(PostgreSqlDatabase database) : En
     public async Task A_snapshot_neither_reads_nor_fills_the_cache()
     {
         await using ClinicContext context = App.Open();
-        await using IDbContextTransaction snapshot = await context.Database.BeginTransactionAsync(System.Data.IsolationLevel.RepeatableRead);
+        await using IDbContextTransaction snapshot =
+            await context.Database.BeginTransactionAsync(System.Data.IsolationLevel.RepeatableRead);
         await context.Wards.CountAsync();
         await App.SaveAsync(AddBed);
         for (int i = 0; i < 2; i++)
@@ -55,7 +56,8 @@ public sealed class PostgreSqlEntityCacheTests(PostgreSqlDatabase database) : En
     [Theory]
     [InlineData("reader", "SELECT ON wards TO reader", "permission denied")]
     [InlineData(
-        "tenant", "ALL ON wards TO tenant; ALTER TABLE wards ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON wards USING (true)", "row-level")]
+        "tenant", "ALL ON wards TO tenant; ALTER TABLE wards ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON wards USING (true)",
+        "row-level")]
     public async Task A_user_who_cannot_lock_rows_or_has_a_policy_reads_the_database(string user, string grant, string reason)
     {
         await using ClinicContext context = ClinicApp.OpenPlain(Use);

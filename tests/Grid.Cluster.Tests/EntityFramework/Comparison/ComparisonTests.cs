@@ -1,6 +1,5 @@
 using Grid.Cluster.Tests.Server;
 using Grid.Cluster.Tests.Stores;
-using Grid.Testing;
 using Microsoft.EntityFrameworkCore;
 using Npgsql;
 using Xunit;
@@ -28,25 +27,7 @@ public sealed class ComparisonTests : IDisposable
 
     [Fact]
     [Trait(Suite.Name, Suite.Extended)]
-    public async Task Generated_calls_match_EF_Core_on_MySQL()
-    {
-        string installed = Path.Combine(ConfigurationPagesTests.Root(), "artifacts", "mysql", "bin", "mysqld");
-        bool isChosen = Environment.GetEnvironmentVariable("GRID_MYSQLD") is { Length: > 0 };
-        string? program = !isChosen && File.Exists(installed) ? installed : Tool.Find("mysqld");
-        Assert.SkipWhen(
-            program is null, "This test needs mysqld on the PATH or in GRID_MYSQLD. With micromamba, 'bash .ci/run --all' installs it.");
-        string folder = _home.Sub("mysql");
-        int port = Ports.Free(1)[0];
-        string[] common = ["--no-defaults", $"--user={Environment.UserName}", $"--datadir={folder}/data", "--innodb-flush-log-at-trx-commit=0"];
-        await using (ChildProcess setup = ChildProcess.Start(program!, [.. common, "--initialize-insecure"], folder))
-            Assert.True(await setup.ExitAsync(Until.Limit) == 0, setup.Errors);
-        await using ChildProcess server = ChildProcess.Start(
-            program!,
-            [.. common, "--bind-address=127.0.0.1", $"--port={port}", $"--socket={folder}/socket", "--mysqlx=OFF", "--skip-log-bin"], folder);
-        await Until.TrueAsync(() => server.Errors.Contains("ready for connections", StringComparison.Ordinal), () => server.Errors);
-        await RunAsync(
-            firstSeed: 200, (options, name) => options.UseMySQL($"Server=127.0.0.1;Port={port};User=root;Database={name};SslMode=Disabled"));
-    }
+    public Task Generated_calls_match_EF_Core_on_MySQL() => MySqlServer.RunAsync(static use => RunAsync(firstSeed: 200, use));
 
     private static async Task RunAsync(
         int firstSeed, Func<DbContextOptionsBuilder, string, DbContextOptionsBuilder> use, Action? afterSeed = null)

@@ -1,0 +1,36 @@
+using Grid.EntityFrameworkCore.Mapping;
+using Microsoft.EntityFrameworkCore.Metadata;
+using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.EntityFrameworkCore.Admission;
+
+/// <summary>Reports the problems of an entity store that do not keep its host from starting.</summary>
+internal static partial class StartupWarnings
+{
+    public static void Log(ILoggerFactory loggers, string keyspace, IEntityType type, string? refusal)
+    {
+        ILogger logger = loggers.CreateLogger("Grid.EntityFrameworkCore.Store");
+        if (refusal is not null)
+            LogRefusal(logger, keyspace, refusal);
+        string[] columns =
+            [.. type.WithNested().SelectMany(ModelMembers.StoredMembers).OfType<IProperty>()
+                .Where(MayEncrypt).Select(ModelMembers.FullName)];
+        if (columns.Length > 0)
+            LogDecrypted(logger, keyspace, string.Join(", ", columns));
+    }
+
+    /// <summary>Any converter of the application's own that produces text or bytes can be a cipher.</summary>
+    private static bool MayEncrypt(IProperty column) => column.GetValueConverter() is { } converter
+        && (converter.ProviderClrType == typeof(string) || converter.ProviderClrType == typeof(byte[]))
+        && (converter.GetType().IsApplicationCode() || converter.GetType().BaseType == typeof(ValueConverter));
+
+    [LoggerMessage(LogLevel.Warning, "Keyspace '{Keyspace}' refuses writes, and all callers read the same rows: {Reason}.")]
+    private static partial void LogRefusal(ILogger logger, string keyspace, string reason);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "Keyspace '{Keyspace}' holds {Columns} without their value converters. If those encrypt, the plain text is in Grid's memory, data "
+        + "directories and backups. AddGridEntityCache keeps such columns encrypted.")]
+    private static partial void LogDecrypted(ILogger logger, string keyspace, string columns);
+}
