@@ -59,7 +59,7 @@ public sealed partial class GridOptions
 
     /// <summary>
     /// The delay of a silo's responses or disk from which it can be demoted, in milliseconds. The delay must also be three times that of
-    /// the other silos, in four of five seconds. Set it above the round trip to your farthest zone.
+    /// the other silos, for a tenth of the time. Set it above the round trip to your farthest zone.
     /// </summary>
     [Setting(Least = 5, Most = 60_000)]
     public int SlowSiloThresholdMs { get; set; } = 50;

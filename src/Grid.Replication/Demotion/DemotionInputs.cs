@@ -22,5 +22,8 @@ internal readonly record struct DemotionInputs
     public required bool IsSyncing { get; init; }
 
     /// <summary>The result of <see cref="FlushMeter.EndWindow"/>.</summary>
-    public required long? DiskMs { get; init; }
+    public required DelayWindow? Disk { get; init; }
+
+    /// <summary>The silence after which this silo was suspended in the window, or null if no suspension began.</summary>
+    public required long? SuspendedAfterMs { get; init; }
 }

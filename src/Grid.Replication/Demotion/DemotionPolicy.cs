@@ -1,9 +1,8 @@
-using Grid.Formats;
 using Grid.Replication.Suspension;
 
 namespace Grid.Replication.Demotion;
 
-/// <summary>Decides which peer a silo reports as slow, and when the reports of its peers demote the silo itself.</summary>
+/// <summary>Decides which peer a silo reports as slow, and when the silo itself is demoted and reinstated.</summary>
 /// <remarks>
 /// Each silo is the only writer of its own state, so a demotion needs no metadata store and ends with the process. If two silos demote
 /// themselves at once, only the first by address counts, and the other withdraws. Not thread-safe.
@@ -15,24 +14,33 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
     /// <summary>The length of a window.</summary>
     public const int WindowMs = 1000;
 
-    private const int MaxProbationFactor = 16;
     private const int MinPeers = 2;
 
-    /// <summary>Longer than the peers remember the delays that a sync has caused.</summary>
+    /// <summary>Longer than the peers report the delays that a sync has caused.</summary>
     private const int SyncGraceMs = 10 * WindowMs;
 
     /// <summary>A disk's delay stays in the report without new flushes, because a stalled disk elsewhere blocks the writers.</summary>
     private const int DiskReportMs = 30 * WindowMs;
 
-    /// <summary>After this time without a demotion, the next probation has the initial length again.</summary>
-    private const int RelapseMs = 600_000;
+    /// <summary>A reported silo is watched for this long, so that all witnesses measure its next pauses.</summary>
+    private const int WatchMs = 30 * WindowMs;
+
+    /// <summary>Each suspension costs a failover and a rebalance, so a few are enough even if the pauses are a small share.</summary>
+    private const int SuspensionsToDemote = 3;
+    private const int SuspensionHorizonMs = 300_000;
 
     private readonly DelayHistory _disk = new();
+    private readonly Probation _probation = new();
+    private readonly Queue<long> _suspendedAtMs = new();
+    private readonly Dictionary<string, long> _watchedUntilMs = [];
     private string[] _peers = [];
-    private long _exemptUntilMs = long.MinValue;
+    private long _settlesAtMs = long.MinValue;
+    private long _syncGraceEndsMs = long.MinValue;
     private long _flushedAtMs;
-    private long _probationEndsMs;
-    private int _demotions;
+    private long _diskPeakEndsMs;
+
+    /// <summary>The silos that were recently reported as slow. This silo must send heartbeats to them.</summary>
+    public IReadOnlyCollection<string> Watched => _watchedUntilMs.Keys;
 
     /// <summary>The report for the other silos.</summary>
     public SlownessReport Report { get; private set; }
@@ -54,15 +62,19 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
         if (havePeersChanged)
         {
             _peers = [.. inputs.Peers.Keys];
-            _exemptUntilMs = Math.Max(_exemptUntilMs, nowMs + inputs.GraceMs);
+            _settlesAtMs = nowMs + inputs.GraceMs;
         }
 
         if (inputs.IsSyncing)
-            _exemptUntilMs = Math.Max(_exemptUntilMs, nowMs + SyncGraceMs);
+            _syncGraceEndsMs = nowMs + SyncGraceMs;
+        if (inputs.SuspendedAfterMs is not null)
+            CountSuspension(nowMs);
         string? demotedPeer = inputs.Peers.Where(static peer => peer.Value.IsDemoted)
             .Select(static peer => peer.Key)
             .Min(StringComparer.Ordinal);
-        ReportSlowPeer(delays.FindSlow(demotedPeer));
+        ReportSlowPeer(demotedPeer);
+        UpdateWatched(inputs.Peers.Values, nowMs);
+        JudgeDisk(inputs, nowMs);
         ReportDisk(inputs, nowMs);
 
         bool yields = demotedPeer is not null && (!Report.IsDemoted || string.CompareOrdinal(demotedPeer, own) < 0);
@@ -74,57 +86,90 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
 
     private void Decide(in DemotionInputs inputs, long nowMs)
     {
-        (DemotionCause cause, long delayMs) = FindCause(inputs.Peers);
+        (DemotionCause cause, long delayMs) = FindCause(inputs);
         if (cause == DemotionCause.None)
         {
-            if (nowMs >= _probationEndsMs)
+            if (Report.IsDemoted && _probation.Advance(nowMs))
                 Reinstate();
             return;
         }
 
         if (!Report.IsDemoted)
         {
-            if (nowMs < _exemptUntilMs)
+            // A suspension can cause a sync, which must not excuse the next suspension.
+            if (nowMs < _settlesAtMs || (nowMs < _syncGraceEndsMs && cause != DemotionCause.Suspensions))
                 return;
-            _demotions = nowMs - _probationEndsMs < RelapseMs ? _demotions + 1 : 1;
+            _probation.OnDemoted(nowMs);
         }
 
-        if (cause != Report.Cause)
+        // A long pause is both a suspension and a late response, so a change between those two causes is not news.
+        if (!Report.IsDemoted || (cause is DemotionCause.Disk) != (Report.Cause is DemotionCause.Disk))
             Report = Report with { Cause = cause, CauseMs = delayMs };
-        Backoff probation = Backoff.FromMilliseconds(inputs.ProbationMs, MaxProbationFactor * inputs.ProbationMs);
-        _probationEndsMs = nowMs + probation.GetDelayMs(_demotions);
+        _probation.Restart(inputs.ProbationMs, nowMs);
     }
 
-    private (DemotionCause Cause, long DelayMs) FindCause(IReadOnlyDictionary<string, SlownessReport> peers)
+    private (DemotionCause Cause, long DelayMs) FindCause(in DemotionInputs inputs)
     {
-        SlownessReport[] witnesses = [.. peers.Values.Where(report => report.SlowPeer == own)];
-        if (witnesses.Length >= Suspensions.Quorum(peers.Count + 1))
+        if (inputs.SuspendedAfterMs is { } silenceMs && (Report.IsDemoted || _suspendedAtMs.Count >= SuspensionsToDemote))
+            return (DemotionCause.Suspensions, silenceMs);
+        SlownessReport[] witnesses = [.. inputs.Peers.Values.Where(report => report.SlowPeer == own)];
+        if (witnesses.Length >= Suspensions.Quorum(inputs.Peers.Count + 1))
             return (DemotionCause.Responses, witnesses.Min(static report => report.SlowPeerMs));
-        return _disk.IsSlow(Report.IsDemoted) ? (DemotionCause.Disk, _disk.UsualMs) : default;
+        return _disk.IsSlow ? (DemotionCause.Disk, _disk.OutlierMs) : default;
     }
 
     private void Reinstate() => Report = Report with { Cause = DemotionCause.None, CauseMs = 0 };
 
-    private void ReportSlowPeer(string? peer)
+    private void CountSuspension(long nowMs)
     {
+        _suspendedAtMs.Enqueue(nowMs);
+        while (nowMs - _suspendedAtMs.Peek() > SuspensionHorizonMs)
+            _suspendedAtMs.Dequeue();
+    }
+
+    private void ReportSlowPeer(string? demotedPeer)
+    {
+        (string? peer, long delayMs) = delays.FindSlow(demotedPeer);
         if (peer != Report.SlowPeer)
-            Report = Report with { SlowPeer = peer, SlowPeerMs = peer is null ? 0 : delays.UsualMs(peer) };
+            Report = Report with { SlowPeer = peer, SlowPeerMs = delayMs };
+    }
+
+    private void UpdateWatched(IEnumerable<SlownessReport> reports, long nowMs)
+    {
+        foreach (string slow in reports.Append(Report).Select(static report => report.SlowPeer).OfType<string>())
+            _watchedUntilMs[slow] = nowMs + WatchMs;
+        foreach ((string silo, long untilMs) in _watchedUntilMs)
+        {
+            if (nowMs >= untilMs)
+                _watchedUntilMs.Remove(silo);
+        }
+    }
+
+    private void JudgeDisk(in DemotionInputs inputs, long nowMs)
+    {
+        // Unlike a silent peer, a disk for which no write waits is not slow.
+        IEnumerable<long> othersMs = inputs.Peers.Values.Select(static report => report.DiskMs).Where(static diskMs => diskMs > 0);
+        if (_disk.Add(inputs.Disk.GetValueOrDefault(), othersMs, nowMs))
+            _disk.Judge(others: [], Report.IsDemoted);
     }
 
     /// <summary>Every change of the report is sent to all silos, so the delay has headroom, and all fast disks report the same.</summary>
+    /// <remarks>A stall stays in the report while it could be part of a series, so disks that stall in turn excuse each other.</remarks>
     private void ReportDisk(in DemotionInputs inputs, long nowMs)
     {
-        IEnumerable<long> othersMs = inputs.Peers.Values.Select(static report => report.DiskMs).Where(static diskMs => diskMs > 0);
-        _disk.Add(inputs.DiskMs ?? 0, othersMs, inputs.ThresholdMs);
-        if (inputs.DiskMs is { } delayMs)
+        if (inputs.Disk is not { DelayMs: long delayMs })
         {
-            _flushedAtMs = nowMs;
-            if (delayMs >= Report.DiskMs || delayMs < Report.DiskMs / 3)
-                Report = Report with { DiskMs = Math.Max(delayMs + (delayMs / 2), inputs.ThresholdMs / DelayHistory.OutlierFactor) };
+            if (nowMs - _flushedAtMs >= DiskReportMs)
+                Report = Report with { DiskMs = 0 };
+            return;
         }
-        else if (nowMs - _flushedAtMs >= DiskReportMs)
-        {
-            Report = Report with { DiskMs = 0 };
-        }
+
+        _flushedAtMs = nowMs;
+        bool hasFallen = delayMs < Report.DiskMs / DelayHistory.OutlierFactor;
+        if (hasFallen && nowMs < _diskPeakEndsMs)
+            return;
+        _diskPeakEndsMs = nowMs + (long)Math.Min(delayMs / DelayHistory.ShareToStayDemoted, DelayHistory.HorizonMs);
+        if (hasFallen || delayMs >= Report.DiskMs)
+            Report = Report with { DiskMs = Math.Max(delayMs + (delayMs / 2), inputs.ThresholdMs / DelayHistory.OutlierFactor) };
     }
 }

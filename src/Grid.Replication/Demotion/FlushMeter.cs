@@ -8,10 +8,19 @@ internal sealed class FlushMeter(Func<long> readMs)
     private const long None = long.MaxValue;
 
     private readonly Lock _lock = new();
+    private readonly DelayMeter _waits = new(readMs);
     private long _queuedSinceMs = None;
     private long _flushingSinceMs = None;
     private long _totalMs;
-    private int _flushes;
+    private double _totalOfSquares;
+    private bool _hasFlushed;
+
+    /// <inheritdoc cref="DelayMeter.LateMs"/>
+    public long LateMs
+    {
+        get => _waits.LateMs;
+        set => _waits.LateMs = value;
+    }
 
     /// <summary>Records that a write waits for the next flush.</summary>
     public void OnRequested()
@@ -32,24 +41,33 @@ internal sealed class FlushMeter(Func<long> readMs)
         {
             if (_flushingSinceMs == None)
                 return;
-            _totalMs += readMs() - _flushingSinceMs;
-            _flushes++;
+            RecordWait(readMs() - _flushingSinceMs);
+            _hasFlushed = true;
             _flushingSinceMs = None;
         }
     }
 
-    /// <summary>Ends the window. Returns its mean wait, or else the age of a wait that continues, or null if no write has waited.</summary>
-    public long? EndWindow()
+    /// <summary>Ends the window, and returns null if no write has waited. Without a flush, a wait that continues counts.</summary>
+    /// <remarks>The delay weights each wait by its length, because many fast flushes would otherwise hide a stall.</remarks>
+    public DelayWindow? EndWindow()
     {
         lock (_lock)
         {
             long sinceMs = Math.Min(_flushingSinceMs, Volatile.Read(ref _queuedSinceMs));
-            if (_flushes == 0)
-                return sinceMs == None ? null : readMs() - sinceMs;
-            long meanMs = _totalMs / _flushes;
+            if (!_hasFlushed && sinceMs != None)
+                RecordWait(readMs() - sinceMs);
+            long delayMs = (long)(_totalOfSquares / Math.Max(_totalMs, 1));
             _totalMs = 0;
-            _flushes = 0;
-            return meanMs;
+            _totalOfSquares = 0;
+            _hasFlushed = false;
+            return _waits.EndWindow() is { } window ? window with { DelayMs = delayMs } : null;
         }
+    }
+
+    private void RecordWait(long waitMs)
+    {
+        _waits.Record(waitMs);
+        _totalMs += waitMs;
+        _totalOfSquares += (double)waitMs * waitMs;
     }
 }

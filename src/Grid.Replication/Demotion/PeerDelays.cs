@@ -2,7 +2,8 @@ namespace Grid.Replication.Demotion;
 
 /// <summary>Compares the round trips from this silo to its peers. A delay of this silo itself affects all of them, and cancels out.</summary>
 /// <remarks>Thread-safe. Bounded by the number of live silos.</remarks>
-internal sealed class PeerDelays
+/// <param name="readMs">Returns the monotonic time.</param>
+internal sealed class PeerDelays(Func<long> readMs)
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Peer> _peers = [];
@@ -13,7 +14,7 @@ internal sealed class PeerDelays
         lock (_lock)
         {
             if (!_peers.TryGetValue(silo, out Peer? peer))
-                _peers[silo] = peer = new Peer();
+                _peers[silo] = peer = new Peer(new DelayMeter(readMs));
             return peer.Meter;
         }
     }
@@ -26,50 +27,57 @@ internal sealed class PeerDelays
     }
 
     /// <summary>Ends the window of every meter, and forgets the silos that are no longer alive.</summary>
-    public void EndWindow(IReadOnlyCollection<string> alive, int thresholdMs)
+    public void EndWindow(IReadOnlyCollection<string> alive, string? demoted, int thresholdMs)
     {
         lock (_lock)
         {
             foreach ((string silo, Peer peer) in _peers)
             {
-                peer.LatestMs = peer.Meter.EndWindow();
+                peer.Latest = peer.Meter.EndWindow();
                 if (!alive.Contains(silo))
                     _peers.Remove(silo);
             }
 
+            long nowMs = readMs();
+            foreach ((string silo, Peer peer) in _peers)
+            {
+                if (peer.History.Add(peer.Latest, RespondingExcept(peer).Select(static other => other.Latest!.Value.DelayMs), nowMs))
+                    peer.History.Judge([.. RespondingExcept(peer).Select(static other => other.History)], isDemoted: silo == demoted);
+            }
+
+            long lateMs = Math.Max(thresholdMs, DelayHistory.OutlierFactor * UsualOfAllMs());
             foreach (Peer peer in _peers.Values)
-                peer.History.Add(peer.LatestMs ?? 0, LatestExcept(peer), thresholdMs);
+                peer.Meter.LateMs = lateMs;
         }
     }
 
     /// <summary>Returns the first slow peer by address, so that all witnesses name the same one. The demoted silo takes priority.</summary>
-    public string? FindSlow(string? demoted)
+    public (string? Silo, long DelayMs) FindSlow(string? demoted)
     {
         lock (_lock)
         {
-            if (demoted is not null && _peers.GetValueOrDefault(demoted)?.History.IsSlow(isDemoted: true) == true)
-                return demoted;
-            return _peers.Where(static peer => peer.Value.History.IsSlow(isDemoted: false))
-                .Select(static peer => peer.Key)
-                .Min(StringComparer.Ordinal);
+            string? slow = demoted is not null && _peers.GetValueOrDefault(demoted) is { History.IsSlow: true }
+                ? demoted
+                : _peers.Where(static peer => peer.Value.History.IsSlow).Select(static peer => peer.Key).Min(StringComparer.Ordinal);
+            return (slow, slow is null ? 0 : _peers[slow].History.OutlierMs);
         }
     }
 
-    private IEnumerable<long> LatestExcept(Peer excluded)
+    /// <summary>Returns the lower median of the usual delays. A round trip that most peers need is not lost time.</summary>
+    private long UsualOfAllMs()
     {
-        foreach (Peer peer in _peers.Values)
-        {
-            if (peer != excluded && peer.LatestMs is { } latestMs)
-                yield return latestMs;
-        }
+        long[] sortedMs = [.. RespondingExcept(null).Select(static peer => peer.History.UsualMs).Order()];
+        return sortedMs.Length == 0 ? 0 : sortedMs[(sortedMs.Length - 1) / 2];
     }
 
-    private sealed class Peer
+    private IEnumerable<Peer> RespondingExcept(Peer? excluded) => _peers.Values.Where(peer => peer != excluded && peer.Latest is not null);
+
+    private sealed class Peer(DelayMeter meter)
     {
-        public DelayMeter Meter { get; } = new();
+        public DelayMeter Meter => meter;
 
         public DelayHistory History { get; } = new();
 
-        public long? LatestMs { get; set; }
+        public DelayWindow? Latest { get; set; }
     }
 }

@@ -10,6 +10,9 @@ internal enum DemotionCause
 
     /// <summary>Persisted writes wait much longer for its disk than for those of its peers.</summary>
     Disk = 2,
+
+    /// <summary>It has been suspended repeatedly. Version 0.5.0 treats this like <see cref="Responses"/>.</summary>
+    Suspensions = 3,
 }
 
 /// <summary>The part of a silo's report that concerns demotion. It does not change in a healthy, idle cluster.</summary>

@@ -11,10 +11,13 @@ internal sealed record SlownessFacts(
     [property: Id(3)] int Cause,
     [property: Id(4)] long CauseMs)
 {
+    /// <summary>Whether the silo's Redis port directs clients away from a demoted silo; false before version 0.6.0.</summary>
+    [Id(5)] public bool RedirectsClients { get; init; }
+
     public bool IsDemoted => ToReport().IsDemoted;
 
     public static SlownessFacts From(SlownessReport report) =>
-        new(report.SlowPeer, report.SlowPeerMs, report.DiskMs, (int)report.Cause, report.CauseMs);
+        new(report.SlowPeer, report.SlowPeerMs, report.DiskMs, (int)report.Cause, report.CauseMs) { RedirectsClients = true };
 
     public SlownessReport ToReport() => new(SlowPeer, SlowPeerMs, DiskMs, (DemotionCause)Cause, CauseMs);
 
@@ -23,6 +26,7 @@ internal sealed record SlownessFacts(
     {
         DemotionCause.None => null,
         DemotionCause.Disk => $"persisted writes waited {CauseMs} ms for its disk",
+        DemotionCause.Suspensions => $"it was suspended repeatedly, each time after at least {CauseMs} ms without a response",
         _ => $"its responses to other silos took up to {CauseMs} ms",
     };
 }

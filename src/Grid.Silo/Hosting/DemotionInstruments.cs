@@ -19,8 +19,12 @@ internal sealed class DemotionInstruments(IMeterFactory meters, SiloRole role) :
             return Task.CompletedTask;
         });
 
-    private IEnumerable<Measurement<int>> Measure() => [Of(DemotionCause.Responses, "responses"), Of(DemotionCause.Disk, "disk")];
+    private static Measurement<int> Of(string cause, bool applies) =>
+        new(applies ? 1 : 0, new KeyValuePair<string, object?>("grid.demotion.cause", cause));
 
-    private Measurement<int> Of(DemotionCause cause, string name) =>
-        new(role.Slowness.ToReport().Cause == cause ? 1 : 0, new KeyValuePair<string, object?>("grid.demotion.cause", name));
+    private IEnumerable<Measurement<int>> Measure()
+    {
+        DemotionCause cause = role.Slowness.ToReport().Cause;
+        return [Of("responses", cause is DemotionCause.Responses or DemotionCause.Suspensions), Of("disk", cause is DemotionCause.Disk)];
+    }
 }

@@ -14,7 +14,7 @@ internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHo
     /// <summary>Returns whether a primary remains that another silo could take.</summary>
     public bool HasPrimaries() => host.All.Any(copy => ReceiversOf(copy).Length > 0);
 
-    /// <summary>Hands over each primary that can move now to the replica silo with the fewest primaries for its weight.</summary>
+    /// <summary>Hands over each primary that can move to the healthiest replica silo with the fewest primaries for its weight.</summary>
     /// <param name="isDrain">True to move pinned primaries too, and to retry failed handovers sooner.</param>
     /// <param name="obstacle">Called just before each handover. Returns a reason to skip it, or null.</param>
     public async Task HandOverAsync(bool isDrain, Func<string?> obstacle)
@@ -27,7 +27,7 @@ internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHo
         {
             string? receiver = ReceiversOf(hosted)
                 .Where(silo => handOvers.Pauses.Left(hosted.Shard, silo, isDrain) == TimeSpan.Zero)
-                .MinBy(silo => (load.GetValueOrDefault(silo), silo));
+                .MinBy(silo => (siloFacts.Health.Of(silo), load.GetValueOrDefault(silo), silo));
             if (receiver is null)
                 continue;
             load[receiver] = load.GetValueOrDefault(receiver) + (1.0 / siloFacts.Of(receiver).Weight);

@@ -21,6 +21,7 @@ internal sealed partial class SiloDemoter(
     SiloFactsCache siloFacts,
     PeerHeartbeat heartbeat,
     PeerDelays delays,
+    SilenceLimits limits,
     SiloRole role,
     CopyHost host,
     CopyDisk disk,
@@ -40,16 +41,19 @@ internal sealed partial class SiloDemoter(
     private readonly WakeTimer _reportChanged = new(time);
     private readonly WakeTimer _evacuationDue = new(time);
     private long _windowEndsMs = long.MinValue;
+    private bool _wasSuspended;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
     /// <summary>A draining silo hands over its primaries anyway.</summary>
-    private bool ShouldEvacuate => siloFacts.Demoted == membership.Local && !role.IsDraining && settings.Current.Rebalance;
+    private bool ShouldEvacuate =>
+        siloFacts.Health.Of(membership.Local) == SiloHealth.Demoted && !role.IsDraining && settings.Current.Rebalance;
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
         heartbeat.RoundSent += OnRound;
+        membership.SiloSuspended += OnSuspended;
         try
         {
             await RunConcurrentlyAsync(stopping, PublishAsync, EvacuateAsync);
@@ -57,6 +61,7 @@ internal sealed partial class SiloDemoter(
         finally
         {
             heartbeat.RoundSent -= OnRound;
+            membership.SiloSuspended -= OnSuspended;
         }
     }
 
@@ -67,6 +72,12 @@ internal sealed partial class SiloDemoter(
         _evacuationDue.Dispose();
     }
 
+    private void OnSuspended(string silo)
+    {
+        if (silo == membership.Local)
+            Volatile.Write(ref _wasSuspended, true);
+    }
+
     private void OnRound()
     {
         long nowMs = time.NowMs;
@@ -74,9 +85,10 @@ internal sealed partial class SiloDemoter(
             return;
         _windowEndsMs = nowMs + DemotionPolicy.WindowMs - EarlyMs;
         DemotionInputs inputs = ReadInputs();
-        delays.EndWindow(membership.Current.Alive, inputs.ThresholdMs);
+        delays.EndWindow(membership.Current.Alive, siloFacts.Demoted, inputs.ThresholdMs);
+        disk.Flushes.LateMs = inputs.ThresholdMs;
         _policy.EndWindow(inputs, nowMs);
-        heartbeat.Plan.SlowSilos = [.. _peers.Values.Select(static report => report.SlowPeer).OfType<string>()];
+        heartbeat.Plan.SlowSilos = [.. _policy.Watched];
         if (_policy.Report != role.Slowness.ToReport())
         {
             role.Slowness = SlownessFacts.From(_policy.Report);
@@ -111,7 +123,8 @@ internal sealed partial class SiloDemoter(
             GraceMs = 2 * options.JoinGraceMs,
             Peers = _peers,
             IsSyncing = syncs.Held > 0 || host.All.Any(static copy => copy.Replica is { Phase: ReplicaPhase.Loading }),
-            DiskMs = disk.Flushes.EndWindow(),
+            Disk = disk.Flushes.EndWindow(),
+            SuspendedAfterMs = Interlocked.Exchange(ref _wasSuspended, false) ? limits.SuspendMs : null,
         };
     }
 

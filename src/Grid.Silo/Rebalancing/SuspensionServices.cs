@@ -1,3 +1,4 @@
+using Grid.Node.Time;
 using Grid.Replication.Demotion;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
@@ -20,12 +21,18 @@ internal static class SuspensionServices
         services.TryAddSingleton<HeartbeatTimes>();
         services.AddLoop<SuspensionStore>();
         services.AddLoop<SiloSuspender>();
-        services.AddSingleton<PeerDelays>();
+        services.AddSingleton(CreateDelays);
         services.AddSingleton<PrimaryEvacuation>();
         services.AddLoop<SiloDemoter>();
         services.AddLoop<CopyReattacher>();
         services.AddLoop<DeathVotes>();
         RequestedKills.AddTo(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinCheck>();
+    }
+
+    public static PeerDelays CreateDelays(IServiceProvider services)
+    {
+        TimeProvider time = services.GetRequiredService<TimeProvider>();
+        return new PeerDelays(() => time.NowMs);
     }
 }

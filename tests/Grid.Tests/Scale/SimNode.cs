@@ -250,14 +250,14 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
             new FreshVotes(time, _cluster.Options.VoteTime)));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<PeerHeartbeat>(provider, new CauseClock(Silo, Causes.Heartbeats)));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<Rebalancer>(provider, new CauseClock(Silo, Causes.Rebalancer)));
-        services.AddSingleton(NodeServices.CreateCopies).AddSingleton(NodeServices.CreateDisk);
+        services.AddSingleton(NodeServices.CreateCopies).AddSingleton(NodeServices.CreateDisk).AddSingleton(SuspensionServices.CreateDelays);
         services.AddSingleton<INodeSettings>(_ => Get<GridSettings>());
         Type[] product =
         [
             typeof(GridSettings), typeof(CopyClock), typeof(FailureReporter), typeof(SiloRole),
             typeof(SiloStalls), typeof(AwaitedSilos), typeof(HeartbeatTimes), typeof(SiloFactsCache),
             typeof(Suspicions), typeof(SuspensionStore), typeof(SiloSuspender), typeof(DeathVotes), typeof(SiloTransport),
-            typeof(PrimaryMap), typeof(HandOvers), typeof(Drainer), typeof(PrimaryEvacuation), typeof(PeerDelays),
+            typeof(PrimaryMap), typeof(HandOvers), typeof(Drainer), typeof(PrimaryEvacuation),
             typeof(SyncSlots), typeof(SiloDemoter),
         ];
         foreach (Type service in product)

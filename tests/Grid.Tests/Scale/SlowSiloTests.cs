@@ -1,3 +1,4 @@
+using Grid.Replication.Demotion;
 using Grid.Replication.Records;
 using Grid.Tests.Simulation;
 using Xunit;
@@ -34,11 +35,37 @@ public sealed class SlowSiloTests
         Assert.Equal(fullSyncs, cluster.World.Oracles.Sum(static oracle => oracle.FullSyncs));
     });
 
-    [Fact]
-    public void A_silo_that_stutters_is_demoted() => Run(3, static (cluster, slow) =>
+    /// <summary>The pauses of 2 s and more also suspend the silo.</summary>
+    [Theory]
+    [InlineData(3, 350, 1000)]
+    [InlineData(3, 1000, 3000)]
+    [InlineData(3, 1000, 7000)]
+    [InlineData(3, 2000, 6000)]
+    [InlineData(3, 12_000, 15_000)]
+    [InlineData(12, 1000, 7000)]
+    public void A_silo_that_pauses_stays_demoted_until_the_pauses_end(int silos, int pauseMs, int periodMs) => Run(silos, (cluster, slow) =>
     {
-        slow.Silo.Stutter(pauseMs: 350, periodMs: 1000, forMs: 2 * ObservationMs);
-        UntilDemoted(cluster, slow);
+        slow.Silo.Stutter(pauseMs, periodMs, forMs: 15 * periodMs);
+        cluster.World.RunFor(10 * periodMs);
+        SimNode other = cluster.Nodes.Last();
+        Assert.False(cluster.World.RunUntil(cluster.World.NowMs + (5 * periodMs), () =>
+            other.Facts.Health.Of(slow.Silo.Name) == SiloHealth.Healthy));
+        Assert.DoesNotContain(cluster.Shards, shard => Names(cluster.World.Store.Current(shard), slow.Silo));
+        cluster.Until("the silo is back in sync", () => cluster.IsHealthy);
+    });
+
+    [Fact]
+    public void A_silo_resumes_as_demoted_from_its_third_suspension() => Run(3, static (cluster, slow) =>
+    {
+        foreach (SiloHealth expected in (SiloHealth[])[SiloHealth.Healthy, SiloHealth.Healthy, SiloHealth.Demoted])
+        {
+            cluster.World.RunFor(30_000);
+            slow.Silo.Freeze(2000);
+            cluster.World.RunFor(5000);
+            Assert.All(cluster.Nodes, node => Assert.Equal(expected, node.Facts.Health.Of(slow.Silo.Name)));
+        }
+
+        Assert.Contains("suspended", slow.Facts.Own.Slowness!.DescribeDemotion(), StringComparison.Ordinal);
     });
 
     [Fact]

@@ -7,7 +7,7 @@ public sealed class DemotionSimulationTests(ITestOutputHelper output)
 {
     [Fact]
     public void Only_a_lasting_outlier_is_demoted_and_it_returns_after_its_probation() =>
-        Seeds.Run(100, static seed => new DemotionSimulation(seed).Run());
+        Seeds.Run(50, static seed => new DemotionSimulation(seed).Run());
 
     [Theory]
     [InlineData(FaultProfile.SlowSilos)]

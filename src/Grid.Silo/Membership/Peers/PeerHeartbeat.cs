@@ -251,7 +251,7 @@ internal sealed partial class PeerHeartbeat(
     private void NoteAnswer(string silo, long askedAtMs)
     {
         _silence.Reset(silo);
-        delays?.MeterOf(silo).Record(time.NowMs - askedAtMs);
+        delays?.MeterOf(silo).Record(time.NowMs - askedAtMs, (long)Period.TotalMilliseconds);
         Note(silo, new Contact(askedAtMs, WasRefused: false));
     }
 

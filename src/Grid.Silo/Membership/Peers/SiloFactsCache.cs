@@ -106,6 +106,16 @@ internal sealed partial class SiloFactsCache(
     /// <summary>The demoted silo, or null.</summary>
     public string? Demoted => Demotion is { IsActive: true } demotion ? demotion.Silo : null;
 
+    /// <summary>The health of all silos.</summary>
+    public ClusterHealth Health
+    {
+        get
+        {
+            SiloMembership.View view = membership.Current;
+            return new ClusterHealth(view.Active, view.Suspended, Demoted);
+        }
+    }
+
     /// <summary>Whether all other silos report that nothing reads their replicas.</summary>
     public bool AreReplicasUnread => _areReplicasUnread;
 

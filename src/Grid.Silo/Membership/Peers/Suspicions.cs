@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Grid.Node.Time;
+using Grid.Replication.Demotion;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -50,8 +51,11 @@ internal sealed partial class Suspicions(
     /// <summary>Returns whether this silo confirms that another silo should be suspended.</summary>
     /// <param name="silo">The other silo.</param>
     /// <param name="version">The version of the suspensions that the decision would replace.</param>
+    /// <remarks>The grace after a stall is for an overloaded cluster. A demoted silo is known to be worse than the others.</remarks>
     public bool IsWitness(string silo, long version) =>
-        membership.Current.Suspensions.Version == version && heartbeat.SilenceMs(silo) >= limits.SuspendMs && WhyExempt(silo) is null;
+        membership.Current.Suspensions.Version == version
+        && heartbeat.SilenceMs(silo) >= limits.SuspendMs
+        && WhyExempt(silo, hasStallGrace: siloFacts.Health.Of(silo) != SiloHealth.Demoted) is null;
 
     /// <summary>Returns the silos for which this silo is a witness.</summary>
     public string[] FindSilent(IEnumerable<string> silos, long version) => [.. silos.Where(silo => IsWitness(silo, version))];
@@ -90,7 +94,7 @@ internal sealed partial class Suspicions(
             IsSuspendedByQuorum = isReadFresh && view.Suspensions.AllowsDeathVote(membership.Local, silo),
             IsClusterMixed = siloFacts.IsClusterMixed,
         };
-        return evidence.MemberObjection(limits) ?? WhyExempt(silo);
+        return evidence.MemberObjection(limits) ?? WhyExempt(silo, hasStallGrace: true);
     }
 
     /// <summary>Returns the reason not to act on a silo's silence yet, or null if there is none.</summary>
@@ -132,7 +136,7 @@ internal sealed partial class Suspicions(
     private long TableSilenceMs(string silo) => (long)table.SilenceOf(SiloAddress.FromParsableString(silo)).TotalMilliseconds;
 
     /// <summary>A silo that cannot be reached at all is not merely slow, so it has no excuse.</summary>
-    private string? WhyExempt(string silo)
+    private string? WhyExempt(string silo, bool hasStallGrace)
     {
         PeerHeartbeat.Contact contact = heartbeat.LastOf(silo);
         if (contact.WasRefused)
@@ -144,7 +148,7 @@ internal sealed partial class Suspicions(
         Silence silence = new(
             OwnStallMs: (long)stalls.Longest(TimeSpan.FromMilliseconds(limits.SuspendMs)).TotalMilliseconds,
             ActiveForMs: nowMs - _joinedSinceMs.GetValueOrDefault(silo, nowMs),
-            StallMs: siloFacts.Of(silo).StallMs,
+            StallMs: hasStallGrace ? siloFacts.Of(silo).StallMs : 0,
             SilentForMs: Math.Min(nowMs - contact.AnsweredAtMs, watchedMs));
         return WhyExempt(silence, options.Value);
     }
