@@ -102,7 +102,7 @@ internal static class SentinelCommands
     private static RespNode[] ReplicasOf(RespServer server)
     {
         Topology topology = server.Cluster.Topology;
-        return server.Options.RespSentinelReplicas ? [.. topology.Nodes.Where(node => !node.IsLeaving && node != topology.Primary)] : [];
+        return server.Options.RespSentinelReplicas ? [.. topology.Nodes.Where(node => node.IsPreferred && node != topology.Primary)] : [];
     }
 
     private static RespNode[] OtherSentinels(Topology topology) =>

@@ -61,9 +61,9 @@ internal static class PortRoles
 
     /// <summary>Checks a command on the cluster port.</summary>
     /// <exception cref="CommandException">The client must leave this silo.</exception>
-    public static void RedirectIfLeaving(ClientState state, Topology topology, RespCommand command, CommandArguments arguments)
+    public static void RedirectUnlessPreferred(ClientState state, Topology topology, RespCommand command, CommandArguments arguments)
     {
-        if (topology.Local.IsLeaving && state is { Transaction: null, Watched: null } && command.Spec is { } spec
+        if (!topology.Local.IsPreferred && state is { Transaction: null, Watched: null } && command.Spec is { } spec
             && ShardCommands.FindKeys(spec, arguments) is [int key, ..])
         {
             int slot = ClusterSlots.Of(arguments[key]);

@@ -255,7 +255,7 @@ internal sealed partial class RespServer(
         }
 
         if (state.Role == PortRole.Cluster)
-            PortRoles.RedirectIfLeaving(state, cluster.Topology, command, arguments);
+            PortRoles.RedirectUnlessPreferred(state, cluster.Topology, command, arguments);
         Demand(state, command.Permissions, command.Name);
     }
 

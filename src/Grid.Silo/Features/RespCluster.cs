@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
+using Grid.Replication.Demotion;
 using Grid.Resp.Hosting;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
@@ -39,31 +40,33 @@ internal sealed class RespCluster(
 
     public Topology Topology => _topology ?? Refresh();
 
-    public bool HasSuspendedSilos => membership.Current.Suspended.Count > 0;
+    public bool HasSuspendedSilos => facts.Health.Suspended.Count > 0;
 
     private IEnumerable<string> Others => membership.Current.Reachable.Where(silo => silo != membership.Local);
 
     public Topology Refresh()
     {
-        SiloMembership.View view = membership.Current;
-        long changes = facts.Changes;
-        bool leaves = role.Leaves;
-        if (_final is { } final && ReferenceEquals(final.View, view) && final.Changes == changes && final.Leaves == leaves)
+        Inputs inputs = new(facts.Health, facts.Changes, role.Leaves);
+        if (_final is { } final && final.Inputs == inputs)
             return _topology = final.Topology;
         bool isFinal = Others.All(silo => AddressesOfAsync(silo) is { IsCompletedSuccessfully: true, Result: not null });
-        Topology topology = Build(view, leaves);
-        _final = isFinal ? new FinalTopology(view, changes, leaves, topology) : null;
+        Topology topology = Build(inputs.Health, inputs.Leaves);
+        _final = isFinal ? new FinalTopology(inputs, topology) : null;
         return topology;
     }
 
-    private Topology Build(SiloMembership.View view, bool leaves)
+    private Topology Build(ClusterHealth health, bool leaves)
     {
-        foreach (string gone in _addresses.Keys.Except(view.Alive))
+        foreach (string gone in _addresses.Keys.Except(membership.Current.Alive))
             _addresses.TryRemove(gone, out _);
-        RespNode own = _own.ToNode(membership.Local, leaves || !view.Active.Contains(membership.Local));
+
+        // Version 0.5.0 leaves a demoted silo its slots. While silos disagree on them, KEYS and keyspace notifications are incomplete.
+        if (Others.Any(silo => facts.Find(silo)?.Slowness is not { RedirectsClients: true }))
+            health = health with { Demoted = null };
+        RespNode own = _own.ToNode(membership.Local, leaves, health.Of(membership.Local));
         RespNode[] nodes = [.. Others
             .Select(silo => AddressesOfAsync(silo) is { IsCompletedSuccessfully: true, Result: { Port: not 0 } addresses }
-                ? addresses.ToNode(silo, facts.Of(silo).Leaving || !view.Active.Contains(silo))
+                ? addresses.ToNode(silo, facts.Of(silo).Leaving, health.Of(silo))
                 : null)
             .OfType<RespNode>()
             .Append(own)
@@ -167,5 +170,7 @@ internal sealed class RespCluster(
 
     private IRespPeerService At(string silo) => GetGrainService(SiloAddress.FromParsableString(silo));
 
-    private sealed record FinalTopology(SiloMembership.View View, long Changes, bool Leaves, Topology Topology);
+    private readonly record struct Inputs(ClusterHealth Health, long Changes, bool Leaves);
+
+    private sealed record FinalTopology(Inputs Inputs, Topology Topology);
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Replication.Demotion;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
 using Grid.Silo.Features;
@@ -40,7 +41,11 @@ internal sealed record RespAddresses(
         int Advertise(int port) => port == 0 ? 0 : port + options.RespAdvertisedPortOffset;
     }
 
-    public RespNode ToNode(string silo, bool isLeaving) => new(silo, Host, Port, ClusterPort, SentinelPort, isLeaving);
+    public RespNode ToNode(string silo, bool isLeaving, SiloHealth health) =>
+        new(silo, Host, Port, ClusterPort, SentinelPort, isLeaving || health is SiloHealth.Suspended or SiloHealth.Absent)
+        {
+            IsDemoted = health == SiloHealth.Demoted,
+        };
 }
 
 /// <inheritdoc cref="IRespPeerService"/>

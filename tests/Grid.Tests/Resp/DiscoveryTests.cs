@@ -155,6 +155,30 @@ public sealed class DiscoveryTests : IDisposable
         Assert.StartsWith("*5 $5 slave $2 h1 :6379", _first.Connect().Call("ROLE"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Clients_are_directed_to_a_demoted_silo_only_if_no_other_stays()
+    {
+        RespRig.Client sentinel = _second.Connect(PortRole.Sentinel);
+        RespRig.Client client = _first.Connect(PortRole.Cluster);
+        _first.Node.IsDemoted = true;
+        Assert.Equal("*2 $2 h1 $4 6379 *0", sentinel.Call("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "SENTINEL REPLICAS mymaster"));
+        Assert.Equal("-MOVED 12182 h1:7000", client.Call("INCR foo"));
+        Assert.StartsWith("*1 *3 :0 :16383 *4 $2 h1 :7000", client.Call("CLUSTER SLOTS"), StringComparison.Ordinal);
+
+        _second.Node.IsLeaving = true;
+        Assert.Equal("*2 $2 h0 $4 6379", sentinel.Call("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"));
+        Assert.Equal(":1", client.Call("INCR foo"));
+    }
+
+    /// <summary>Behind a load balancer, such a client would fail every write until the demotion ends.</summary>
+    [Fact]
+    public void A_demoted_silo_stays_a_primary_for_a_client_that_refuses_replicas()
+    {
+        _first.Node.IsDemoted = true;
+        Assert.StartsWith("*5 $5 slave", _first.Connect().Call("ROLE"), StringComparison.Ordinal);
+        Assert.StartsWith("+OK *3 $6 master", _first.Connect().Call("CLIENT SETINFO LIB-NAME SE.Redis", "ROLE"), StringComparison.Ordinal);
+    }
+
     private sealed class CountingSubscriber : ITopicSubscriber
     {
         public int Count { get; private set; }

@@ -20,6 +20,8 @@ internal sealed class RigNode : IRespCluster
 
     public bool IsLeaving { get; set; }
 
+    public bool IsDemoted { get; set; }
+
     /// <summary>Whether the other nodes' requests time out.</summary>
     public bool IsSilent { get; set; }
 
@@ -31,7 +33,7 @@ internal sealed class RigNode : IRespCluster
 
     public Topology Topology => new([.. _nodes.Select(static node => node.Description)], Description);
 
-    private RespNode Description => new($"s{_index}", $"h{_index}", 6379, 7000, 26379, IsLeaving);
+    private RespNode Description => new($"s{_index}", $"h{_index}", 6379, 7000, 26379, IsLeaving) { IsDemoted = IsDemoted };
 
     public bool AllSilosSupport(int formatLevel) => _nodes.TrueForAll(node => node.SupportedFormatLevel >= formatLevel);
 
