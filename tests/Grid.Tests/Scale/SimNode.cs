@@ -250,7 +250,8 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
             new FreshVotes(time, _cluster.Options.VoteTime)));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<PeerHeartbeat>(provider, new CauseClock(Silo, Causes.Heartbeats)));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<Rebalancer>(provider, new CauseClock(Silo, Causes.Rebalancer)));
-        services.AddSingleton(NodeServices.CreateCopies).AddSingleton(NodeServices.CreateDisk).AddSingleton(SuspensionServices.CreateDelays);
+        services.AddSingleton(NodeServices.CreateCopies).AddSingleton(NodeServices.CreateDisk);
+        services.AddSingleton(SuspensionServices.CreateDelays);
         services.AddSingleton<INodeSettings>(_ => Get<GridSettings>());
         Type[] product =
         [
