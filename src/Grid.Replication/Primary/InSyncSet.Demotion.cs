@@ -1,4 +1,3 @@
-using Grid.Replication.Demotion;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 
@@ -10,12 +9,12 @@ namespace Grid.Replication.Primary;
 /// </content>
 internal sealed partial class InSyncSet
 {
-    /// <summary>The latest demotion that this silo knows, if any.</summary>
-    public LatestDemotion? Demotion { get; set; }
+    /// <summary>The demoted silo, or null.</summary>
+    public string? Demoted { get; set; }
 
     private int MinReplicasWithoutDemoted => Math.Max(1, Options.MinInSync);
 
-    public bool IsDemoted(string silo) => Demotion is { IsActive: true } && Demotion.Silo == silo;
+    public bool IsDemoted(string silo) => Demoted == silo;
 
     /// <summary>Returns whether a replica is demoted, and enough members are healthy without it.</summary>
     private bool StaysOut(PrimaryLink link, Instant now)
@@ -34,7 +33,7 @@ internal sealed partial class InSyncSet
     /// </summary>
     private CopyName? FindMemberToDemote(ReadOnlySpan<CopyName> members, Instant now)
     {
-        if (Demotion is not { IsActive: true })
+        if (Demoted is null)
             return null;
         CopyName? demoted = null;
         int prompt = 0;

@@ -1,4 +1,3 @@
-using Grid.Replication.Demotion;
 using Grid.Replication.FullSync;
 using Grid.Replication.Links;
 using Grid.Replication.Records;
@@ -24,11 +23,11 @@ public sealed partial class ShardPrimary
     /// <summary>The decision of the last sync window, or null before the first.</summary>
     public WindowDecision? LastWindow => _replicas.FullSyncs.LastWindow;
 
-    /// <summary>The latest demotion that this silo knows, if any. A change takes effect with the next tick.</summary>
-    internal LatestDemotion? Demotion
+    /// <summary>The demoted silo, or null. A change takes effect with the next tick.</summary>
+    internal string? Demoted
     {
-        get => _inSync.Demotion;
-        set => _inSync.Demotion = value;
+        get => _inSync.Demoted;
+        set => _inSync.Demoted = value;
     }
 
     /// <inheritdoc cref="PrimaryTerm.AreReplicasUnread"/>

@@ -95,7 +95,7 @@ internal sealed class ClusterChanges(
 
     private void TickNow(ShardPrimary primary, Instant now)
     {
-        primary.Demotion = siloFacts.Demotion;
+        primary.Demoted = siloFacts.Demoted;
         primary.AreReplicasUnread = siloFacts.AreReplicasUnread;
         if (primary.NeedsMajority(now))
             heartbeat.KeepMajority(now.MonotonicMs);

@@ -1,5 +1,3 @@
-using Grid.Replication.Demotion;
-
 namespace Grid.Tests.Simulation;
 
 /// <content>Lasting delay, packet loss and stutter, and demotions that are often wrong, late or contradictory.</content>
@@ -20,7 +18,7 @@ internal sealed partial class Nemesis
             victim.PacketLoss = _random.Between(1, 10) / 100.0;
         else
             victim.Stutter(_random.Between(20, 120), StutterPeriodMs, ms);
-        Announce(new LatestDemotion(victim.Name, IsActive: true));
+        Announce(victim.Name);
         world.After(ms * 1000L, null, () =>
         {
             world.NoteCause(victim, "was impaired");
@@ -30,10 +28,10 @@ internal sealed partial class Nemesis
     }
 
     /// <summary>Each silo learns of a demotion at another time, or never.</summary>
-    private void Announce(LatestDemotion demotion)
+    private void Announce(string? demoted)
     {
-        world.Note($"{demotion}");
+        world.Note($"demoted: {demoted ?? "none"}");
         foreach (SimSilo silo in world.Running.Where(_ => _random.Chance(0.9)))
-            world.After(_random.Below(300_000), silo, () => silo.Demotion = demotion with { IsActive = demotion.IsActive && world.Chaos });
+            world.After(_random.Below(300_000), silo, () => silo.Demoted = world.Chaos ? demoted : null);
     }
 }

@@ -1,5 +1,4 @@
 using Grid.Replication.Copies;
-using Grid.Replication.Demotion;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 
@@ -158,7 +157,7 @@ internal sealed partial class Nemesis(World world)
                 Impair(victim, impairment);
                 break;
             case Fault.Demotion:
-                Announce(new LatestDemotion(victim.Name, IsActive: _random.Chance(0.7)));
+                Announce(_random.Chance(0.7) ? victim.Name : null);
                 break;
             default:
                 Settings.Flip(world, victim);

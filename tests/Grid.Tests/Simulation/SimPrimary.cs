@@ -77,7 +77,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     private long MajorityAtMs => Silo.Contacts.MajorityAtMs(Silo.Working, Silo.Name, Now.MonotonicMs);
 
     /// <summary>Returns whether a silo is demoted, as far as this primary knows.</summary>
-    public bool FindsDemoted(string silo) => Core.Demotion is { IsActive: true } demotion && demotion.Silo == silo;
+    public bool FindsDemoted(string silo) => Core.Demoted == silo;
 
     /// <summary>Returns whether the link to a copy is healthy. Any other copy may be timing out at this moment.</summary>
     public bool FindsWell(CopyName member) => Core.Links.Any(link =>
@@ -289,7 +289,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
             return true;
         }
 
-        Core.Demotion = Silo.Demotion;
+        Core.Demoted = Silo.Demoted;
         Core.AreReplicasUnread = Core.Record.Epoch % 2 == 0;
         Core.OnMajorityAnswered(MajorityAtMs, Now);
         Core.Tick(Now);

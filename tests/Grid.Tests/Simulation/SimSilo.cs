@@ -1,5 +1,4 @@
 using Grid.Replication.Copies;
-using Grid.Replication.Demotion;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
@@ -83,7 +82,7 @@ internal sealed class SimSilo
     public double PacketLoss { get; set; }
 
     /// <summary>The demotion that the silo's primaries learn with their next tick, in runs that model the control plane.</summary>
-    public LatestDemotion? Demotion { get; set; }
+    public string? Demoted { get; set; }
 
     /// <summary>The settings of the silo's primaries. Like those of its replicas, they can change at any time.</summary>
     public PrimaryOptions PrimaryOptions { get; set; }

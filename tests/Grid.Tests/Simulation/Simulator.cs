@@ -158,8 +158,7 @@ internal static class Simulator
             silo.SlowFactor = 1;
             silo.DelayMs = 0;
             silo.PacketLoss = 0;
-            if (silo.Demotion is { } demotion)
-                silo.Demotion = demotion with { IsActive = false };
+            silo.Demoted = null;
         }
     }
 

@@ -1,4 +1,3 @@
-using Grid.Replication.Demotion;
 using Grid.Replication.Records;
 
 namespace Grid.Tests.Simulation;
@@ -37,7 +36,7 @@ internal sealed class SlowReplica(World world)
         world.RunFor(primary.Options.ReplicaTimeoutMs);
         world.AreClientsStopped = false;
         world.Find(slow.Silo)!.DelayMs = world.Faults.Between(60, 120);
-        primary.Silo.Demotion = new LatestDemotion(slow.Silo, IsActive: true);
+        primary.Silo.Demoted = slow.Silo;
         Expect("27: commits still wait for the demoted replica", () => !Record.Names(slow));
 
         long version = Record.Version;
@@ -52,7 +51,7 @@ internal sealed class SlowReplica(World world)
         switch (world.Seed % 3)
         {
             case 0:
-                primary.Silo.Demotion = new LatestDemotion(slow.Silo, IsActive: false);
+                primary.Silo.Demoted = null;
                 break;
             case 1:
                 primary.Avoid([other.Name]);

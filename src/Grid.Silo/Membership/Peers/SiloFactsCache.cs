@@ -51,7 +51,7 @@ internal sealed partial class SiloFactsCache(
     private readonly Lock _reporting = new();
     private SiloFacts _reported;
     private string[] _draining = [];
-    private LatestDemotion? _demotion;
+    private volatile string? _demoted;
     private long _changes;
     private volatile bool _areReplicasUnread;
 
@@ -100,11 +100,8 @@ internal sealed partial class SiloFactsCache(
     /// <summary>The draining silos, sorted. The same array instance is returned until the set changes.</summary>
     public string[] Draining => Volatile.Read(ref _draining);
 
-    /// <summary>The latest demotion, if any. The same instance is returned until it changes.</summary>
-    public LatestDemotion? Demotion => Volatile.Read(ref _demotion);
-
     /// <summary>The demoted silo, or null.</summary>
-    public string? Demoted => Demotion is { IsActive: true } demotion ? demotion.Silo : null;
+    public string? Demoted => _demoted;
 
     /// <summary>The health of all silos.</summary>
     public ClusterHealth Health
@@ -336,9 +333,7 @@ internal sealed partial class SiloFactsCache(
             if (!draining.SequenceEqual(Draining))
                 Volatile.Write(ref _draining, draining);
             _areReplicasUnread = membership.Current.Alive.All(silo => silo == host.Silo || Of(silo).AreReplicasUnread);
-            string? demoted = membership.Current.Alive.FirstOrDefault(ReportsDemotion);
-            if (demoted != Demoted)
-                Volatile.Write(ref _demotion, new LatestDemotion(demoted ?? _demotion!.Silo, IsActive: demoted is not null));
+            _demoted = membership.Current.Alive.FirstOrDefault(ReportsDemotion);
         }
     }
 

@@ -1,6 +1,5 @@
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
-using Grid.Replication.Demotion;
 using Grid.Replication.Layout;
 using Grid.Replication.Records;
 using Grid.Storage;
@@ -154,7 +153,7 @@ internal sealed class ProgressScenario
     {
         Expect("14: the record does not list the disks", () => Record.OnDisk.Length == 3);
         StartWrites(GaplessUs, linkShare: 0.08);
-        _primary.Silo.Demotion = new LatestDemotion(Distant.Name, IsActive: true);
+        _primary.Silo.Demoted = Distant.Name;
         Expect("27: the demoted replica stays in the set", () => !IsDistantInSync);
         _world.RunFor(_world.Faults.Between(20, 100) + (2 * _roundTripUs / 1000));
         foreach (SimSilo silo in _world.Silos.Where(silo => silo != Distant).ToArray())
