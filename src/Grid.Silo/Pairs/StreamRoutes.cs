@@ -19,8 +19,11 @@ namespace Grid.Silo.Pairs;
 /// </remarks>
 internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetails local, LinkSpeeds speeds, TimeProvider time) : IDirectRoutes
 {
-    /// <summary>How long an item waits for a connection that is being opened.</summary>
-    private static readonly TimeSpan MaxConnectWait = TimeSpan.FromSeconds(1);
+    /// <summary>
+    /// How long an item waits for a connection that is being opened. A stream never returns from the fallback, and with TLS, a distant or
+    /// newly started silo can take more than a second to connect.
+    /// </summary>
+    private static readonly TimeSpan MaxConnectWait = TimeSpan.FromSeconds(5);
 
     /// <summary>The same as the default for an Orleans call. The stream itself fails sooner.</summary>
     private static readonly TimeSpan MaxReplyWait = TimeSpan.FromSeconds(30);
@@ -69,7 +72,7 @@ internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetail
         {
             if (connections.ForStreams(silo, stream.GetNamespace()!) is not { } slot)
                 return null;
-            await slot.Attempt.WaitAsync(MaxConnectWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await slot.Attempt.WaitAsync(MaxConnectWait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return slot.Current is { AcceptsStreams: true } connection ? connection : null;
         }
 

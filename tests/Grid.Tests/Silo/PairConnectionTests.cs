@@ -162,6 +162,26 @@ public sealed class PairConnectionTests : IDisposable
     }
 
     [Fact]
+    public async Task A_stream_waits_for_a_slow_handshake_but_not_forever()
+    {
+        TaskCompletionSource accepting = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _peers.Port = async context =>
+        {
+            await accepting.Task;
+            await _far.AcceptAsync(context);
+        };
+
+        Task<bool> early = RouteOf(StreamOf(GridConstants.CommandStreams))(Item(1, 10));
+        _routeTime.Advance(TimeSpan.FromSeconds(3));
+        Task<bool> late = RouteOf(StreamOf(GridConstants.SnapshotStreams))(Item(2, 10));
+        _routeTime.Advance(TimeSpan.FromSeconds(3));
+        Assert.False(await early.WaitAsync(Limit, Ending));
+        accepting.SetResult();
+
+        Assert.True(await late.WaitAsync(Limit, Ending));
+    }
+
+    [Fact]
     public async Task The_snapshot_items_of_version_0_4_reach_the_same_stream()
     {
         await ConnectAsync();
