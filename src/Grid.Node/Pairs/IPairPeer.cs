@@ -11,6 +11,9 @@ internal interface IPairPeer
     /// <summary>Receives the round trips of small calls, or null if they are not measured.</summary>
     DelayMeter? Delays => null;
 
+    /// <summary>How long snapshots to the silo wait in the network's queues, or null if that is unknown.</summary>
+    TimeSpan? SnapshotQueueDelay => null;
+
     /// <summary>Returns the direct connection to the silo, or null if there is none. It must not block.</summary>
     RequestConnection? FindConnection();
 

@@ -45,6 +45,9 @@ internal sealed partial class PairCarrier(
     /// <inheritdoc cref="IPairPeer.Delays"/>
     public DelayMeter? Delays { get; } = peer.Delays;
 
+    /// <inheritdoc cref="IPairPeer.SnapshotQueueDelay"/>
+    public TimeSpan? SnapshotQueueDelay => peer.SnapshotQueueDelay;
+
     /// <summary>Starts a call without blocking or throwing, and reports its outcome to the line within a timeout.</summary>
     public void Carry(PairLine line, PairCall call)
     {

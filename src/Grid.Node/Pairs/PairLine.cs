@@ -87,8 +87,9 @@ internal sealed class PairLine(PairCarrier carrier, TimeProvider time, IWorkQueu
     /// <summary>Returns the size of the next snapshot piece for this silo. See <see cref="SnapshotPacer"/>.</summary>
     public int NextPieceBytes(int chunkBytes)
     {
+        TimeSpan? queueDelay = carrier.SnapshotQueueDelay;
         lock (_lock)
-            return _pacer.NextPieceBytes(chunkBytes, Now);
+            return _pacer.NextPieceBytes(chunkBytes, Now, queueDelay);
     }
 
     /// <summary>Sends all calls that are ready, unless another thread is doing so.</summary>

@@ -10,6 +10,10 @@ namespace Grid.Replication.Pairs;
 /// The pacer compares the round trips of writes with the shortest recent round trip. A queue delays nearly every write, whereas a busy CPU
 /// delays only some. Pieces therefore shrink while almost no write is on time, and grow otherwise. Without writes, there is no limit.
 /// </para>
+/// <para>
+/// A saturated CPU delays all writes too, and small pieces would cost even more of it. They therefore shrink below
+/// <see cref="EfficientPieceBytes"/> only if TCP does not contradict the queue. TCP cannot see beyond a proxy, so it lifts no other limit.
+/// </para>
 /// <para>Not thread-safe.</para>
 /// </remarks>
 internal sealed class SnapshotPacer
@@ -19,6 +23,9 @@ internal sealed class SnapshotPacer
 
     /// <summary>The limit at the start of a sync. It doubles in each round until writes are delayed.</summary>
     public const int FirstPieceBytes = 32 << 10;
+
+    /// <summary>From this size on, a piece's bytes cost more CPU time than its delivery.</summary>
+    public const int EfficientPieceBytes = 128 << 10;
 
     /// <summary>With two pieces in flight, a snapshot gets at least twice this rate on a long route, up to the size of its chunks.</summary>
     public const int MinBytesPerSecond = 4_000_000;
@@ -56,7 +63,8 @@ internal sealed class SnapshotPacer
     /// <summary>Returns the size of the next piece, which is <paramref name="chunkBytes"/> if there is no need to limit it.</summary>
     /// <param name="chunkBytes">The configured chunk size.</param>
     /// <param name="now">The current time.</param>
-    public int NextPieceBytes(int chunkBytes, TimeSpan now)
+    /// <param name="queueDelay">The delay in the network's queues that TCP measures for the snapshots, or null if it is unknown.</param>
+    public int NextPieceBytes(int chunkBytes, TimeSpan now, TimeSpan? queueDelay = null)
     {
         if (now >= _writingUntil)
             return chunkBytes;
@@ -69,7 +77,7 @@ internal sealed class SnapshotPacer
         _syncingUntil = now + IdleAfter;
         if (_writes > 0 && now - _roundBegan >= (_writes < RoundWrites ? MaxRoundTime : MinRoundTime))
         {
-            _limit = Adjust();
+            _limit = Adjust(isQueueShort: queueDelay is { } delay && IsAllowed(delay));
             BeginRound(now);
         }
 
@@ -92,17 +100,22 @@ internal sealed class SnapshotPacer
         if (now >= _syncingUntil)
             return;
         _writes++;
-        TimeSpan delay = roundTrip - Baseline;
-        if (delay <= MinAllowedDelay || delay <= Baseline / AllowedDelayPart)
+        if (IsAllowed(roundTrip - Baseline))
             _writesOnTime++;
     }
 
-    private int Adjust()
+    private bool IsAllowed(TimeSpan delay) => delay <= MinAllowedDelay || delay <= Baseline / AllowedDelayPart;
+
+    private int Adjust(bool isQueueShort)
     {
+        int larger = _limit + (_isStarting ? _limit : _limit / 8);
+        int smaller = _limit - (_limit / 4);
         if (_writesOnTime * OnTimeShare >= _writes)
-            return _limit + (_isStarting ? _limit : _limit / 8);
+            return larger;
+        if (isQueueShort)
+            return Math.Clamp(EfficientPieceBytes, smaller, larger);
         _isStarting = false;
-        return Math.Max(MinPieceBytes, _limit - (_limit / 4));
+        return Math.Max(MinPieceBytes, smaller);
     }
 
     private void BeginRound(TimeSpan now) => (_roundBegan, _writes, _writesOnTime) = (now, 0, 0);

@@ -61,6 +61,10 @@ internal sealed class PairConnections(
         return Keep(new Route(silo, Lane: null, streamNamespace));
     }
 
+    /// <summary>Returns the latest connection for the streams of a namespace to a silo, or null. It opens none.</summary>
+    public RequestConnection? FindForStreams(string silo, string streamNamespace) =>
+        _kept.TryGetValue(new Route(silo, Lane: null, streamNamespace), out ConnectionSlot? kept) ? kept.Current : null;
+
     /// <summary>Registers an inbound connection, so that it is closed when its silo is declared dead.</summary>
     /// <returns>A registration to dispose when the connection closes.</returns>
     public IDisposable Note(string silo, ConnectionContext connection)

@@ -29,6 +29,8 @@ internal sealed class SiloPeers(IServiceProvider services, IGridSiloServiceClien
     {
         public DelayMeter? Delays { get; init; }
 
+        public TimeSpan? SnapshotQueueDelay => connections.FindForStreams(silo, GridConstants.SnapshotStreams)?.QueueDelay;
+
         public RequestConnection? FindConnection() => connections.Find(silo, lane);
 
         public async Task<PairResults> CallAsync(List<(PairLink Link, PooledBuffer Item)> items)

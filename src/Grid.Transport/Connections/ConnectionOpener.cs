@@ -72,6 +72,7 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
             AcceptsQueries = response.Offers(Handshake.Queries),
             AcceptsStreams = response.Offers(Handshake.Streams),
             IsFallback = IsFallback,
+            Socket = context as SocketConnection,
         };
         connection.Start();
         _opened.TrySetResult(connection);

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Grid.Formats.Buffers;
 using Grid.Transport.Frames;
+using Grid.Transport.Sockets;
 
 namespace Grid.Transport.Connections;
 
@@ -63,6 +64,12 @@ public sealed class RequestConnection : IRequestChannel
 
     /// <summary>Gets whether another connection to the same silo takes precedence as soon as it is open.</summary>
     public bool IsFallback { get; init; }
+
+    /// <inheritdoc cref="SocketConnection.QueueDelay"/>
+    public TimeSpan? QueueDelay => Socket?.QueueDelay;
+
+    /// <summary>Gets the socket, or null if the connection is duplex or uses another transport.</summary>
+    internal SocketConnection? Socket { get; init; }
 
     /// <summary>Gets whether the connection has ended. A connection to a silo that is stopping is neither open nor closed.</summary>
     public bool IsClosed => _requests.IsClosed;

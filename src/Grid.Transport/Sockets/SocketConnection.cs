@@ -54,6 +54,12 @@ public sealed class SocketConnection : DefaultConnectionContext
     /// <summary>Whether a write has found the connection closed. The result of a flush says so too, but a TLS stream discards it.</summary>
     public bool HasWriteFailed => _writer.HasFailed;
 
+    /// <summary>
+    /// How long recently sent bytes have waited in the network's queues, or null if that is unknown. The peer's kernel acknowledges them,
+    /// so this mostly excludes the time that either process waits for a CPU.
+    /// </summary>
+    public TimeSpan? QueueDelay => TcpInfo.ReadQueueDelay(_socket);
+
     /// <summary>Connects to an endpoint.</summary>
     /// <exception cref="SocketException">The endpoint is unreachable or refused the connection.</exception>
     public static Task<SocketConnection> ConnectAsync(IPEndPoint address, CancellationToken cancellation) =>

@@ -55,6 +55,16 @@ public sealed class SnapshotPacerTests
         Assert.Equal(ChunkBytes, Run(seconds: 1, static _ => 44)[^1]);
     }
 
+    [Theory]
+    [InlineData(0.3, SnapshotPacer.EfficientPieceBytes)]
+    [InlineData(9, SnapshotPacer.MinPieceBytes)]
+    public void Late_writes_make_pieces_small_only_if_the_network_has_a_queue(double queueDelayMs, int pieceBytes)
+    {
+        Answer(0.1);
+
+        Assert.Equal(pieceBytes, Run(seconds: 1, static _ => 10, TimeSpan.FromMilliseconds(queueDelayMs))[^1]);
+    }
+
     [Fact]
     public void Delays_that_spare_some_writes_do_not_shrink_pieces()
     {
@@ -88,12 +98,12 @@ public sealed class SnapshotPacerTests
     private void Answer(double roundTripMs) => _pacer.OnAnswered(TimeSpan.FromMilliseconds(roundTripMs), hasWrites: true, _now);
 
     /// <summary>Sends a piece and a write every millisecond, and returns the piece sizes.</summary>
-    private List<int> Run(int seconds, Func<int, double> roundTripMsBehind)
+    private List<int> Run(int seconds, Func<int, double> roundTripMsBehind, TimeSpan? queueDelay = null)
     {
         List<int> pieces = [];
         for (int ms = 0; ms < seconds * 1000; ms++)
         {
-            pieces.Add(_pacer.NextPieceBytes(ChunkBytes, _now));
+            pieces.Add(_pacer.NextPieceBytes(ChunkBytes, _now, queueDelay));
             _now += TimeSpan.FromMilliseconds(1);
             Answer(roundTripMsBehind(pieces[^1]));
         }
