@@ -6,7 +6,7 @@ namespace Grid.Formats.Snapshots;
 
 /// <summary>Incrementally reads a snapshot, either plain or in a VCS frame, and reports its contents to a handler.</summary>
 /// <remarks>
-/// Call <see cref="Feed"/> for each piece and then <see cref="Complete"/>, which verifies the snapshot and calls
+/// Call <see cref="Feed(ReadOnlySpan{byte})"/> for each piece and then <see cref="Complete"/>, which verifies the snapshot and calls
 /// <see cref="ISnapshotHandler.OnEnd"/>. Every format error is a <see cref="PayloadException"/>, and later calls throw it again. Not
 /// thread-safe.
 /// </remarks>
@@ -43,14 +43,21 @@ public sealed class SnapshotReader : IDisposable
 
     /// <summary>Processes the next piece of the snapshot.</summary>
     /// <exception cref="PayloadException">The snapshot cannot be read, now or since an earlier call.</exception>
-    public void Feed(ReadOnlySpan<byte> input)
+    public void Feed(ReadOnlySpan<byte> input) => Feed(input, afterBlock: null);
+
+    /// <summary>Also calls <paramref name="afterBlock"/> between the blocks, where the caller's thread can pause.</summary>
+    internal void Feed(ReadOnlySpan<byte> input, Action? afterBlock)
     {
         ThrowIfFailed();
         try
         {
             VcsReadStatus status;
             while ((status = _frame.Read(ref input, out ReadOnlySpan<byte> raw)) == VcsReadStatus.Produced)
+            {
                 Rdb().Feed(raw);
+                afterBlock?.Invoke();
+            }
+
             if (status == VcsReadStatus.FrameEnd)
                 _frame.ValidateEnd(input);
         }

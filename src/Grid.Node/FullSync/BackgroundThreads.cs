@@ -16,6 +16,9 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     [ThreadStatic]
     private static BackgroundThreads? _owner;
 
+    [ThreadStatic]
+    private static CpuYielder? _yielder;
+
     /// <summary>Idle threads wait on the queue's monitor. A semaphore would spin first, and take CPU time from a sync.</summary>
     private readonly Queue<Task> _queue = new();
     private bool _isDisposed;
@@ -29,6 +32,9 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
 
     /// <summary>The number of threads.</summary>
     public static int Count => Math.Min(Environment.ProcessorCount, ThreadsMax);
+
+    /// <summary>Lets waiting requests run, if this is a background thread. Call this between steps of long work, outside locks.</summary>
+    public static void YieldIfDue() => _yielder?.YieldIfDue();
 
     /// <summary>Runs an action on these threads.</summary>
     public Task RunAsync(Action work) =>
@@ -75,6 +81,7 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     private void Run()
     {
         _owner = this;
+        _yielder = new CpuYielder(TimeProvider.System, static () => Thread.Yield());
         Niceness.OfThisThread(BackgroundNiceness);
         while (TryTake(out Task? task))
             TryExecuteTask(task);

@@ -29,6 +29,7 @@ internal sealed class SnapshotProducer : IDisposable
     // Including its last step, it blocks the primary for at most 0.5 ms.
     private const int StepEntries = 128;
     private const int SliceBytes = 192 << 10;
+    private const int EncodeStepBytes = 64 << 10;
     private static readonly long SliceTicks = Stopwatch.Frequency / 4000;
 
     private readonly SnapshotPlan _plan;
@@ -87,8 +88,7 @@ internal sealed class SnapshotProducer : IDisposable
         for (bool more = true; more; cancellation.ThrowIfCancellationRequested())
         {
             more = await _onTurn(slice);
-            _encoder.Write(_slice.Span);
-            _slice.Truncate(0);
+            EncodeSlice();
             if (!more)
                 _encoder.Finish();
             while (_encoder.TryTakeChunk(out PooledBuffer? chunk))
@@ -115,6 +115,19 @@ internal sealed class SnapshotProducer : IDisposable
         });
         foreach (byte[] part in _plan.Sessions.Pack())
             _writer.WriteExtra(SnapshotPlan.SessionsField, part);
+    }
+
+    /// <summary>Compresses one block at a time, so that requests can run in between. Stored blocks are cheaper as a group.</summary>
+    private void EncodeSlice()
+    {
+        int stepBytes = Effort == Lz4Effort.None ? _slice.Length : EncodeStepBytes;
+        for (int start = 0; start < _slice.Length; start += stepBytes)
+        {
+            _encoder.Write(_slice.Span.Slice(start, Math.Min(stepBytes, _slice.Length - start)));
+            BackgroundThreads.YieldIfDue();
+        }
+
+        _slice.Truncate(0);
     }
 
     /// <summary>

@@ -29,7 +29,11 @@ internal static class StepSlices
     {
         bool more = true;
         while (more)
+        {
             more = await onTurn(slice);
+            BackgroundThreads.YieldIfDue();
+        }
+
         return true;
     }
 }

@@ -60,11 +60,14 @@ public sealed class SnapshotLoad : ISnapshotHandler, IDisposable
     /// <summary>Loads the next piece.</summary>
     /// <exception cref="Formats.PayloadException">The snapshot is corrupt.</exception>
     /// <exception cref="MalformedException">The snapshot is longer than announced.</exception>
-    public void Feed(ReadOnlySpan<byte> piece)
+    public void Feed(ReadOnlySpan<byte> piece) => Feed(piece, afterBlock: null);
+
+    /// <summary>Also calls <paramref name="afterBlock"/> between the blocks, where the caller's thread can pause.</summary>
+    internal void Feed(ReadOnlySpan<byte> piece, Action? afterBlock)
     {
         if (_announcement.Length > 0 && WireBytes + piece.Length > _announcement.Length)
             throw new MalformedException($"The snapshot is longer than the {_announcement.Length} bytes that were announced.");
-        _reader.Feed(piece);
+        _reader.Feed(piece, afterBlock);
     }
 
     /// <summary>Verifies the snapshot after its last piece. <paramref name="entries"/> is the sender's entry count.</summary>

@@ -25,11 +25,14 @@ public sealed class SnapshotPiece : IDisposable
 
     /// <summary>Loads the piece.</summary>
     /// <param name="item">The link item that contains the piece.</param>
-    public void Load(ReadOnlySpan<byte> item)
+    public void Load(ReadOnlySpan<byte> item) => Load(item, afterBlock: null);
+
+    /// <summary>Also calls <paramref name="afterBlock"/> between the blocks, where the caller's thread can pause.</summary>
+    internal void Load(ReadOnlySpan<byte> item, Action? afterBlock)
     {
         try
         {
-            Of.Feed(item[LinkItem.HeadLength..]);
+            Of.Feed(item[LinkItem.HeadLength..], afterBlock);
         }
         catch (Exception failure)
         {

@@ -89,11 +89,11 @@ public sealed partial class TidyTests
     [Fact]
     public void The_silo_reads_the_time_from_its_provider()
     {
-        // These adapt the system's provider, or need the real time: for file times, spans, unique numbers, the JIT's delay and the
-        // scripts' CPU limit. The in-process host keeps the real time beside a test's clock.
+        // These adapt the system's provider, or need the real time: for file times, spans, unique numbers, the JIT's delay, CPU bursts
+        // and the scripts' CPU limit. The in-process host keeps the real time beside a test's clock.
         string[] exempt =
         [
-            "AwaitedAcknowledgements", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions",
+            "AwaitedAcknowledgements", "BackgroundThreads", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions",
             "GridSiloServiceClient", "RespFeature", "SiloClock", "SnapshotFiles", "StoreAttempt", "SyncTraces", "TieringPause",
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
