@@ -86,7 +86,7 @@ internal sealed class EntityCacheBench(DatabaseBenchOptions options, Action<stri
     }
 
     /// <summary>Returns the median latency of a round, in microseconds.</summary>
-    private static async Task<double> MeasureAsync(Row row, TimeSpan duration, CancellationToken cancellation)
+    private static async Task<double> MeasureAsync(Row row, TimeSpan duration, int minCalls, CancellationToken cancellation)
     {
         IDbContextFactory<ItemContext> contexts = row.Application.GetRequiredService<IDbContextFactory<ItemContext>>();
         List<double> latencies = [];
@@ -97,7 +97,7 @@ internal sealed class EntityCacheBench(DatabaseBenchOptions options, Action<stri
                 await TimeAsync(FindCachedAsync);
             latencies.Add(await TimeAsync(row.Call));
         }
-        while (Stopwatch.GetElapsedTime(began) < duration);
+        while (Stopwatch.GetElapsedTime(began) < duration || latencies.Count < minCalls);
         return latencies.Median(static latency => latency);
 
         async Task<double> TimeAsync(Func<ItemContext, long, Task> call)
@@ -114,12 +114,14 @@ internal sealed class EntityCacheBench(DatabaseBenchOptions options, Action<stri
     private async Task<EntityCacheRow[]> CompareAsync(Row[] rows, CancellationToken cancellation)
     {
         progress("warming up");
+
+        // The first pass over the keys fills Grid, and the next ones fill the near cache.
         foreach (Row row in rows)
-            await MeasureAsync(row, options.WarmUp, cancellation);
+            await MeasureAsync(row, options.WarmUp, minCalls: 3 * Keys, cancellation);
         double[][] rounds = await BenchRounds.InterleaveAsync(rows, options.Rounds, RoundOrder.Alternating, (row, round) =>
         {
             progress($"round {round} of {options.Rounds}: {row.Name}");
-            return MeasureAsync(row, options.Duration, cancellation);
+            return MeasureAsync(row, options.Duration, minCalls: 1, cancellation);
         });
         return
         [
