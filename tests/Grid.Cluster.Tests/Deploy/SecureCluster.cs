@@ -4,6 +4,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Operations;
+using Grid.Harness.Networks;
 using Grid.Security.Users;
 using Grid.Server;
 using Grid.Server.Clusters;
@@ -29,9 +30,14 @@ internal sealed class SecureCluster : IAsyncDisposable
     private readonly ChildProcess?[] _silos = new ChildProcess?[SiloCount];
     private readonly List<ChildProcess> _processes = [];
     private readonly string[] _settings;
+    private readonly ChaosNetwork? _network;
     private ClusterConnection? _admin;
 
-    private SecureCluster(string[] settings) => _settings = settings;
+    private SecureCluster(string[] settings, ChaosNetwork? network)
+    {
+        _settings = settings;
+        _network = network;
+    }
 
     /// <summary>The directory that <c>grid init</c> wrote.</summary>
     public string Root => _home.Sub("grid-cluster");
@@ -55,30 +61,35 @@ internal sealed class SecureCluster : IAsyncDisposable
     /// <summary>The output of all silos, for failure messages.</summary>
     public string Logs => string.Join('\n', _silos.Select(static silo => silo?.Output + silo?.Errors));
 
-    private static IEnumerable<string> Hosts => Enumerable.Range(0, SiloCount).Select(HostOf);
+    /// <summary>The silos' addresses, which are also their names.</summary>
+    public string[] Hosts =>
+        [.. Enumerable.Range(0, SiloCount).Select(silo => _network is null ? HostOf(silo) : $"{ChaosNetwork.AddressOf(silo)}")];
 
-    /// <summary>Returns a silo's address, which is also its name.</summary>
+    /// <summary>Returns a silo's address in a cluster on the loopback interface.</summary>
     public static string HostOf(int silo) => $"127.0.0.{silo + 1}";
 
     /// <summary>Runs <c>grid init</c>, and starts no silo.</summary>
     /// <param name="settings">Arguments for every silo, such as <c>--Grid:ShardCount=8</c>.</param>
-    public static Task<SecureCluster> CreateAsync(params string[] settings) => CreateAsync(settings, static _ => Task.CompletedTask);
+    public static Task<SecureCluster> CreateAsync(params string[] settings) => CreateAsync(settings, null, static _ => Task.CompletedTask);
 
     /// <summary>Runs <c>grid init</c>, starts all silos, and calls <see cref="WaitUntilReadyAsync"/>.</summary>
     /// <param name="settings">Arguments for every silo, such as <c>--Grid:ShardCount=8</c>.</param>
-    public static Task<SecureCluster> StartAsync(params string[] settings) => CreateAsync(settings, static cluster =>
+    public static Task<SecureCluster> StartAsync(params string[] settings) => StartOnAsync(null, settings);
+
+    /// <summary>Starts each silo in its namespace of a network, if one is given. This process must be in that of the clients.</summary>
+    public static Task<SecureCluster> StartOnAsync(ChaosNetwork? network, string[] settings) => CreateAsync(settings, network, cluster =>
     {
         for (int silo = 0; silo < SiloCount; silo++)
             cluster.StartSilo(silo);
         return cluster.WaitUntilReadyAsync();
     });
 
-    public IPEndPoint RespEndpointOf(int silo) => new(IPAddress.Parse(HostOf(silo)), _ports[2]);
+    public IPEndPoint RespEndpointOf(int silo) => new(IPAddress.Parse(Hosts[silo]), _ports[2]);
 
-    public Uri HttpAddressOf(int silo) => new($"https://{HostOf(silo)}:{_ports[3 + silo]}");
+    public Uri HttpAddressOf(int silo) => new($"https://{Hosts[silo]}:{_ports[3 + silo]}");
 
     /// <summary>Returns the directory with a silo's settings and certificate.</summary>
-    public string DirectoryOf(int silo) => Path.Combine(Root, "silos", HostOf(silo));
+    public string DirectoryOf(int silo) => Path.Combine(Root, "silos", Hosts[silo]);
 
     /// <summary>Returns a silo's data directory.</summary>
     public string DataOf(int silo) => Path.Combine(Root, "data", HostOf(silo));
@@ -89,8 +100,11 @@ internal sealed class SecureCluster : IAsyncDisposable
     /// <summary>Starts or restarts a silo without waiting for it.</summary>
     public ChildProcess StartSilo(int silo, params string[] settings)
     {
-        string[] arguments = ["serve", $"--Grid:RespPort={_ports[2]}", $"--Grid:RespAddress={HostOf(silo)}", .. _settings, .. settings];
-        return _silos[silo] = Track(ChildProcess.Start(GridBinary.Path, arguments, DirectoryOf(silo)));
+        string[] arguments = ["serve", $"--Grid:RespPort={_ports[2]}", $"--Grid:RespAddress={Hosts[silo]}", .. _settings, .. settings];
+        string[] command = _network is null
+            ? [GridBinary.Path, .. arguments]
+            : [.. _network.WithinSilo(silo), GridBinary.Path, .. arguments, $"--Grid:DataDirectory={DataOf(silo)}"];
+        return _silos[silo] = Track(ChildProcess.Start(command[0], command[1..], DirectoryOf(silo)));
     }
 
     /// <summary>Starts a fourth silo from the settings of the first, without waiting for it.</summary>
@@ -161,9 +175,9 @@ internal sealed class SecureCluster : IAsyncDisposable
         _home.Dispose();
     }
 
-    private static async Task<SecureCluster> CreateAsync(string[] settings, Func<SecureCluster, Task> setUp)
+    private static async Task<SecureCluster> CreateAsync(string[] settings, ChaosNetwork? network, Func<SecureCluster, Task> setUp)
     {
-        SecureCluster cluster = new(settings);
+        SecureCluster cluster = new(settings, network);
         try
         {
             await cluster.InitAsync();

@@ -1,11 +1,8 @@
-using System.Net;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Deploy;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
-using Grid.Harness.Bench.Sync;
-using Grid.Server;
 using Grid.Server.Commands.Certificates;
 using Grid.Silo;
 using Microsoft.Extensions.DependencyInjection;
@@ -45,7 +42,7 @@ public sealed class JoinedCluster : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         Cluster = await SecureCluster.StartAsync($"--{EmbeddedHost.LongTimeout}");
-        await ImportDumpAsync();
+        await RedisDump.ImportAsync(Cluster, Records);
         Task joining = JoinAsync();
         IKeyspace counters = Cluster.Admin.Grid.GetKeyspace("counters");
         for (int key = 0; !joining.IsCompleted; key = (key + 1) % 1000)
@@ -60,21 +57,6 @@ public sealed class JoinedCluster : IAsyncLifetime
             await EmbeddedHost.StopAsync(_application);
         if (Cluster is not null)
             await Cluster.DisposeAsync();
-    }
-
-    private async Task ImportDumpAsync()
-    {
-        using TemporaryDirectory home = new();
-        string folder = home.Sub("redis");
-        IPEndPoint address = new(IPAddress.Loopback, Ports.Free(1)[0]);
-        await using (await Harness.Processes.RedisServer.StartAsync(address, folder, [], TextWriter.Null, [], Token))
-        {
-            using RedisConnection redis = await RedisConnection.OpenAsync(address, Token);
-            await DataSetLoad.IntoAsync(redis, DataSet.All.Single(static data => data.Name == 'J'), Records, Token);
-            await redis.CallAsync("SAVE");
-        }
-
-        (await Cluster.RunAsync("import", Directory.GetFiles(folder, "*.rdb").Single())).Expect(ExitCode.Done);
     }
 
     private async Task JoinAsync()
