@@ -199,6 +199,7 @@ public static partial class GridClientExtensions
         {
             OnElementsLost = logger is null ? null : (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
         };
+        dispatcher.Cluster.SiloStart = provider.GetService<LocalSiloStart>();
         Serializer serializer = provider.GetService<Serializer>() ?? orleans.GetRequiredService<Serializer>();
         KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch);
         OrleansGridSerializer standard = new(() => serializer) { Contracts = [.. provider.GetServices<KeyspaceContract>()] };

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
-using System.Net.Sockets;
 using Grid.Client.Hosting;
 using Grid.Replication.Consensus;
 using Microsoft.Extensions.Logging;
@@ -12,9 +11,11 @@ namespace Grid.Consensus;
 /// <remarks>
 /// Only the first configured silo bootstraps, and only after a majority of the configured silos report that they know no cluster. This
 /// prevents a silo that lost its state from creating a second cluster. A silo with no configured peers asks the silos that its previous
-/// process knew. Before it bootstraps, a silo also leaves a running cluster time to contact it (<c>VoterSupervisor</c>).
+/// process knew. Before it bootstraps, a silo also leaves a running cluster time to contact it (<c>VoterSupervisor</c>). If the only
+/// seed is a DNS name, no silo is the first, and a <see cref="BootstrapElection"/> decides.
 /// </remarks>
-internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeers peers, RememberedSilos remembered, ILogger logger)
+internal sealed partial class ClusterSearch(
+    RegisterSettings settings, VoterPeers peers, RememberedSilos remembered, BootstrapElection? election, ILogger logger)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(10);
@@ -37,6 +38,29 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
 
     /// <summary>Whether <see cref="Waiting"/> reports a cluster without a quorum, which a renewal can resolve.</summary>
     public bool WaitsForQuorum { get; private set; }
+
+    /// <summary>The election, or null if the seeds determine the silo that bootstraps.</summary>
+    public BootstrapElection? Election => election;
+
+    private static long NowMs => (long)Stopwatch.GetElapsedTime(0).TotalMilliseconds;
+
+    /// <summary>Records that another silo of this cluster exists.</summary>
+    public void RecordContact(VoterHandshake other) => Election?.OnContact(other.Voter.Address, NowMs);
+
+    /// <summary>Forgets a cluster whose voters have exited since this silo found it. Any remaining member reports it again.</summary>
+    public async Task ForgetIfStoppedAsync(VoterSet found, CancellationToken cancellation)
+    {
+        if (settings.ServiceName is not { } name)
+            return;
+        IPAddress[] listed = await settings.TryResolveAsync(name.Host, cancellation).ConfigureAwait(false);
+        foreach (IPEndPoint voter in found.Voters.Select(static voter => IPEndPoint.Parse(voter.Address)))
+        {
+            if (listed.Contains(voter.Address) && !await ClosedPorts.RefusesAsync(voter, cancellation).ConfigureAwait(false))
+                return;
+        }
+
+        _received.TryRemove(found.Cluster, out _);
+    }
 
     /// <summary>Records the voter set from another silo's handshake.</summary>
     public void RecordHandshake(VoterHandshake other)
@@ -64,8 +88,12 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
                 continue;
             }
 
+            if (Election is not null)
+                others = BeginRound(Election, isFirst ? [.. others, settings.Address] : others);
             VoterHandshake?[] handshakes = await Task.WhenAll(others.Select(other => peers.HandshakeAsync(AddressOf(other), cancellation))).ConfigureAwait(false);
-            foreach (VoterHandshake handshake in handshakes.OfType<VoterHandshake>())
+
+            // A stale address of a name may have been given to a silo of another cluster.
+            foreach (VoterHandshake handshake in handshakes.OfType<VoterHandshake>().Where(other => Election is null || IsOfCluster(other)))
                 Check(handshake);
             if (own.Set is { } last)
                 _received.AddOrUpdate(last.Cluster, last, (_, known) => known.Number < last.Number ? last : known);
@@ -80,7 +108,9 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
 
             int withoutCluster = 1 + handshakes.Count(static handshake => handshake is { SupersededBy: null });
             int needed = (silos / 2) + 1;
-            bool isConfirmed = isFirst && withoutCluster >= needed;
+            bool isConfirmed = Election is null
+                ? isFirst && withoutCluster >= needed
+                : await EndRoundAsync(Election, others, handshakes, cancellation).ConfigureAwait(false);
             HostPort? silent = isConfirmed ? await AskRememberedAsync(cancellation).ConfigureAwait(false) : null;
             bool isUnopposed = isConfirmed && silent is null && _received.IsEmpty;
             if (isUnopposed && (settings.HasAnyPort || remembered.WasAlone || Stopwatch.GetElapsedTime(began) >= ListenTime))
@@ -104,6 +134,23 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
 
         await Task.Delay(Pause, cancellation).ConfigureAwait(false);
     }
+
+    private static List<IPEndPoint> BeginRound(BootstrapElection election, List<IPEndPoint> listed) =>
+        [.. election.BeginRound([.. listed.Select(static silo => silo.ToString())], NowMs).Select(IPEndPoint.Parse)];
+
+    private async Task<bool> EndRoundAsync(
+        BootstrapElection election, List<IPEndPoint> asked, VoterHandshake?[] handshakes, CancellationToken cancellation)
+    {
+        bool[] isVacant = await Task.WhenAll(asked.Zip(handshakes, (silo, handshake) => handshake is null
+            ? ClosedPorts.RefusesAsync(silo, cancellation)
+            : Task.FromResult(!IsOfCluster(handshake)))).ConfigureAwait(false);
+        Dictionary<string, ElectionState> responses = asked.Zip(handshakes)
+            .Where(silo => silo.Second is { SupersededBy: null } handshake && IsOfCluster(handshake))
+            .ToDictionary(static silo => silo.First.ToString(), static silo => silo.Second!.Election ?? ElectionState.None);
+        return election.EndRound(responses, [.. asked.Where((_, index) => isVacant[index]).Select(static silo => silo.ToString())]);
+    }
+
+    private bool IsOfCluster(VoterHandshake other) => other.ClusterId == settings.ClusterId && other.ServiceId == settings.ServiceId;
 
     /// <summary>The voter's previous address if it has changed and the voter would contact others; otherwise null.</summary>
     private string? FormerAddress(VoterHost own) =>
@@ -132,6 +179,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
 
     private string WhyNot(bool isFirst, int missing, HostPort? silent) => silent is { } silo
         ? $"silo {silo} from this silo's previous cluster does not respond and is not known to have stopped. Wait until it responds, or stop it to start a new cluster; if its machine is permanently gone, delete {remembered.Place}"
+        : Election is not null ? Election.Obstacle
         : isFirst
             ? $"{missing} more of the seed silos {string.Join(", ", settings.Silos)} must confirm that they know no cluster before this silo bootstraps one"
             : $"the first seed silo, {settings.Silos[0]}, bootstraps it on startup. Start that silo, or list a running silo of the " +
@@ -164,7 +212,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
 
     private void Check(VoterHandshake other)
     {
-        if (other.ClusterId != settings.ClusterId || other.ServiceId != settings.ServiceId)
+        if (!IsOfCluster(other))
             throw new OrleansConfigurationException($"The silo at {other.Voter.Address} belongs to cluster '{other.ClusterId}' of service '{other.ServiceId}', but this silo belongs to '{settings.ClusterId}' of '{settings.ServiceId}' (Silo:ClusterId, Silo:ServiceId). Both IDs must match.");
         RecordHandshake(other);
     }
@@ -174,7 +222,7 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
     {
         List<(HostPort Silo, IPAddress[] Addresses)> seeds = [];
         foreach (HostPort silo in settings.Silos)
-            seeds.Add((silo, await TryResolveAsync(silo.Host, cancellation).ConfigureAwait(false)));
+            seeds.Add((silo, await settings.TryResolveAsync(silo.Host, cancellation).ConfigureAwait(false)));
 
         // If a seed has exactly this silo's endpoint, the machine's name may denote another silo on this machine.
         IPAddress own = settings.Address.Address;
@@ -187,23 +235,11 @@ internal sealed partial class ClusterSearch(RegisterSettings settings, VoterPeer
             IPAddress[] addresses = isListed ? resolved : OwnHostName.OfSeed(silo.Host, resolved, own);
             bool isOwn = silo.Port == settings.Address.Port && (addresses.Contains(own) || IsNamedLikeThis(silo.Host, addresses));
             if (silo == settings.Silos[0])
-                isFirst = isOwn && addresses.Length <= 1;
+                isFirst = isOwn && (addresses.Length <= 1 || Election is not null);
             others.AddRange(addresses.Select(address => new IPEndPoint(address, silo.Port)).Where(at => !at.Equals(settings.Address) && !others.Contains(at)));
         }
 
         return (others, isFirst, 1 + others.Count + unknown);
-    }
-
-    private static async Task<IPAddress[]> TryResolveAsync(string host, CancellationToken cancellation)
-    {
-        try
-        {
-            return await HostNames.ResolveAsync(host).WaitAsync(cancellation).ConfigureAwait(false);
-        }
-        catch (SocketException)
-        {
-            return [];
-        }
     }
 
     /// <summary>Matches by machine name, because some platforms publish a host's DNS name only after the host is ready.</summary>

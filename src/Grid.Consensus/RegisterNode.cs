@@ -39,7 +39,8 @@ internal sealed class RegisterNode : IAsyncDisposable
         Peers = new VoterPeers(voter, () => VoterHandshake) { HandshakeReceived = OnHandshakeReceived, Connector = connector };
         Remembered = new RememberedSilos(settings, logger);
         _client = new RegisterClient(Peers, FindVotersAsync, SiloEntropy.Instance);
-        _search = new ClusterSearch(settings, Peers, Remembered, logger);
+        BootstrapElection? election = settings.ServiceName is null ? null : new(settings.Address.ToString(), settings.ExpectedSilos);
+        _search = new ClusterSearch(settings, Peers, Remembered, election, logger);
     }
 
     /// <summary>The timeout for one read or write.</summary>
@@ -106,6 +107,7 @@ internal sealed class RegisterNode : IAsyncDisposable
         Set = Withheld ?? _client.Set ?? Voter.Set,
         Standing = Rivals.GetStanding(),
         SupersededBy = Rivals.SupersededBy,
+        Election = _search.Election?.State,
     };
 
     /// <summary>The latest heartbeat time of each silo, in ticks.</summary>
@@ -130,8 +132,11 @@ internal sealed class RegisterNode : IAsyncDisposable
             {
                 VoterSet found = await _search.RunAsync(Voter, ending.Token).ConfigureAwait(false);
                 _isJoined = await TryJoinAsync(found, ending.Token).ConfigureAwait(false);
-                if (!_isJoined)
-                    await _search.PauseAsync(Successor ?? found, ending.Token).ConfigureAwait(false);
+                if (_isJoined)
+                    break;
+                await _search.PauseAsync(Successor ?? found, ending.Token).ConfigureAwait(false);
+                if (Settings.IsCache && Set is null)
+                    await _search.ForgetIfStoppedAsync(found, ending.Token).ConfigureAwait(false);
             }
         }
         finally
@@ -243,6 +248,8 @@ internal sealed class RegisterNode : IAsyncDisposable
 
     private void OnHandshakeReceived(VoterHandshake other)
     {
+        if (!_isJoined && IsOfCluster(other))
+            _search.RecordContact(other);
         if (other.Set is not { } set || !IsOfCluster(other))
             return;
         Rivals.OnHandshake(other);

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Grid.Client.Hosting;
 
 namespace Grid.Consensus;
@@ -29,4 +30,38 @@ internal sealed record RegisterSettings
 
     /// <summary>The target number of voters.</summary>
     public int Voters { get; init; } = 3;
+
+    /// <summary>The number of silos that a new cluster waits for.</summary>
+    public int ExpectedSilos { get; init; } = 1;
+
+    /// <summary>Whether the cluster may start again empty after all of its silos have stopped.</summary>
+    public bool IsCache { get; init; }
+
+    /// <summary>Resolves a host name.</summary>
+    public Func<string, Task<IPAddress[]>> Resolve { get; init; } = HostNames.ResolveAsync;
+
+    /// <inheritdoc cref="FindServiceName"/>
+    public HostPort? ServiceName => FindServiceName(Silos);
+
+    /// <summary>Returns the only seed if it is a DNS name that can stand for several machines; otherwise null.</summary>
+    public static HostPort? FindServiceName(IReadOnlyList<HostPort> seeds)
+    {
+        if (seeds is not [var only] || IPAddress.TryParse(only.Host, out _))
+            return null;
+        string[] ownNames = ["localhost", Environment.MachineName];
+        return ownNames.Contains(only.Host.Split('.')[0], StringComparer.OrdinalIgnoreCase) ? null : only;
+    }
+
+    /// <summary>Returns the addresses of a host, or none if it cannot be resolved now.</summary>
+    public async Task<IPAddress[]> TryResolveAsync(string host, CancellationToken cancellation)
+    {
+        try
+        {
+            return await Resolve(host).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (SocketException)
+        {
+            return [];
+        }
+    }
 }

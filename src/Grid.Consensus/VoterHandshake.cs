@@ -35,6 +35,9 @@ internal sealed record VoterHandshake
 
     /// <summary>A handshake from the cluster of the same name in whose favor this silo is stopping, or null.</summary>
     public VoterHandshake? SupersededBy { get; init; }
+
+    /// <summary>The silo's part in the election of the silo that bootstraps, or null if it takes none.</summary>
+    public ElectionState? Election { get; init; }
 }
 
 /// <summary>JSON serialization for the embedded metadata store.</summary>

@@ -1,3 +1,4 @@
+using Grid.Silo.Hosting;
 using Grid.Silo.Metadata.Consensus;
 
 namespace Grid.Silo;
@@ -17,7 +18,10 @@ public static class EmbeddedClusteringExtensions
         ArgumentNullException.ThrowIfNull(builder);
         if (configure is not null)
             builder.Configure(configure);
-        RegisterClustering.AddTo(builder.Services, GridConstants.RecordStorage);
+        if (SiloSetup.Find(builder.Services) is { HadClustering: false } setup)
+            setup.HasChosenEmbeddedStore = true;
+        else
+            RegisterClustering.AddTo(builder.Services, GridConstants.RecordStorage);
         return builder;
     }
 }

@@ -8,7 +8,8 @@ public sealed class EmbeddedClusteringOptions
     /// <summary>
     /// Gets the seed silos, as HOST:PORT of their silo ports. List any silos that are likely to be running; a host name may resolve to
     /// several. The first silo bootstraps the cluster after a majority of the list has reported that no cluster exists. If the list is
-    /// empty, this silo bootstraps its own cluster.
+    /// empty, this silo bootstraps its own cluster. If it is one DNS name, such as that of a headless service, the silos
+    /// at its addresses elect the one that bootstraps.
     /// </summary>
     public IList<string> Silos { get; } = [];
 

@@ -15,6 +15,8 @@ public sealed class GridHealth
 {
     private const int ShardsNamedMax = 8;
 
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromMilliseconds(500);
+
     private readonly SiloMembership _membership;
     private readonly SiloRole _role;
     private readonly ShardSupervisor _supervisor;
@@ -22,12 +24,16 @@ public sealed class GridHealth
     private readonly InitialCopiesReadiness _fill;
     private readonly CopyDisk _disk;
     private readonly SiloResources _resources;
+    private readonly CopyHost _copies;
     private readonly VoterStatus? _voters;
+    private readonly CallReadiness? _calls;
     private volatile bool _started;
 
     internal GridHealth(
         SiloMembership membership, SiloRole role, ShardSupervisor supervisor, SiloLiveness liveness, InitialCopiesReadiness fill,
-        CopyDisk disk, SiloResources resources, VoterStatus? voters)
+        CopyDisk disk, SiloResources resources, CopyHost copies,
+        VoterStatus? voters,
+        CallReadiness? calls)
     {
         _membership = membership;
         _role = role;
@@ -36,7 +42,9 @@ public sealed class GridHealth
         _fill = fill;
         _disk = disk;
         _resources = resources;
+        _copies = copies;
         _voters = voters;
+        _calls = calls;
     }
 
     /// <summary>Gets whether the silo has joined the cluster. Once true, it stays true.</summary>
@@ -44,18 +52,16 @@ public sealed class GridHealth
 
     /// <summary>
     /// Returns the reason why the silo is hung and should be restarted. Returns null before the silo has joined and while it is responsive,
-    /// regardless of the state of the cluster.
+    /// regardless of the state of the cluster. Also returns null if a restart would lose the last copy of a shard; a hung silo is then
+    /// only not ready.
     /// </summary>
-    public string? Hang()
-    {
-        TimeSpan stall = _liveness.Stall;
-        return stall >= SiloLiveness.StallMax ? $"the silo has not responded to its own liveness check for {stall.TotalSeconds:0} s" : null;
-    }
+    public string? Hang() => Stall() is { } stall && !HoldsLastCopy() ? stall : null;
 
     /// <summary>
     /// Returns the reasons why the silo is not ready, or an empty list if it is ready. A silo is not ready if it has not joined, is
     /// draining or stopping, is loading its initial copies, has a problem with the cluster metadata or its voters, supervises
-    /// unavailable shards, or has a port that cannot accept clients.
+    /// unavailable shards, or has a port that cannot accept clients. An application's silo is also not ready while the
+    /// cluster has too few responsive silos for its reads or writes.
     /// </summary>
     public IReadOnlyList<string> Obstacles()
     {
@@ -80,6 +86,10 @@ public sealed class GridHealth
         problems.AddRange(shards.Take(ShardsNamedMax).Select(shard => $"shard {shard.Key} is not served: {shard.Value}"));
         if (shards.Length > ShardsNamedMax)
             problems.Add($"{shards.Length - ShardsNamedMax} more shards are not served");
+        if (Stall() is { } stall)
+            problems.Add(stall);
+        if (HasJoined && !_role.Leaves && _calls?.Obstacle() is { } failing)
+            problems.Add(failing);
         return problems;
     }
 
@@ -88,4 +98,22 @@ public sealed class GridHealth
         [.. RegisterWarnings.Of(_voters?.Last), .. _disk.Trouble is { } failureReason ? (string[])[$"the silo cannot write its data to disk: {failureReason}"] : []];
 
     private bool HasJoined => _membership.Current.Joined.Contains(_membership.Local);
+
+    private string? Stall()
+    {
+        TimeSpan stall = _liveness.Stall;
+        return stall >= SiloLiveness.StallMax ? $"the silo has not responded to its own liveness check for {stall.TotalSeconds:0} s" : null;
+    }
+
+    private bool HoldsLastCopy() => _disk is not { IsKept: true, Trouble: null } && _copies.All.Any(IsLastCopy);
+
+    /// <summary>A hung silo may never release a copy's lock, so a locked copy is assumed to have data.</summary>
+    private bool IsLastCopy(HostedCopy hosted)
+    {
+        IReadOnlyList<string> alive = _membership.Current.Alive;
+        bool hasOtherCopy = hosted.Primary is { } primary
+            ? primary.Record.Members.Any(member => alive.Contains(member.Silo))
+            : alive.Count > 1;
+        return !hasOtherCopy && hosted.TryUse(static copy => copy.Store.Entries > 0, LockTimeout) is not false;
+    }
 }

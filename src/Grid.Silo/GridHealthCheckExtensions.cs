@@ -21,4 +21,19 @@ public static class GridHealthCheckExtensions
         ArgumentNullException.ThrowIfNull(builder);
         return builder.Add(new HealthCheckRegistration(name, static services => new GridHealthCheck(services.GetRequiredService<GridHealth>()), notReady, tags));
     }
+
+    /// <summary>
+    /// Adds a health check for a liveness probe. It reports unhealthy only when this host's silo is hung, and a restart would not lose the
+    /// last copy of a shard. The state of the cluster does not affect it.
+    /// </summary>
+    /// <param name="builder">The health checks builder.</param>
+    /// <param name="name">The name of the check.</param>
+    /// <param name="tags">Tags for filtering health checks.</param>
+    public static IHealthChecksBuilder AddGridLiveness(
+        this IHealthChecksBuilder builder, string name = "grid-live", IEnumerable<string>? tags = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.Add(new HealthCheckRegistration(
+            name, static services => new GridLivenessCheck(services.GetRequiredService<GridHealth>()), HealthStatus.Unhealthy, tags));
+    }
 }

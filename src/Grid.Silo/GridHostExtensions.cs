@@ -1,5 +1,4 @@
 using Grid.Client;
-using Grid.Silo.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -25,11 +24,7 @@ public static class GridHostExtensions
     public static IHostApplicationBuilder AddGrid(this IHostApplicationBuilder builder, Action<GridOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.UseOrleans(static silo =>
-        {
-            TestHosts.AddTo(silo.Services);
-            HostedSilo.AddToApplication(silo);
-        });
+        builder.UseOrleans(static silo => GridSiloExtensions.AddToApplication(silo, isHostBuilder: true));
         if (configure is not null)
             builder.Services.Configure(configure);
         return builder;

@@ -75,4 +75,10 @@ public sealed class GridProcessOptions
     /// 1.5 s. With <see cref="StartGarbageCollections"/>, it then collects generation 0 once. The default is true.
     /// </summary>
     public bool PrepareFirstSync { get; set; } = true;
+
+    /// <summary>
+    /// Whether the application's grain call filters also run for Grid's calls within and between silos. A filter must then let those calls
+    /// pass unchanged. The default is false. Calls from external clients are always filtered.
+    /// </summary>
+    public bool FilterInternalCalls { get; set; }
 }

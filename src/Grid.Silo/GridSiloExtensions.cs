@@ -1,6 +1,7 @@
 using System.Net;
 using Grid.Client;
 using Grid.Client.Commands;
+using Grid.Client.Hosting;
 using Grid.Client.Local;
 using Grid.Client.Routes;
 using Grid.Consensus;
@@ -16,6 +17,7 @@ using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Features;
 using Grid.Silo.Hosting;
+using Grid.Silo.InProcess;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
@@ -41,7 +43,6 @@ using Grid.Streams.Queues;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 using Orleans.Runtime.GrainDirectory;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -55,20 +56,36 @@ public static class GridSiloExtensions
 
     /// <summary>
     /// Adds Grid to a silo: shards and replicas, the replication stream provider, and <c>IGrid</c> for the application's grains and
-    /// services. The application must configure clustering before this call, and add a grain storage named
-    /// <see cref="GridOptions.RecordStorage"/>, such as <see cref="AddGridDevelopmentStorage"/> during development. Repeated calls only
-    /// change the options.
+    /// services. It reads the same configuration as <see cref="GridHostExtensions.AddGrid"/>, and every option that is set in code takes
+    /// precedence. Repeated calls only change the options.
     /// </summary>
+    /// <remarks>
+    /// To use an Orleans clustering provider, configure it before this call, and add a grain storage named
+    /// <see cref="GridOptions.RecordStorage"/>. Startup then waits for Grid only if <c>Silo:StartWaitSeconds</c> is set.
+    /// </remarks>
     /// <param name="builder">The silo builder.</param>
     /// <param name="configure">Configures the <see cref="GridOptions"/>, which are validated when the silo starts.</param>
     public static ISiloBuilder AddGrid(this ISiloBuilder builder, Action<GridOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        IServiceCollection services = builder.Services;
+        AddToApplication(builder, isHostBuilder: false);
         if (configure is not null)
-            services.Configure(configure);
-        if (services.Any(static service => service.ServiceType == typeof(CopyHost)))
-            return builder;
+            builder.Services.Configure(configure);
+        return builder;
+    }
+
+    /// <summary>Adds the silo of an application, for both forms of <c>AddGrid()</c>.</summary>
+    internal static void AddToApplication(ISiloBuilder builder, bool isHostBuilder)
+    {
+        HostedSilo.AddToApplication(builder, isHostBuilder);
+        if (BuildTools.IsHost)
+            InProcessServices.ReplaceSilo(builder.Services);
+    }
+
+    /// <summary>Registers the services that every silo has.</summary>
+    internal static void AddServices(ISiloBuilder builder)
+    {
+        IServiceCollection services = builder.Services;
         services.AddOptions<GridOptions>().ValidateOnStart();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridOptions>, GridOptionsValidator>());
 
@@ -87,6 +104,8 @@ public static class GridSiloExtensions
         services.AddGridEvents();
         services.AddSingleton<LeaseRenewals>();
         services.AddSingleton<SiloMembership>();
+        services.AddSingleton<SiloDiscovery>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<SiloDiscovery>());
         services.AddSingleton<ShardRecordStore>();
         services.AddSingleton<RecordPromise>();
         services.AddSingleton<ClusterBootstrap>();
@@ -97,6 +116,7 @@ public static class GridSiloExtensions
         services.AddSingleton<PrimaryReports>();
         services.AddTransient<ClusterChanges>();
         services.AddLoop<ShardSupervisor>();
+        services.AddLoop<CacheRestart>();
         services.AddSingleton<CrashDetector>();
         CrashDetector.AddTo(services);
         SuccessorConnections.AddTo(services);
@@ -139,12 +159,16 @@ public static class GridSiloExtensions
             sp.GetRequiredService<InitialCopiesReadiness>(),
             sp.GetRequiredService<CopyDisk>(),
             sp.GetRequiredService<SiloResources>(),
-            sp.GetService<VoterStatus>()));
+            sp.GetRequiredService<CopyHost>(),
+            sp.GetService<VoterStatus>(),
+            sp.GetService<CallReadiness>()));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<Drainer>());
         services.AddSingleton<SupersededSilo>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<SupersededSilo>());
         services.AddSingleton(static sp => new GridRecovery(sp));
-        services.AddSingleton<RecordsRenewal>();
+
+        // A factory, because service validation must not require the embedded store.
+        services.AddSingleton(static sp => ActivatorUtilities.CreateInstance<RecordsRenewal>(sp));
         services.AddKeyedSingleton<Func<byte[], Task<byte[]>>>(VoterFrameKind.Renewal, static (sp, _) => sp.GetRequiredService<RecordsRenewal>().AnswerAsync);
         services.AddGrainService<GridSiloService>();
         services.AddSingleton<IGridSiloServiceClient, GridSiloServiceClient>();
@@ -176,7 +200,10 @@ public static class GridSiloExtensions
         // Each replica has two streams, which count on both of its silos.
         builder.AddGridStreams(GridConstants.StreamProvider, static streams => streams.StreamsMax = 65_536);
         StreamDeliveryTimeout.AddTo(services);
-        builder.ConfigureForGrid();
+        DefaultDirectory.AddTo(builder);
+
+        // A placement timeout contains an exception of Polly. Without this, its caller would get a serialization error, and not retry.
+        services.Configure<ExceptionSerializationOptions>(static exceptions => exceptions.SupportedNamespacePrefixes.Add("Polly."));
         RefusedClients.AddTo(services);
         services.AddSingleton<IClientSettings>(static sp => sp.GetRequiredService<GridSettings>());
         services.AddSingleton<ICallerDirectory, CallerDirectory>();
@@ -202,7 +229,6 @@ public static class GridSiloExtensions
         MovingTable.AddTo(services);
         LiveVoteFilter.AddTo(services);
         services.AddSingleton<IRecordStorageWarnings, MembershipWarnings>();
-        return builder;
     }
 
     /// <summary>
@@ -233,46 +259,5 @@ public static class GridSiloExtensions
             Heap = HeapGuard.OfProcess(),
             SystemPages = usesHugePages ? HugePages.OfSystem : HugePages.OfSystem.WithOrdinaryPages(),
         };
-    }
-
-    /// <summary>
-    /// Configures Orleans for Grid. The grain directory must survive the loss of a silo without deactivating grains on others; its lease
-    /// duration is 0 because epochs provide the fencing.
-    /// </summary>
-    /// <remarks>
-    /// Orleans' probes keep their defaults, because a silo that is declared dead terminates the application. Shards fail over sooner, when
-    /// <see cref="CrashDetector"/> finds that a process has exited or <see cref="SiloSuspender"/> suspends a silo.
-    /// </remarks>
-    private static void ConfigureForGrid(this ISiloBuilder builder)
-    {
-#pragma warning disable ORLEANSEXP003 // The distributed grain directory is marked experimental; with the default one a silo's death destroys grains on healthy silos.
-        builder.AddDistributedGrainDirectory();
-#pragma warning restore ORLEANSEXP003
-        builder.Services.Configure<GrainDirectoryOptions>(static directory => directory.RangeLeaseDuration = TimeSpan.Zero);
-
-        // A placement timeout contains an exception of Polly. Without this, its caller would get a serialization error, and would not retry.
-        builder.Services.Configure<ExceptionSerializationOptions>(static exceptions => exceptions.SupportedNamespacePrefixes.Add("Polly."));
-        builder.Services.Configure<ClusterMembershipOptions>(static membership =>
-        {
-            // Require a majority of the live silos, up to this many votes. With only two votes, both sides of a partition could declare
-            // each other dead and lose all copies of some shards.
-            membership.NumVotesForDeathDeclaration = VotesForDeath;
-            membership.NumProbedSilos = VotesForDeath * 2;
-
-            // FreshVotes expires the votes instead. Orleans would use the voters' clocks, so a silo whose clock is ahead would see all
-            // other votes as expired.
-            membership.DeathVoteExpirationTimeout = TimeSpan.FromDays(1);
-
-            // An indirect probe also counts as a vote of the intermediary, which may be dead by then or on the same side of a partition.
-            membership.EnableIndirectProbes = false;
-
-            // A silo whose heartbeat is older than three times this value has no vote. When most silos fail at once, the survivors must not
-            // wait long for their votes.
-            membership.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5);
-
-            // A silo that was declared dead during a partition finds out only from the table. With the default of one minute, its clients
-            // would go unserved for that long.
-            membership.TableRefreshTimeout = TimeSpan.FromSeconds(5);
-        });
     }
 }

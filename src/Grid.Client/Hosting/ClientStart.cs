@@ -19,7 +19,7 @@ internal sealed class ClientStart(IServiceProvider host) : IHostedLifecycleServi
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         IServiceProvider services = host.GetService<SeparateClient>()?.Services ?? host;
-        if (!NeedsOwnClient(services))
+        if (BuildTools.IsHost || !NeedsOwnClient(services))
             return;
         OwnClient client = services.GetRequiredService<OwnClient>();
         TimeSpan timeout = services.GetRequiredService<IOptions<GridClientOptions>>().Value.ConnectTimeout;

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Formats.Queries;
 using Microsoft.Extensions.DependencyInjection;
@@ -123,6 +124,8 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
     private async ValueTask<TGrain> FindAsync<TGrain>()
         where TGrain : IGrainWithIntegerKey
     {
+        if (services.GetService<LocalSiloStart>() is { CanSend: false })
+            throw LocalSiloStart.CreateError();
         if (own is not null)
             await own.ConnectForCallAsync().ConfigureAwait(false);
         try

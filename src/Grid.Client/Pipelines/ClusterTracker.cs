@@ -45,6 +45,9 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     /// <summary>Null until the cluster is known. It then stays the same, so that a value is written with the members that were read.</summary>
     public EntityKeyspaces? Entities => _entities;
 
+    /// <summary>The startup of the silo in this process, or null if the client has none. Set it before the first call.</summary>
+    public LocalSiloStart? SiloStart { get; set; }
+
     /// <summary>Starts querying the cluster description, unless that has begun already.</summary>
     public void BeginOpening()
     {
@@ -58,6 +61,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         if (_shards is not null)
             return;
         BeginOpening();
+        if (await IsHostIdleAsync(token).ConfigureAwait(false))
+            throw LocalSiloStart.CreateError();
         try
         {
             await _opened.Task.WaitAsync(TimeSpan.FromMilliseconds(timeoutMs), dispatcher.Clock.Time, token).ConfigureAwait(false);
@@ -143,6 +148,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     /// <summary>Creates the error for a call that timed out before the cluster was known.</summary>
     public GridUnavailableException NotResponding(int timeoutMs)
     {
+        if (SiloStart is { CanSend: false })
+            return LocalSiloStart.CreateError();
         Exception? fault = _lastFault;
         return new GridUnavailableException(
             $"The cluster did not respond within {timeoutMs} ms, so nothing was sent. Check that a silo with AddGrid() is running and " +
@@ -162,9 +169,20 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         : throw new GridException(
             $"The cluster (version {info.Version}) reports {info.ShardCount} shards; the valid range is 1 to {ClusterInfo.ShardCountMax}.");
 
+    /// <summary>Returns whether nothing is starting the local silo, so that a caller would wait in vain.</summary>
+    private async ValueTask<bool> IsHostIdleAsync(CancellationToken token)
+    {
+        if (SiloStart is not { HasHostBegun: false, CanSend: false })
+            return false;
+        await Task.Delay(LocalSiloStart.HostGracePeriod, token).ConfigureAwait(false);
+        return SiloStart is { HasHostBegun: false, CanSend: false };
+    }
+
     /// <summary>Queries the cluster, with backoff, until it responds or the client is disposed.</summary>
     private async Task KeepOpeningAsync()
     {
+        while (!dispatcher.IsClosed && await IsHostIdleAsync(CancellationToken.None).ConfigureAwait(false))
+            dispatcher.Admission.ExpireAll();
         for (int attempt = 1; !dispatcher.IsClosed; attempt++)
         {
             try

@@ -70,8 +70,9 @@ internal static class SiloServiceExtensions
         {
             return await ask(silos.At(silo)).AsTask().WaitAsync(timeout, silos.Time).ConfigureAwait(false);
         }
-        catch (Exception failure) when (failure is TimeoutException or OrleansException)
+        catch (Exception failure) when (failure is TimeoutException or OrleansException or TypeLoadException)
         {
+            // A new silo without Grid, which is not excluded from the view yet, cannot decode the request.
             return instead(failure.Message);
         }
     }

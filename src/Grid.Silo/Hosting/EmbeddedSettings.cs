@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 using Microsoft.Extensions.Configuration;
 
 namespace Grid.Silo.Hosting;
@@ -12,6 +13,9 @@ internal sealed class EmbeddedSettings(IConfiguration configuration, SectionRead
     private readonly SectionReader _reader = reader ?? new SectionReader(configuration);
     private readonly string _connectionKey = $"ConnectionStrings:{ConnectionText.NameIn(configuration)}";
 
+    /// <summary>Whether the application builds its silo in code. The connection string may then be that of its grain storage.</summary>
+    public bool IsManual { get; init; }
+
     private List<string> Errors => _reader.Errors;
 
     /// <summary>Reads the settings. Invalid ones throw only when the result is applied.</summary>
@@ -23,15 +27,20 @@ internal sealed class EmbeddedSettings(IConfiguration configuration, SectionRead
         ConnectionText cluster = ReadConnection();
         silo.ClusterId = MergeId(nameof(silo.ClusterId), silo.ClusterId, cluster.ClusterId, "cluster");
         silo.ServiceId = MergeId(nameof(silo.ServiceId), silo.ServiceId, cluster.ServiceId, "service");
-        IPEndPoint? firstSeed = ResolveAny(cluster.Silos);
+
+        // The name of a service has no address until its first instance is published.
+        bool awaitsName = RegisterSettings.FindServiceName(cluster.Silos) is not null && silo.Address.Length > 0;
+        IPEndPoint? firstSeed = awaitsName ? null : ResolveAny(cluster.Silos);
         IPAddress? address = silo.Address.Length > 0 ? silo.ResolveAddress(cluster.Silos, Errors) : AddressTowards(firstSeed);
 
         // A connection string can name this silo by its default port.
-        bool prefersFreePorts = isTestServer && firstSeed is null;
+        bool prefersFreePorts = isTestServer && cluster.Silos.Count == 0;
         if (prefersFreePorts && !SiloSection.IsSet(configuration, nameof(silo.SiloPort)))
             silo.SiloPort = 0;
         if (prefersFreePorts && !SiloSection.IsSet(configuration, nameof(silo.GatewayPort)))
             silo.GatewayPort = 0;
+        if (IsManual && !SiloSection.IsSet(configuration, nameof(silo.StartWaitSeconds)))
+            silo.StartWaitSeconds = 0;
         bool hasAnyPort = silo.SiloPort == 0;
         AssignFreePorts(silo, address ?? IPAddress.Loopback);
         silo.CheckPorts(Errors);
@@ -41,7 +50,7 @@ internal sealed class EmbeddedSettings(IConfiguration configuration, SectionRead
             Grid = grid,
             Address = address,
             Seeds = cluster.Silos,
-            SeedsKey = _connectionKey,
+            SeedsKey = IsManual ? $"{nameof(EmbeddedClusteringOptions)}.{nameof(EmbeddedClusteringOptions.Silos)}" : _connectionKey,
             HasAnyPort = hasAnyPort,
             PrefersFreePorts = prefersFreePorts,
             StartWait = TimeSpan.FromSeconds(silo.StartWaitSeconds),
@@ -58,7 +67,7 @@ internal sealed class EmbeddedSettings(IConfiguration configuration, SectionRead
 
     private ConnectionText ReadConnection()
     {
-        ConnectionText cluster = ConnectionText.Parse(configuration[_connectionKey], forSilo: true, out string? problem);
+        ConnectionText cluster = ConnectionText.Parse(IsManual ? null : configuration[_connectionKey], forSilo: true, out string? problem);
         if (problem is not null)
             Errors.Add($"{_connectionKey} {problem}.");
         if (cluster is { Silos.Count: 0, Gateways.Count: > 0 })

@@ -46,6 +46,9 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// <summary>How long an application's startup waits for Grid to be ready.</summary>
     public TimeSpan StartWait { get; init; }
 
+    /// <summary>The configuration that the settings come from.</summary>
+    public IConfiguration Configuration => configuration;
+
     /// <summary>A message for each setting that has no effect.</summary>
     public IReadOnlyList<string> Warnings => reader.Warnings;
 
@@ -77,11 +80,13 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// <summary>
     /// Sets the cluster and service IDs from the configuration, then the application's options, then the default <c>grid</c>.
     /// </summary>
-    public void ApplyTo(ClusterOptions cluster)
+    /// <param name="cluster">The Orleans options as set by the application.</param>
+    /// <param name="keepsDefaults">Whether Orleans' default IDs stay.</param>
+    public void ApplyTo(ClusterOptions cluster, bool keepsDefaults = false)
     {
         ThrowIfInvalid(reader);
-        cluster.ClusterId = ChooseId(Silo.ClusterId, cluster.ClusterId, ClusterOptions.DefaultClusterId);
-        cluster.ServiceId = ChooseId(Silo.ServiceId, cluster.ServiceId, ClusterOptions.DefaultServiceId);
+        cluster.ClusterId = ChooseId(Silo.ClusterId, cluster.ClusterId, keepsDefaults ? null : ClusterOptions.DefaultClusterId);
+        cluster.ServiceId = ChooseId(Silo.ServiceId, cluster.ServiceId, keepsDefaults ? null : ClusterOptions.DefaultServiceId);
     }
 
     /// <summary>Sets the silo's endpoints.</summary>
@@ -115,6 +120,20 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
             options.SiloName = Silo.NameAt(endpoints.AdvertisedIPAddress, endpoints.SiloPort);
     }
 
+    /// <summary>Sets the silo's zone.</summary>
+    public void ApplyTo(GridZoneOptions zone)
+    {
+        if (Applies(nameof(Silo.Zone)))
+            zone.Zone = Silo.Zone;
+    }
+
+    /// <summary>Sets the grace period of the silo's process.</summary>
+    public void ApplyTo(GridGraceOptions grace)
+    {
+        if (Applies(nameof(Silo.StopGraceSeconds)))
+            grace.StopGraceSeconds = Silo.StopGraceSeconds;
+    }
+
     /// <summary>Sets the silo's effects on its process.</summary>
     public void ApplyTo(GridProcessOptions process)
     {
@@ -135,7 +154,7 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
             throw new OptionsValidationException(GridConstants.ConfigurationSection, typeof(GridOptions), sections.Errors);
     }
 
-    private static string ChooseId(string configured, string current, string orleansDefault)
+    private static string ChooseId(string configured, string current, string? orleansDefault)
     {
         if (configured.Length > 0)
             return configured;

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -11,7 +10,7 @@ namespace Grid.Silo.Hosting;
 /// keeps its current ones. Settings made in code still take precedence.
 /// </summary>
 internal sealed partial class HostedSettings(
-    IConfiguration configuration,
+    HostSettings host,
     IOptionsFactory<GridOptions> factory,
     GridSettings settings,
     ILogger<HostedSettings> logger) : IHostedService, IDisposable
@@ -23,7 +22,7 @@ internal sealed partial class HostedSettings(
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        _watch = ChangeToken.OnChange(configuration.GetReloadToken, Apply);
+        _watch = ChangeToken.OnChange(host.Configuration.GetReloadToken, Apply);
         return Task.CompletedTask;
     }
 
@@ -40,7 +39,7 @@ internal sealed partial class HostedSettings(
     {
         lock (_lock)
         {
-            SectionReader reader = new(configuration);
+            SectionReader reader = new(host.Configuration);
             string changed = string.Join(", ", _reload.Apply(reader));
             if (reader.Errors.Count > 0)
                 LogRefused(string.Join(' ', reader.Errors));

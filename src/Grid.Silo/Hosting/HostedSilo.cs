@@ -1,9 +1,10 @@
 using Grid.Silo.Contracts;
-using Grid.Silo.Membership.Peers;
+using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
-using Microsoft.Extensions.Configuration;
+using Grid.Silo.Metadata.Consensus;
+using Grid.Silo.Metadata.Migration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -31,89 +32,77 @@ internal static class HostedSilo
         ("Orleans.Runtime.SiloLifecycleSubject", LogLevel.Error),
     ];
 
-    /// <summary>Adds the silo of an application, whose startup then waits for Grid. Repeated calls have no effect.</summary>
-    public static void AddToApplication(ISiloBuilder silo)
+    /// <summary>Adds the silo of an application. Repeated calls add nothing.</summary>
+    /// <param name="silo">The silo builder.</param>
+    /// <param name="prefersConfiguration">Whether the configuration overrides the options that the application has set so far.</param>
+    public static void AddToApplication(ISiloBuilder silo, bool prefersConfiguration)
     {
         IServiceCollection services = silo.Services;
-        if (services.Any(static service => service.ServiceType == typeof(HostSettings)))
-            return;
-        AddTo(silo, static provider => new EmbeddedSettings(provider.GetRequiredService<IConfiguration>())
-            .Read(isTestServer: provider.GetService<TestHosts>() is { HasWebTestServer: true }));
-        services.AddHostedService<HostedStart>();
-        services.AddHostedService<HostedSettings>();
-        services.AddHostedService<PersistenceHint>();
-    }
-
-    /// <summary>Adds a silo with the given settings. It uses embedded clustering unless the host has already configured clustering.</summary>
-    public static void AddTo(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings)
-    {
-        IServiceCollection services = silo.Services;
-        services.AddSingleton(readSettings);
-        bool clustersItself = LastTable(services) is not null;
-        ApplySettings(services, clustersItself);
-        if (!clustersItself)
+        if (SiloSetup.Find(services) is not { } setup)
         {
-            silo.UseEmbeddedClustering();
-            services.AddOptions<EmbeddedClusteringOptions>().Configure<HostSettings>(static (options, settings) => settings.ApplyTo(options));
+            setup = Register(silo, SettingsSource.Read);
+            services.AddHostedService<HostedStart>();
+            services.AddHostedService<HostedStop>();
+            services.AddHostedService<HostedSettings>();
+            services.AddHostedService<PersistenceHint>();
+            services.AddSingleton<SetupWarnings>();
+            services.AddSingleton<CallReadiness>();
+            services.AddSingleton<MetadataScope>();
+            StartProgress.AddTo(services);
+            ApplicationCallFilters.AddTo(services);
         }
 
-        AddStorage(services, LastTable(services)!);
-        silo.AddGrid();
-        services.Configure<LoggerFilterOptions>(static log =>
-        {
-            foreach ((string category, LogLevel level) in LogLevels)
-                log.Rules.Insert(0, new LoggerFilterRule(null, category, level, null));
-        });
+        if (prefersConfiguration)
+            SettingsBinding.Prefer(services, setup);
     }
 
-    private static void ApplySettings(IServiceCollection services, bool clustersItself)
+    /// <summary>Adds a silo with the given settings. It uses embedded clustering unless the host configures clustering.</summary>
+    public static void AddTo(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings) =>
+        SettingsBinding.Prefer(silo.Services, Register(silo, readSettings));
+
+    private static SiloSetup Register(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings)
     {
-        Configure<GridOptions>(static (grid, settings) => settings.ApplyTo(grid));
-        Configure<ClusterOptions>(static (cluster, settings) => settings.ApplyTo(cluster));
-        Configure<EndpointOptions>((endpoints, settings) => settings.ApplyTo(endpoints, clustersItself));
-        Configure<GridProcessOptions>(static (process, settings) => settings.ApplyTo(process));
-        Configure<GridZoneOptions>(static (zone, settings) => zone.Zone = settings.Silo.Zone);
-        Configure<GridGraceOptions>(static (grace, settings) => grace.StopGraceSeconds = settings.Silo.StopGraceSeconds);
-        services.AddOptions<SiloOptions>().Configure<HostSettings, IOptions<EndpointOptions>>(
-            static (options, settings, endpoints) => settings.ApplyTo(options, endpoints.Value));
+        IServiceCollection services = silo.Services;
+        SiloSetup setup = new(services);
+        services.AddSingleton(setup);
+        services.AddSingleton(readSettings);
+        SettingsBinding.AddDefaults(services, setup);
+        MembershipDefaults.AddTo(services, () => setup.IsTableWrapped);
+        services.TryAddKeyedSingleton(GridConstants.RecordStorage, (provider, _) => CreateDefaultStorage(provider, setup));
+        if (!setup.HadClustering)
+            RegisterClustering.AddTo(services, GridConstants.RecordStorage, () => setup.UsesEmbeddedStore);
+        GridSiloExtensions.AddServices(silo);
+        setup.Complete();
 
-        // A silo hands over its shards before it stops, which the default shutdown timeout would interrupt.
-        Configure<HostOptions>(static (host, settings) =>
+        // Clustering that is added later replaces the wrapped table, which then must not be created.
+        Func<IServiceProvider, MovingTable> wrapped = MembershipTables.Take<MovingTable>(services)!;
+        services.AddSingleton(provider => setup.IsTableWrapped ? wrapped(provider) : null!);
+        services.Configure<LoggerFilterOptions>(log =>
         {
-            if (settings.OverridesOptions || host.ShutdownTimeout == new HostOptions().ShutdownTimeout)
-                host.ShutdownTimeout = HostSettings.StopTime(settings.Grid);
+            // An application that runs its own Orleans cluster has chosen the levels of other libraries.
+            foreach ((string category, LogLevel level) in LogLevels)
+            {
+                if (setup.UsesEmbeddedStore || category.StartsWith(nameof(Grid), StringComparison.Ordinal))
+                    log.Rules.Insert(0, new LoggerFilterRule(null, category, level, null));
+            }
         });
-
-        void Configure<TOptions>(Action<TOptions, HostSettings> apply)
-            where TOptions : class => services.AddOptions<TOptions>().Configure(apply);
+        return setup;
     }
-
-    private static ServiceDescriptor? LastTable(IServiceCollection services) => services.LastOrDefault(static service => service.ServiceType == typeof(IMembershipTable) && !service.IsKeyedService);
 
     /// <summary>
     /// Falls back to development storage for the shard records if the application provides no storage. This is valid only with development
-    /// membership; with any other, each silo would have separate records.
+    /// membership or in a test cluster; with any other, each silo would have separate records.
     /// </summary>
-    private static void AddStorage(IServiceCollection services, ServiceDescriptor table)
+    private static IGrainStorage CreateDefaultStorage(IServiceProvider provider, SiloSetup setup)
     {
-        if (services.Any(static service => service.ServiceType == typeof(IGrainStorage) && service.ServiceKey is GridConstants.RecordStorage))
-            return;
-        services.AddKeyedSingleton<IGrainStorage>(GridConstants.RecordStorage, (provider, _) =>
-            IsDevelopment(table, provider) && provider.GetRequiredService<IOptions<DevelopmentClusterMembershipOptions>>().Value.PrimarySiloEndpoint is { } first
-                ? new DevelopmentGrainStorage(
-                    first,
-                    provider.GetRequiredService<IClusterMembershipService>(),
-                    provider.GetRequiredService<IGridSiloServiceClient>(),
-                    provider.GetRequiredService<Serializer>())
-                : throw new OrleansConfigurationException(
-                    $"The application configures Orleans clustering but no grain storage '{GridConstants.RecordStorage}', where Grid stores its shard records. Add one that all silos " +
-                    $"share, in section Orleans:GrainStorage:{GridConstants.RecordStorage} of the configuration or in code, for example silo.AddRedisGrainStorage(\"{GridConstants.RecordStorage}\", ...)."));
-    }
-
-    /// <summary>Returns whether the Orleans development membership table is registered and has not been replaced.</summary>
-    private static bool IsDevelopment(ServiceDescriptor table, IServiceProvider provider)
-    {
-        Type? type = table.ImplementationType ?? table.ImplementationInstance?.GetType() ?? table.ImplementationFactory?.Invoke(provider).GetType();
-        return type?.Assembly == typeof(DevelopmentClusterMembershipOptions).Assembly && provider.GetRequiredService<IMembershipTable>() is LiveVoteFilter;
+        DevelopmentClusterMembershipOptions development =
+            provider.GetRequiredService<IOptions<DevelopmentClusterMembershipOptions>>().Value;
+        if (!setup.UsesDevelopmentClustering || development.PrimarySiloEndpoint is not { } first)
+            return RecordStorages.Fallback(provider, GridConstants.RecordStorage);
+        return new DevelopmentGrainStorage(
+            first,
+            provider.GetRequiredService<IClusterMembershipService>(),
+            provider.GetRequiredService<IGridSiloServiceClient>(),
+            provider.GetRequiredService<Serializer>());
     }
 }

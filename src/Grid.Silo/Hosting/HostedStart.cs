@@ -15,6 +15,8 @@ namespace Grid.Silo.Hosting;
 /// </summary>
 internal sealed partial class HostedStart(
     HostSettings settings,
+    SiloSetup setup,
+    SetupWarnings warnings,
     IOptions<EndpointOptions> endpoints,
     IOptions<ClusterOptions> cluster,
     IOptions<SiloOptions> name,
@@ -32,13 +34,17 @@ internal sealed partial class HostedStart(
     /// <exception cref="GridException">A port is in use, or the first silo is unreachable.</exception>
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
-        foreach (string warning in settings.Warnings)
+        foreach (string warning in settings.Warnings.Concat(warnings.BeforeJoining()))
             LogWarning(warning);
         EndpointOptions own = endpoints.Value;
         if (security.Value.Exposure("Silo:Address", own.AdvertisedIPAddress) is { } exposure)
             LogWarning(exposure);
         if (options.Value.RespEndpoint is { } resp && security.Value.Exposure("Grid:RespAddress", resp.Address) is { } respExposure)
             LogWarning(respExposure);
+
+        // The silo may have a transport without sockets, as in a test cluster.
+        if (setup.IsManual)
+            return;
         CheckPort(nameof(SiloSection.SiloPort), own.SiloListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.SiloPort));
         if (own.GatewayPort != 0)
             CheckPort(nameof(SiloSection.GatewayPort), own.GatewayListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.GatewayPort));
@@ -54,6 +60,8 @@ internal sealed partial class HostedStart(
     {
         if (settings.StartWait > TimeSpan.Zero)
             await WaitUntilServedAsync(settings.StartWait, cancellationToken);
+        if (warnings.AfterJoining() is { } warning)
+            LogWarning(warning);
         EndpointOptions own = endpoints.Value;
         LogUp(name.Value.SiloName, own.AdvertisedIPAddress, own.SiloPort, own.GatewayPort, cluster.Value.ClusterId);
     }

@@ -14,7 +14,7 @@ internal sealed class ProfileValidator(IOptions<GridOptions> grid, IServiceProvi
     {
         if (grid.Value.Profile != GridProfile.Production)
             return;
-        bool isEmbedded = services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(RegisterNode));
+        bool isEmbedded = services.GetService<RegisterSettings>() is not null;
         HostSettings? host = services.GetService<HostSettings>();
         ProductionRequirements requirements = new()
         {

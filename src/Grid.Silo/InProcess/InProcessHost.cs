@@ -28,7 +28,7 @@ internal sealed class InProcessHost : IAsyncDisposable
     private static readonly IServiceProvider NoServices = new ServiceCollection().BuildServiceProvider();
 
     private readonly IServiceProvider? _services;
-    private readonly IGrid _owner;
+    private readonly IGrid? _owner;
     private readonly TimeProvider _time;
     private readonly GridClient _client;
     private readonly IGridSerializer _serializer;
@@ -41,8 +41,8 @@ internal sealed class InProcessHost : IAsyncDisposable
     /// <param name="settings">The settings.</param>
     /// <param name="options">The client's options.</param>
     /// <param name="services">The application's services, or null.</param>
-    /// <param name="owner">The grid that the application uses, which forwards to <see cref="Client"/>.</param>
-    public InProcessHost(TimeProvider time, GridSettings settings, GridClientOptions options, IServiceProvider? services, IGrid owner)
+    /// <param name="owner">The grid that the application uses, which forwards to <see cref="Client"/>, or null.</param>
+    public InProcessHost(TimeProvider time, GridSettings settings, GridClientOptions options, IServiceProvider? services, IGrid? owner)
     {
         _services = services;
         _owner = owner;
@@ -58,7 +58,7 @@ internal sealed class InProcessHost : IAsyncDisposable
         Lazy<CommandTable> commands =
             new(() => CommandTable.Standard.With([.. _procedures.Commands, .. new NumberCommands(orleans).Commands]));
         CommandHost host = new() { Commands = () => commands.Value, Limits = () => settings.Current.ToCallLimits() };
-        _stores = new RegisteredStores(settings, services ?? NoServices, () => owner, TimeProvider.System, report: static _ => { });
+        _stores = new RegisteredStores(settings, services ?? NoServices, () => Owner, TimeProvider.System, report: static _ => { });
         InProcessTransport transport = new(settings, time, host, _stores.Node);
         _keyspaces = new InProcessKeyspaceSettings(settings, transport);
         _keyspaces.ApplyConfiguredRouting();
@@ -75,6 +75,8 @@ internal sealed class InProcessHost : IAsyncDisposable
 
     public IGrid Client => _client;
 
+    private IGrid Owner => _owner ?? _client;
+
     /// <exception cref="OptionsValidationException">An option is invalid.</exception>
     public static GridSettings BuildSettings(Action<GridOptions>? configure) =>
         new(Options.Create(Build(configure, new GridOptionsValidator())));
@@ -88,7 +90,7 @@ internal sealed class InProcessHost : IAsyncDisposable
     /// <summary>Sets up locks and the registered backing stores. Call this when the owner forwards its calls.</summary>
     public void Start()
     {
-        LockTable.Register(_owner, _time);
+        LockTable.Register(Owner, _time);
         foreach (StoreRegistration store in _services?.GetServices<StoreRegistration>() ?? [])
             AddBackingStore(store);
     }

@@ -29,6 +29,19 @@ internal static class InProcessServices
         services.TryAddSingleton<GridSettings>();
     }
 
+    /// <summary>Replaces the silo with an empty grid in this process, without backing stores, so that startup code still runs.</summary>
+    public static void ReplaceSilo(IServiceCollection services)
+    {
+        Prepare(services);
+        services.RemoveAll<IGrid>();
+        services.AddSingleton(static provider => new InProcessHost(
+            TimeProvider.System,
+            provider.GetRequiredService<GridSettings>(),
+            provider.GetRequiredService<IOptions<GridClientOptions>>().Value,
+            provider,
+            owner: null).Client);
+    }
+
     private static void DisableSilo(IServiceCollection services)
     {
         RemoveHostedServices(services, GridSilo);

@@ -16,9 +16,6 @@ internal static class MembershipTables
         if (registered is null)
             return null;
         services.Remove(registered);
-        return provider => (T)(
-            registered.ImplementationInstance
-            ?? registered.ImplementationFactory?.Invoke(provider)
-            ?? ActivatorUtilities.CreateInstance(provider, registered.ImplementationType!));
+        return registered.Create<T>;
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Grid.Replication.Suspension;
@@ -5,17 +6,22 @@ using Grid.Replication.Suspension;
 namespace Grid.Silo.Membership;
 
 /// <summary>Combines Orleans' membership and the cluster's suspensions into the view that the replication layer uses.</summary>
-/// <remarks>Thread-safe. Subscribers to updates continue on the thread pool, except in the single-threaded simulation.</remarks>
+/// <remarks>
+/// The view omits the silos that are known to run without Grid. Thread-safe. Subscribers to updates continue on the thread pool, except in
+/// the single-threaded simulation.
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle, and callers may still hold its token.")]
 internal sealed class SiloMembership(
     IClusterMembershipService membership,
     ILocalSiloDetails local,
-    TaskCreationOptions subscribers = TaskCreationOptions.RunContinuationsAsynchronously)
+    TaskCreationOptions subscribers = TaskCreationOptions.RunContinuationsAsynchronously,
+    ExcludedSilos? exclusions = null)
 {
     private readonly Lock _lock = new();
+    private readonly ExcludedSilos _excluded = exclusions ?? new();
     private View _view = new(default, Suspensions.None, [], [], [], []);
     private Suspensions _suspensions = Suspensions.None;
-    private TaskCompletionSource _suspensionsChanged = new(subscribers);
+    private TaskCompletionSource _filtersChanged = new(subscribers);
     private CancellationTokenSource _nextSuspension = new();
 
     /// <summary>Raised for each silo that becomes suspended, before <see cref="NextSuspension"/> is canceled. Must not block.</summary>
@@ -34,10 +40,12 @@ internal sealed class SiloMembership(
         {
             ClusterMembershipSnapshot snapshot = membership.CurrentSnapshot;
             Suspensions suspensions = Volatile.Read(ref _suspensions);
+            ImmutableHashSet<SiloAddress> excluded = _excluded.Silos;
             View view = Volatile.Read(ref _view);
-            if (view.Version == snapshot.Version && view.Members.Count > 0 && ReferenceEquals(view.Suspensions, suspensions))
+            bool hasSameFilters = ReferenceEquals(view.Suspensions, suspensions) && ReferenceEquals(view.Excluded, excluded);
+            if (view.Version == snapshot.Version && view.Members.Count > 0 && hasSameFilters)
                 return view;
-            view = View.Of(snapshot, suspensions);
+            view = View.Of(Without(snapshot, excluded), suspensions) with { Excluded = excluded };
             Volatile.Write(ref _view, view);
             return view;
         }
@@ -67,6 +75,16 @@ internal sealed class SiloMembership(
     /// <summary>Returns whether a silo was declared dead. Returns false for an unknown silo.</summary>
     public bool IsDead(string silo) => membership.CurrentSnapshot.GetSiloStatus(SiloAddress.FromParsableString(silo)) == SiloStatus.Dead;
 
+    /// <summary>Removes a silo that runs without Grid from the view, and forgets those that have left the membership table.</summary>
+    public void Exclude(SiloAddress silo)
+    {
+        lock (_lock)
+        {
+            _excluded.Silos = _excluded.Silos.Intersect(membership.CurrentSnapshot.Members.Keys).Add(silo);
+            Interlocked.Exchange(ref _filtersChanged, new(subscribers)).SetResult();
+        }
+    }
+
     /// <summary>Adopts a value of the suspensions if it is newer than the known one.</summary>
     /// <param name="next">The value.</param>
     /// <param name="isStored">
@@ -92,34 +110,37 @@ internal sealed class SiloMembership(
 
             if (interrupted is not null)
                 Volatile.Write(ref _nextSuspension, new CancellationTokenSource());
-            Interlocked.Exchange(ref _suspensionsChanged, new(subscribers)).SetResult();
+            Interlocked.Exchange(ref _filtersChanged, new(subscribers)).SetResult();
         }
 
         _ = interrupted?.CancelAsync();
     }
 
+    private static ClusterMembershipSnapshot Without(ClusterMembershipSnapshot snapshot, ImmutableHashSet<SiloAddress> excluded) =>
+        excluded.IsEmpty ? snapshot : new(snapshot.Members.RemoveRange(excluded), snapshot.Version);
+
     private async IAsyncEnumerable<ClusterMembershipSnapshot> ChangesAsync([EnumeratorCancellation] CancellationToken cancellation = default)
     {
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         await using IAsyncEnumerator<ClusterMembershipSnapshot> updates = membership.MembershipUpdates.GetAsyncEnumerator(ending.Token);
-        Task suspended = Volatile.Read(ref _suspensionsChanged).Task;
+        Task filtered = Volatile.Read(ref _filtersChanged).Task;
         Task<bool> moved = updates.MoveNextAsync().AsTask();
         ClusterMembershipSnapshot? last = null;
         try
         {
             while (true)
             {
-                if (last is not null && await Task.WhenAny(moved, suspended).ConfigureAwait(false) == suspended)
+                if (last is not null && await Task.WhenAny(moved, filtered).ConfigureAwait(false) == filtered)
                 {
-                    suspended = Volatile.Read(ref _suspensionsChanged).Task;
-                    yield return last;
+                    filtered = Volatile.Read(ref _filtersChanged).Task;
+                    yield return Without(last, _excluded.Silos);
                     continue;
                 }
 
                 if (!await moved.ConfigureAwait(false))
                     yield break;
                 if (updates.Current.Version != last?.Version)
-                    yield return last = updates.Current;
+                    yield return Without(last = updates.Current, _excluded.Silos);
                 moved = updates.MoveNextAsync().AsTask();
             }
         }
@@ -146,6 +167,9 @@ internal sealed class SiloMembership(
         IReadOnlyList<string> Joined,
         IReadOnlyList<string> Active)
     {
+        /// <summary>The members of the Orleans cluster that run without Grid. No other list has them.</summary>
+        public ImmutableHashSet<SiloAddress> Excluded { get; init; } = [];
+
         /// <summary>The joined silos that are suspended.</summary>
         public IReadOnlyList<string> Suspended { get; } = [.. Joined.Except(Active)];
 

@@ -34,7 +34,10 @@ internal sealed class ClusterOwner(IServiceProvider services)
     /// </summary>
     public string? WhyForeign(ClusterState state) => state.ClusterId.Length == 0 || (state.ClusterId == _own.ClusterId && state.ServiceId == _own.ServiceId)
         ? null
-        : $"The shard records of service '{state.ServiceId}' in this store belong to cluster '{state.ClusterId}', but this silo is in cluster '{_own.ClusterId}'. Two clusters cannot share metadata. Give this cluster its own ServiceId (Silo:ServiceId), or set its ClusterId (Silo:ClusterId) to '{state.ClusterId}' if it is the same cluster.";
+        : $"The shard records of service '{state.ServiceId}' in this store belong to cluster '{state.ClusterId}', but this silo " +
+            $"is in cluster '{_own.ClusterId}'. Two clusters cannot share metadata. Give this cluster its own ServiceId " +
+            $"(Silo:ServiceId), or set its ClusterId (Silo:ClusterId) to '{state.ClusterId}' if it is the same cluster. " +
+            "A blue/green deployment keeps its data by keeping the ClusterId; only an application with the Cache profile can change it.";
 
     /// <summary>
     /// Returns an error if another member uses a different service ID, or null if none does or their versions do not report it.

@@ -24,17 +24,19 @@ internal sealed class ClusterStateStore(IServiceProvider services, string storag
     /// <summary>Whether the silos host the store, so that it cannot be emptied while they run.</summary>
     public bool IsOfSilos => Storage.Present is DevelopmentGrainStorage or RegisterGrainStorage;
 
+    /// <summary>Returns the cluster ID of a state as it is stored, without the request to upgrade.</summary>
+    public static string ClusterIdOf(ClusterState stored)
+    {
+        int suffix = stored.ClusterId.LastIndexOf(LevelSuffix, StringComparison.Ordinal);
+        return stored.RequiredFormatLevel > FormatLevels.Initial && suffix >= 0 ? stored.ClusterId[..suffix] : stored.ClusterId;
+    }
+
     /// <summary>Reads the state. <see cref="ClusterState.ShardCount"/> is 0 if there is none.</summary>
     public override async Task<StoredValue<ClusterState>> ReadAsync()
     {
         StoredValue<ClusterState> state = await base.ReadAsync();
-        if (state.State.RequiredFormatLevel > FormatLevels.Initial
-            && state.State.ClusterId.LastIndexOf(LevelSuffix, StringComparison.Ordinal) is >= 0 and var suffix)
-        {
-            state.State = state.State.Copy();
-            state.State.ClusterId = state.State.ClusterId[..suffix];
-        }
-
+        state.State = state.State.Copy();
+        state.State.ClusterId = ClusterIdOf(state.State);
         return state;
     }
 

@@ -16,8 +16,11 @@ internal static class RecordStorages
 
     /// <summary>Opens the named storage, together with the next store if one is configured.</summary>
     /// <exception cref="OrleansConfigurationException">The silo has no such storage.</exception>
-    public static MovingStorage Open(IServiceProvider services, string name) =>
-        new(services.GetKeyedService<IGrainStorage>(name) ?? Fallback(services, name), services.GetService<NextRecords>());
+    public static MovingStorage Open(IServiceProvider services, string name)
+    {
+        IGrainStorage storage = services.GetKeyedService<IGrainStorage>(name) ?? Fallback(services, name);
+        return new MovingStorage(services.GetService<MetadataScope>()?.Apply(storage) ?? storage, services.GetService<NextRecords>());
+    }
 
     /// <summary>
     /// Returns the storage for a silo that has none. Only Orleans' <c>InProcessTestCluster</c> gets one, which outlives any of its silos.
@@ -27,6 +30,7 @@ internal static class RecordStorages
         services.GetService<IMembershipTable>() is { } membership && membership.GetType().Assembly.GetName().Name == OrleansTestingHost
             ? new DevelopmentGrainStorage(TestTables.GetOrCreateValue(membership), services.GetRequiredService<Serializer>())
             : throw new OrleansConfigurationException(
-                $"The silo has no grain storage '{name}', where Grid stores its shard records. Add one that all silos share, or call " +
-                "UseEmbeddedClustering() instead of another clustering provider.");
+                $"The silo has no grain storage '{name}', where Grid stores its shard records. Add one that all silos share, in section " +
+                $"Orleans:GrainStorage:{name} of the configuration or in code, for example silo.AddRedisGrainStorage(\"{name}\", ...). " +
+                "Or call UseEmbeddedClustering() instead of another clustering provider.");
 }

@@ -41,7 +41,7 @@ internal sealed class SiloRoster(IMembershipTable table, SiloMembership membersh
         await StoreAttempt.RunAsync(async cancellation => read = await table.ReadAllAsync(cancellation), StoreAttempt.TimeMax);
         return [.. read!.Members
             .Select(static row => row.Item1)
-            .Where(static row => row.Status != SiloStatus.Dead)
+            .Where(row => row.Status != SiloStatus.Dead && !membership.Current.Excluded.Contains(row.SiloAddress))
             .Select(static row => new RosterSilo(row.SiloAddress.ToParsableString(), row.Status < SiloStatus.Active))
             .Where(silo => silo.Silo != membership.Local)];
     }

@@ -37,6 +37,8 @@ internal sealed partial class Drainer(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     private readonly CancellationTokenSource _enough = new();
+    private Task? _leaving;
+    private string[] _drainedTo = [];
     private bool _hasReportedLastCopies;
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(nameof(Drainer), Stage, static _ => Task.CompletedTask, LeaveAsync);
@@ -70,8 +72,22 @@ internal sealed partial class Drainer(
         return null;
     }
 
-    /// <summary>Drains the silo at shutdown.</summary>
+    /// <summary>Starts the shutdown drain, unless it has started. The silo keeps serving until it stops. Not thread-safe.</summary>
+    public Task BeginLeaveAsync(CancellationToken cancellation) => _leaving ??= AnnounceAndDrainAsync(cancellation);
+
+    /// <summary>Completes the drain when the silo stops.</summary>
     private async Task LeaveAsync(CancellationToken cancellation)
+    {
+        // A silo may have joined while the application was finishing its requests.
+        if (_leaving is { IsCompleted: true } && evacuation.Targets().Except(_drainedTo).Any())
+            await DrainAsync(cancellation);
+        await BeginLeaveAsync(cancellation);
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _enough.Token);
+        await (stores?.FlushAsync(isFinal: true, limit.Token) ?? Task.CompletedTask);
+        role.End();
+    }
+
+    private async Task AnnounceAndDrainAsync(CancellationToken cancellation)
     {
         role.Leave();
 
@@ -84,8 +100,7 @@ internal sealed partial class Drainer(
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _enough.Token);
         await (stores?.FlushAsync(isFinal: false, limit.Token) ?? Task.CompletedTask);
         await DrainAsync(cancellation);
-        await (stores?.FlushAsync(isFinal: true, limit.Token) ?? Task.CompletedTask);
-        role.End();
+        _drainedTo = evacuation.Targets();
     }
 
     private async Task DrainAsync(CancellationToken cancellation)

@@ -1,4 +1,6 @@
 using Grid.Client.Contracts;
+using Grid.Silo.Membership.Peers;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
 
@@ -15,15 +17,17 @@ internal sealed class SiloBoundPlacement : PlacementStrategy
 internal sealed class SiloBoundPlacementAttribute() : PlacementAttribute(SiloBoundPlacement.Instance);
 
 /// <summary>
-/// Uses membership rather than grain manifests, which arrive some time after a silo joins. Every silo hosts these grain types.
+/// Uses membership rather than grain manifests, which arrive some time after a silo joins. Grid's silos all host these grain types.
 /// </summary>
-internal sealed class SiloBoundDirector(IClusterMembershipService membership) : IPlacementDirector
+internal sealed class SiloBoundDirector(IClusterMembershipService membership, IServiceProvider services) : IPlacementDirector
 {
-    public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+    public async Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
         (_, SiloAddress silo) = SiloBoundKey.Parse(target.GrainIdentity.Key.ToString()!);
+        if (!await services.GetRequiredService<SiloDiscovery>().MayRunGridAsync(silo))
+            throw new SiloUnavailableException($"{target.GrainIdentity} belongs to silo {silo}, which runs without Grid.");
         return membership.CurrentSnapshot.GetSiloStatus(silo) is SiloStatus.Active or SiloStatus.ShuttingDown or SiloStatus.Stopping
-            ? Task.FromResult(silo)
+            ? silo
             : throw new SiloUnavailableException($"{target.GrainIdentity} belongs to silo {silo}, which is not running.");
     }
 }

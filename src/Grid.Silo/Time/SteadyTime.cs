@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Grid.Silo.Time;
 
@@ -22,7 +23,8 @@ internal sealed class SteadyTime(TimeProvider time) : TimeProvider
 
     /// <summary>Registers the provider with Orleans.</summary>
     public static void AddTo(IServiceCollection services) =>
-        services.AddKeyedSingleton<TimeProvider>(ActivationManagement, static (provider, _) => new SteadyTime(provider.GetRequiredService<TimeProvider>()));
+        services.TryAddKeyedSingleton<TimeProvider>(
+            ActivationManagement, static (provider, _) => new SteadyTime(provider.GetRequiredService<TimeProvider>()));
 
     /// <inheritdoc/>
     public override DateTimeOffset GetUtcNow() => _began + time.GetElapsedTime(_beganAt);

@@ -59,7 +59,9 @@ internal sealed partial class ThreadPoolGuard(IOptions<GridProcessOptions> proce
                 return;
             int before = _boost.Threads;
             bool isStalled = _isProbeQueued;
-            double cpuShare = isStalled ? TakeCpuTime() / Period / Environment.ProcessorCount : 0;
+
+            // Under a CPU limit, threads that wait for their turn use no CPU time either, but are not blocked.
+            double cpuShare = isStalled ? Math.Max(TakeCpuTime() / Period, RunnableThreads.CountOthers()) / Environment.ProcessorCount : 0;
             _boost.OnTick(isStalled, cpuShare, ThreadPool.ThreadCount);
             if (_boost.Threads != before)
                 SetMinimum(_boost.Threads);

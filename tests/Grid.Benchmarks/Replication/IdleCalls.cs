@@ -105,7 +105,8 @@ internal static class IdleCalls
     {
         CallCounter counter = new();
         using IHost host = await CacheHosts.StartAsync(
-            builder => builder.AddGrid().Services.AddSingleton<IIncomingGrainCallFilter>(counter), settings);
+            builder => builder.AddGrid().Services.AddSingleton<IIncomingGrainCallFilter>(counter)
+                .Configure<GridProcessOptions>(static process => process.FilterInternalCalls = true), settings);
         TimeSpan before = TimeSpan.Zero;
         while (Console.ReadLine() is not null)
         {

@@ -63,7 +63,8 @@ public sealed class JoinedCluster : IAsyncLifetime
     {
         IEnumerable<string> voters = Enumerable.Range(0, SecureCluster.SiloCount).Select(i => $"{SecureCluster.HostOf(i)}:{Cluster.SiloPort}");
         _application = EmbeddedHost.Build(
-            builder => builder.AddGrid().Services.AddSingleton<IIncomingGrainCallFilter>(Deliveries),
+            builder => builder.AddGrid().Services.AddSingleton<IIncomingGrainCallFilter>(Deliveries)
+                .Configure<GridProcessOptions>(static process => process.FilterInternalCalls = true),
             $"ConnectionStrings:grid={string.Join(',', voters)}",
             $"Silo:Address={NewHost}",
             $"Silo:SiloPort={Cluster.SiloPort}",

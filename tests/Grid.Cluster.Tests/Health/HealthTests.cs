@@ -1,5 +1,6 @@
 using System.Net;
 using System.Reflection;
+using Grid.Client;
 using Grid.Cluster.Tests.Server;
 using Grid.Node.Copies;
 using Grid.Server.Health;
@@ -58,8 +59,14 @@ public sealed class HealthTests
         Assert.Equal(HealthStatus.Unhealthy, hung.Status);
         Assert.Contains("has not responded to its own liveness check", hung.Description);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await ProbeAsync(http, HealthPages.Live));
+
+        // A restart would now lose the only copy of an entry.
+        await silo.Services.GetRequiredService<IGrid>().GetKeyspace<string, string>("carts")
+            .SetAsync("a", "tea", options: new() { Timeout = Until.Limit }, cancellationToken: TestContext.Current.CancellationToken);
+        Assert.Equal(HttpStatusCode.OK, await ProbeAsync(http, HealthPages.Live));
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await ProbeAsync(http, HealthPages.Ready));
         calls.Unmute();
-        await Until.AnswersAsync("it is live again", async () => await ProbeAsync(http, HealthPages.Live) == HttpStatusCode.OK);
+        await Until.AnswersAsync("it responds again", async () => await ProbeAsync(http, HealthPages.Ready) == HttpStatusCode.OK);
         await silo.StopAsync(TestContext.Current.CancellationToken);
         Assert.Contains("is about to stop", health.Obstacles()[0]);
         Assert.Null(health.Hang());

@@ -162,6 +162,28 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     }
 
     [Fact]
+    public async Task A_build_with_an_older_Orleans_package_names_it()
+    {
+        string folder = workshop.Folder("mixed", ("app.proj", """
+            <Project>
+              <Import Project="Grid.Client.targets" />
+              <ItemGroup>
+                <ResolvedCompileFileDefinitions Include="a.dll" NuGetPackageId="Microsoft.Orleans.Core" NuGetPackageVersion="10.4.2" />
+                <ResolvedCompileFileDefinitions Include="b.dll" NuGetPackageId="Microsoft.Orleans.Runtime" NuGetPackageVersion="10.3.1" />
+              </ItemGroup>
+              <Target Name="ResolvePackageAssets" />
+            </Project>
+            """));
+        using (ZipArchive client = ZipFile.OpenRead(Directory.GetFiles(workshop.Packages, "Grid.Client.*.nupkg").Single()))
+            client.GetEntry("buildTransitive/Grid.Client.targets")!.ExtractToFile(Path.Combine(folder, "Grid.Client.targets"));
+
+        await using ChildProcess build = ChildProcess.Start("dotnet", ["msbuild", "-t:ResolvePackageAssets"], folder);
+
+        Assert.Equal(0, await build.ExitAsync(TimeSpan.FromMinutes(2)));
+        Assert.Contains("also uses Microsoft.Orleans.Runtime 10.3.1. ", build.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Trait(Suite.Name, Suite.Extended)]
     public async Task An_application_of_the_projects_is_published_and_runs_and_changes_nothing_of_them()
     {

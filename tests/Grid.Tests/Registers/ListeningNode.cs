@@ -13,13 +13,14 @@ internal sealed class ListeningNode : IAsyncDisposable
     /// <summary>Long enough never to expire on a busy machine.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
-    private readonly TcpListener _port = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _port;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _accepting;
     private volatile RegisterNode? _node;
 
-    public ListeningNode()
+    public ListeningNode(IPEndPoint? endpoint = null)
     {
+        _port = new TcpListener(endpoint ?? new IPEndPoint(IPAddress.Loopback, 0));
         _port.Start();
         _accepting = AcceptAsync();
     }
@@ -27,6 +28,9 @@ internal sealed class ListeningNode : IAsyncDisposable
     public IPEndPoint Endpoint => (IPEndPoint)_port.LocalEndpoint;
 
     public HostPort Address => new("127.0.0.1", Endpoint.Port);
+
+    /// <summary>Resolves the names of the seeds.</summary>
+    public Func<string, Task<IPAddress[]>> Resolve { get; set; } = HostNames.ResolveAsync;
 
     public RegisterNode Node => _node ?? throw new InvalidOperationException("The node is not started.");
 
@@ -45,6 +49,7 @@ internal sealed class ListeningNode : IAsyncDisposable
             Silos = silos ?? [],
             Folder = folder,
             HasAnyPort = true,
+            Resolve = Resolve,
         };
         RegisterNode node = new(settings, new VoterHost(folder, NullLogger<VoterHost>.Instance), NullLogger<RegisterNode>.Instance)
         {

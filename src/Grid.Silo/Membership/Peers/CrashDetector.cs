@@ -21,7 +21,11 @@ namespace Grid.Silo.Membership.Peers;
 /// outage or a firewall, and protects the larger side of a partition. Thread-safe; each silo is checked by one task at a time.
 /// </remarks>
 internal sealed partial class CrashDetector(
-    SiloMembership membership, IClusterMembershipService cluster, IGridSiloServiceClient silos, ILogger<CrashDetector> logger)
+    SiloMembership membership,
+    IClusterMembershipService cluster,
+    IGridSiloServiceClient silos,
+    SiloFactsCache siloFacts,
+    ILogger<CrashDetector> logger)
 {
     private const int RequiredRefusals = 2;
     private static readonly TimeSpan OwnPortTime = TimeSpan.FromMilliseconds(200);
@@ -132,6 +136,10 @@ internal sealed partial class CrashDetector(
         // A firewall that rejects connections must not let the suspended side of a partition eliminate the working side.
         if (membership.Current.Suspended.Contains(membership.Local))
             return false;
+
+        // A drained silo is expected to exit. Its witnesses may have been killed with it, at the end of the same grace period.
+        if (siloFacts.Find(silo) is { Leaving: true, Primaries: 0 })
+            return true;
         IReadOnlyList<string> active = membership.Current.Active;
         List<Task<bool>> asked = [.. active.Where(other => other != silo && other != membership.Local).Select(other => silos.AskAsync(other, there => there.IsGoneAsync(address), WitnessTime, LogNoWitness))];
         if (asked.Count == 0)

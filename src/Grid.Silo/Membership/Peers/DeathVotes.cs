@@ -123,6 +123,8 @@ internal sealed partial class DeathVotes(
         SiloStatus? own = read.TryGet(_own)?.Item1.Status;
         if (read.TryGet(silo) is not { Item1.Status: SiloStatus.Active } row || own is not (SiloStatus.Active or SiloStatus.Joining))
             return false;
+        if (membership.Current.Excluded.Contains(silo))
+            return false;
         MembershipEntry voted = WithVote(read, row.Item1, _own, orleans.Value, time.GetUtcNow().UtcDateTime);
 
         // The read may have shown a new heartbeat. The vote of a joining silo counts only if it decides.

@@ -33,7 +33,7 @@ internal sealed partial class JoinCheck(
             string[] asked = [.. membership.Current.Joined.Except(responded)];
             bool[] answers = await Task.WhenAll(asked.Select(RespondsAsync)).ConfigureAwait(false);
             responded.UnionWith(asked.Where((_, index) => answers[index]));
-            string[] silent = [.. asked.Except(responded)];
+            string[] silent = [.. asked.Except(responded).Intersect(membership.Current.Joined)];
             if (silent.Length == 0)
                 return;
             if (!isLogged)

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 
 namespace Grid.Silo.Membership.Peers;
 
@@ -19,7 +20,13 @@ namespace Grid.Silo.Membership.Peers;
 /// as a version conflict.</param>
 /// <param name="signs">Translates heartbeat times to this silo's clock, or null to use the reported times.</param>
 /// <param name="votes">Expires votes, or null to keep all votes.</param>
-internal sealed class LiveVoteFilter(IMembershipTable table, Func<SiloAddress, bool>? mayDeclareDead = null, HeartbeatTimes? signs = null, FreshVotes? votes = null) : CancellableTable
+/// <param name="shared">The rules for silos without Grid, or null if there can be none.</param>
+internal sealed class LiveVoteFilter(
+    IMembershipTable table,
+    Func<SiloAddress, bool>? mayDeclareDead = null,
+    HeartbeatTimes? signs = null,
+    FreshVotes? votes = null,
+    SharedClusterRules? shared = null) : CancellableTable
 {
     /// <summary>
     /// Wraps the currently registered membership table. Writes to the rows of this silo and its predecessors at the same address are always
@@ -31,6 +38,7 @@ internal sealed class LiveVoteFilter(IMembershipTable table, Func<SiloAddress, b
         if (MembershipTables.Take(services) is not { } table)
             return false;
         services.TryAddSingleton<HeartbeatTimes>();
+        services.TryAddSingleton<ExcludedSilos>();
         services.AddSingleton<IMembershipTable>(provider =>
         {
             // Resolve lazily, because Suspicions depends on membership. Cache the results, because a silo that failed to start writes its
@@ -39,11 +47,18 @@ internal sealed class LiveVoteFilter(IMembershipTable table, Func<SiloAddress, b
             Lazy<Suspicions> suspicions = new(provider.GetRequiredService<Suspicions>);
             TimeProvider time = provider.GetRequiredService<TimeProvider>();
             HeartbeatTimes signs = provider.GetRequiredService<HeartbeatTimes>();
+            ExcludedSilos excluded = provider.GetRequiredService<ExcludedSilos>();
+            SharedClusterRules shared = new(
+                MembershipDefaults.OfApplication(provider),
+                provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value,
+                silo => excluded.Silos.Contains(silo),
+                time);
             return new LiveVoteFilter(
                 table(provider),
                 silo => silo.Endpoint.Equals(own.Value) || suspicions.Value.MayDeclareDead(silo.ToParsableString()),
                 signs,
-                new FreshVotes(time, provider.GetRequiredService<IOptions<GridOptions>>().Value.VoteTime));
+                new FreshVotes(time, provider.GetRequiredService<IOptions<GridOptions>>().Value.VoteTime),
+                shared);
         });
         return true;
     }
@@ -73,7 +88,8 @@ internal sealed class LiveVoteFilter(IMembershipTable table, Func<SiloAddress, b
     {
         MembershipTableData read = await table.ReadAllAsync(cancellationToken).ConfigureAwait(false);
         votes?.Read(read);
-        return Count(signs?.Read(read) ?? read, votes);
+        MembershipTableData filtered = Count(signs?.Read(read) ?? read, votes);
+        return shared?.Read(read, filtered) ?? filtered;
     }
 
     /// <summary>
@@ -89,11 +105,19 @@ internal sealed class LiveVoteFilter(IMembershipTable table, Func<SiloAddress, b
     public override Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken) => table.CleanupDefunctSiloEntriesAsync(beforeDate, cancellationToken);
 
     public override Task<bool> InsertRowAsync(MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken) =>
-        table.InsertRowAsync(signs?.Write(entry) ?? entry, tableVersion, cancellationToken);
+        table.InsertRowAsync(ToStored(entry), tableVersion, cancellationToken);
 
     /// <summary>Orleans writes another silo's row only to vote against it or declare it dead.</summary>
     public override Task<bool> UpdateRowAsync(MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken) =>
-        mayDeclareDead?.Invoke(entry.SiloAddress) == false ? Task.FromResult(false) : table.UpdateRowAsync(signs?.Write(entry) ?? entry, etag, tableVersion, cancellationToken);
+        mayDeclareDead?.Invoke(entry.SiloAddress) == false
+            ? Task.FromResult(false)
+            : table.UpdateRowAsync(ToStored(entry), etag, tableVersion, cancellationToken);
 
     public override Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken) => table.UpdateIAmAliveAsync(entry, cancellationToken);
+
+    private MembershipEntry ToStored(MembershipEntry entry)
+    {
+        MembershipEntry reported = signs?.Write(entry) ?? entry;
+        return shared?.Write(reported) ?? reported;
+    }
 }

@@ -29,7 +29,8 @@ internal static class EarlierSilos
         services.Remove(registered);
         services.AddSingleton(provider =>
         {
-            RegisterSettings settings = provider.GetRequiredService<RegisterSettings>();
+            if (provider.GetService<RegisterSettings>() is not { } settings)
+                return (ILocalSiloDetails)ActivatorUtilities.CreateInstance(provider, details);
             VoterHost own = provider.GetRequiredService<VoterHost>();
             ILogger logger = provider.GetRequiredService<ILogger<RegisterNode>>();
             IReadOnlyList<HostPort> silos = settings.Silos.Count > 0 ? settings.Silos : new RememberedSilos(settings, logger) { IsNeeded = true }.Read();

@@ -1,6 +1,6 @@
 using System.Net;
 using Grid.Consensus;
-using Grid.Silo.Time;
+using Grid.Silo.Membership;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -15,14 +15,18 @@ internal static class RegisterClustering
     /// <summary>Adds the services.</summary>
     /// <param name="services">The silo's services.</param>
     /// <param name="storage">The name of the grain storage for the shard records.</param>
-    public static void AddTo(IServiceCollection services, string storage)
+    /// <param name="isUsed">
+    /// Returns false if the host has added other clustering since. The store then never starts, and its optional services are null.
+    /// </param>
+    public static void AddTo(IServiceCollection services, string storage, Func<bool>? isUsed = null)
     {
+        isUsed ??= static () => true;
         services.AddOptions<EmbeddedClusteringOptions>();
-        services.AddSingleton(static provider => Settings(provider));
+        services.AddSingleton(provider => isUsed() ? Settings(provider) : null!);
         services.AddSingleton(static provider => Open(provider.GetRequiredService<RegisterSettings>().Folder, provider.GetRequiredService<ILogger<VoterHost>>()));
         services.AddSingleton(VoterConnector.ForSilo);
         EarlierSilos.AddTo(services);
-        services.AddSingleton<RegisterNode>();
+        AddOptional<RegisterNode>();
         services.AddSingleton(static provider =>
         {
             VoterPeers peers = provider.GetRequiredService<RegisterNode>().Peers;
@@ -30,14 +34,18 @@ internal static class RegisterClustering
             return peers;
         });
         services.AddSingleton<IMembershipTable, RegisterMembershipTable>();
-        services.AddKeyedSingleton<IGrainStorage>(storage, static (provider, _) => ActivatorUtilities.CreateInstance<RegisterGrainStorage>(provider));
+        ServiceDescriptor? other = services.LastOrDefault(
+            service => service.ServiceType == typeof(IGrainStorage) && storage.Equals(service.ServiceKey));
+        services.AddKeyedSingleton(storage, (provider, _) =>
+            isUsed() ? ActivatorUtilities.CreateInstance<RegisterGrainStorage>(provider) : other!.Create<IGrainStorage>(provider));
         services.AddSingleton<IRecordStorageWarnings, RegisterWarnings>();
-        services.AddLoop<VoterSupervisor>();
-        services.AddLoop<VoterStatus>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, VoterShutdownParticipant>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, VoterLinger>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DuplicateVoterCheck>();
-        VoterConnections.AddTo(services);
+        AddOptional<VoterSupervisor>();
+        AddOptional<VoterStatus>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, VoterLifecycle>();
+        VoterConnections.AddTo(services, isUsed);
+
+        void AddOptional<T>()
+            where T : class => services.AddSingleton(provider => isUsed() ? ActivatorUtilities.CreateInstance<T>(provider) : null!);
     }
 
     /// <exception cref="OrleansConfigurationException">The directory cannot be used.</exception>
@@ -73,6 +81,8 @@ internal static class RegisterClustering
             Zone = provider.GetRequiredService<IOptions<GridZoneOptions>>().Value.Zone,
             Folder = grid.FolderOf(address, "records"),
             Voters = options.Voters,
+            ExpectedSilos = grid.BootstrapSilos,
+            IsCache = grid.Profile == GridProfile.Cache,
         };
     }
 }

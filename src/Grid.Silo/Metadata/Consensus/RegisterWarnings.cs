@@ -6,11 +6,13 @@ using SiloStatus = Orleans.Runtime.SiloStatus;
 namespace Grid.Silo.Metadata.Consensus;
 
 /// <summary>Reports conditions that reduce the fault tolerance of the embedded metadata store.</summary>
-internal sealed class RegisterWarnings(RegisterNode node, IClusterMembershipService membership) : IRecordStorageWarnings
+internal sealed class RegisterWarnings(RegisterNode? node, IClusterMembershipService membership) : IRecordStorageWarnings
 {
     public ValueTask<IReadOnlyList<string>> CheckAsync(CancellationToken cancellation)
     {
         List<string> warnings = [];
+        if (node is null)
+            return new(warnings);
         if (node.Voter.Trouble is { } failureReason)
             warnings.Add($"This silo cannot write the cluster metadata to {node.Settings.Folder}, so it cannot vote: {failureReason}.");
         if (node.Rivals.Foreign is { } foreign)

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Grid.Client;
+using Grid.Client.Security;
 using Grid.Consensus;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
@@ -25,15 +26,23 @@ internal sealed partial class VoterConnections(VoterPeers peers, RegisterSetting
     private static readonly TimeSpan OpeningTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Adds the handler to the silo port, and a refusal to the gateway.</summary>
-    public static void AddTo(IServiceCollection services)
+    public static void AddTo(IServiceCollection services, Func<bool>? isUsed = null)
     {
         services.AddSingleton<VoterConnections>();
-        services.HandleSilos<VoterConnections>(Handle);
-        services.HandleClients<VoterConnections>(static (handler, next, context) => handler.RefuseOnGatewayAsync(next, context));
+        services.ConfigureLast<SiloConnectionOptions>(options =>
+        {
+            if (isUsed?.Invoke() is false)
+                return;
+            options.ConfigureSiloInboundConnection(static port => port.Use<VoterConnections>(Handle));
+            options.ConfigureGatewayInboundConnection(static port =>
+                port.Use<VoterConnections>(static (handler, next, context) => handler.RefuseOnGatewayAsync(next, context)));
+        });
 
         // Where version 0.1.0 accepts voters: before middleware that the application adds later.
-        services.Configure<SiloConnectionOptions>(static options => options.ConfigureSiloInboundConnection(static port =>
+        services.Configure<SiloConnectionOptions>(options => options.ConfigureSiloInboundConnection(port =>
         {
+            if (isUsed?.Invoke() is false)
+                return;
             if (VoterConnector.UpgradeStep(port.ApplicationServices) is var step && step == GridEncryption.Required)
                 return;
             ILogger logger = port.ApplicationServices.GetRequiredService<ILogger<VoterConnections>>();

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using Grid.Client.Hosting;
 using Grid.Consensus;
 using Grid.Node.Time;
@@ -23,6 +24,7 @@ internal sealed partial class VoterSupervisor(
     /// <summary>How long an unreachable voter keeps its vote when a replacement is available.</summary>
     private const int ReturnMs = 10_000;
 
+    private const int ResolveEvery = 4;
     private const int PlanEvery = 4;
     private const int PlanAnywayEvery = 40;
 
@@ -40,6 +42,7 @@ internal sealed partial class VoterSupervisor(
     private HostPort[]? _expected;
     private VoterSet? _expectedFor;
     private string _duplicates = "";
+    private Task? _draining;
     private bool _isSettled;
     private int _missed;
     private int _probes;
@@ -56,7 +59,7 @@ internal sealed partial class VoterSupervisor(
     public Task DrainAsync(CancellationToken cancellation)
     {
         node.IsDraining = true;
-        return HandOverAsync(cancellation);
+        return _draining is { IsCompleted: false } ? _draining : _draining = HandOverAsync(cancellation);
     }
 
     /// <summary>Hands over a vote that this silo still has after its drain, or that it received just as the drain started.</summary>
@@ -73,10 +76,14 @@ internal sealed partial class VoterSupervisor(
     internal static Voter[] Able(IReadOnlyCollection<VoterHandshake> silos) =>
         [.. silos.Except(Duplicates(silos)).Where(static silo => silo is { IsLeaving: false, Trouble: null }).Select(static silo => silo.Voter)];
 
-    protected override Task RunAsync(CancellationToken stopping) =>
-        node.Settings.Silos is [HostPort first, ..] && first.ToString() != node.Settings.Address.ToString()
+    protected override Task RunAsync(CancellationToken stopping)
+    {
+        if (node.Settings.ServiceName is { } name)
+            return RunConcurrentlyAsync(stopping, SuperviseAsync, ending => WatchServiceAsync(name, ending));
+        return node.Settings.Silos is [HostPort first, ..] && first.ToString() != node.Settings.Address.ToString()
             ? RunConcurrentlyAsync(stopping, SuperviseAsync, ending => WatchFirstSeedAsync(first, ending))
             : SuperviseAsync(stopping);
+    }
 
     /// <summary>
     /// Keeps contacting the only silo that can bootstrap, so that it learns of this cluster before it does. An open connection proves
@@ -92,6 +99,24 @@ internal sealed partial class VoterSupervisor(
                 continue;
             VoterHandshake? seed = await node.Peers.HandshakeAsync(first, stopping);
             isSettled = seed is not null && (!node.IsOfCluster(seed) || seed.Set?.Cluster == node.Set?.Cluster);
+        }
+    }
+
+    /// <summary>Keeps contacting the name's addresses, because a silo whose DNS answer omits this cluster could bootstrap.</summary>
+    private async Task WatchServiceAsync(HostPort name, CancellationToken stopping)
+    {
+        using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
+        IPAddress[] listed = [];
+        for (int tick = 0; await timer.WaitForNextTickAsync(stopping); tick++)
+        {
+            if (tick % ResolveEvery == 0)
+                listed = await node.Settings.TryResolveAsync(name.Host, stopping);
+            await Task.WhenAll(listed
+                .Select(address => new IPEndPoint(address, name.Port))
+                .Where(silo => !silo.Equals(node.Settings.Address))
+                .Select(static silo => new HostPort(silo.Address.ToString(), silo.Port))
+                .Where(silo => !node.Peers.IsOpen(silo) || tick % SlowProbeInterval == 0)
+                .Select(silo => node.Peers.HandshakeAsync(silo, stopping)));
         }
     }
 

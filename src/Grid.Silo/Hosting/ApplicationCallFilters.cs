@@ -1,0 +1,69 @@
+using System.Reflection;
+using Grid.Client.Contracts;
+using Grid.Silo.Membership;
+using Grid.Streams;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Metadata;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Keeps Grid's internal calls away from the application's call filters, which may require a tenant or call Grid.</summary>
+/// <remarks>The filters still see all calls of external clients, and the calls of <see cref="IKeyspaceGrain"/>.</remarks>
+internal sealed class ApplicationCallFilters(IServiceProvider services, IOptions<GridProcessOptions> process) : IDisposable
+{
+    private const string TracingFilter = "Orleans.Runtime.ActivityPropagationGrainCallFilter";
+
+    private static readonly Assembly SiloAssembly = typeof(GridOptions).Assembly;
+    private static readonly Assembly StreamsAssembly = typeof(GridStreamOptions).Assembly;
+
+    private readonly List<IDisposable> _created = [];
+
+    private HashSet<GrainType> InternalGrains => field ??= [.. services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
+        .Where(static grain => grain.Assembly == SiloAssembly && !grain.IsAssignableTo(typeof(IKeyspaceGrain)))
+        .Select(services.GetRequiredService<GrainTypeResolver>().GetGrainType)];
+
+    /// <summary>Registers the lists of filters themselves, so that they include the filters that the application adds later.</summary>
+    public static void AddTo(IServiceCollection services)
+    {
+        services.AddSingleton<ApplicationCallFilters>();
+        AddList<IIncomingGrainCallFilter>(static (filter, owner) => new IncomingFilter(filter, owner));
+        AddList<IOutgoingGrainCallFilter>(static (filter, owner) => new OutgoingFilter(filter, owner));
+
+        void AddList<T>(Func<T, ApplicationCallFilters, T> wrap)
+            where T : class => services.AddSingleton<IEnumerable<T>>(provider => [.. services
+                .Where(static service => service.ServiceType == typeof(T) && !service.IsKeyedService)
+                .Select(service => provider.GetRequiredService<ApplicationCallFilters>().Create(service, wrap))]);
+    }
+
+    public void Dispose() => _created.ForEach(static filter => filter.Dispose());
+
+    private static bool IsExternalClient(GrainId? source) => source is { } id && id.IsClient() && !id.Key.AsSpan().StartsWith("hosted-"u8);
+
+    private T Create<T>(ServiceDescriptor service, Func<T, ApplicationCallFilters, T> wrap)
+        where T : class
+    {
+        T filter = service.Create<T>(services);
+        if (service.ImplementationInstance is null && filter is IDisposable disposable)
+            _created.Add(disposable);
+        return process.Value.FilterInternalCalls || filter.GetType().BaseType?.FullName == TracingFilter ? filter : wrap(filter, this);
+    }
+
+    private bool IsInternal(IGrainCallContext call)
+    {
+        Assembly contract = call.Request.GetInterfaceType().Assembly;
+        return contract == SiloAssembly || contract == StreamsAssembly || InternalGrains.Contains(call.TargetId.Type);
+    }
+
+    private sealed class IncomingFilter(IIncomingGrainCallFilter filter, ApplicationCallFilters owner) : IIncomingGrainCallFilter
+    {
+        public Task Invoke(IIncomingGrainCallContext context) =>
+            owner.IsInternal(context) && !IsExternalClient(context.SourceId) ? context.Invoke() : filter.Invoke(context);
+    }
+
+    private sealed class OutgoingFilter(IOutgoingGrainCallFilter filter, ApplicationCallFilters owner) : IOutgoingGrainCallFilter
+    {
+        public Task Invoke(IOutgoingGrainCallContext context) => owner.IsInternal(context) ? context.Invoke() : filter.Invoke(context);
+    }
+}

@@ -1,0 +1,62 @@
+using Grid.Silo.Membership;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.GrainDirectory;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Selects Orleans' distributed grain directory, unless the application has registered a default directory.</summary>
+/// <remarks>With Orleans' own default, a silo's death deactivates grains on healthy silos.</remarks>
+internal sealed class DefaultDirectory(ILifecycleParticipant<ISiloLifecycle> directory, ExcludedSilos excluded)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    private static readonly TimeSpan MaxHandoffTime = TimeSpan.FromSeconds(2);
+
+    public static void AddTo(ISiloBuilder builder)
+    {
+        IServiceCollection services = builder.Services;
+
+        // Epochs provide the fencing. This comes first, so that the application's own duration wins.
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<GrainDirectoryOptions>>(
+            new ConfigureOptions<GrainDirectoryOptions>(static options => options.RangeLeaseDuration = TimeSpan.Zero)));
+        if (services.Any(IsDefaultDirectory))
+            return;
+
+#pragma warning disable ORLEANSEXP003 // The directory is marked experimental.
+        builder.AddDistributedGrainDirectory();
+#pragma warning restore ORLEANSEXP003
+
+        // Orleans adds nothing if the application uses the directory under another name.
+        if (services.Any(IsDefaultDirectory) && MembershipTables.Take<ILifecycleParticipant<ISiloLifecycle>>(services) is { } added)
+        {
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+                provider => new DefaultDirectory(added(provider), provider.GetRequiredService<ExcludedSilos>()));
+        }
+    }
+
+    public void Participate(ISiloLifecycle lifecycle) => directory.Participate(new LimitedHandoff(lifecycle, excluded));
+
+    private static bool IsDefaultDirectory(ServiceDescriptor service) =>
+        service.ServiceType == typeof(IGrainDirectory) && service.ServiceKey is GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY;
+
+    /// <summary>
+    /// A stopping silo waits until the others have fetched its part of the directory. A silo without Grid may never do that, so each step
+    /// of a rollback would last until the process is killed.
+    /// </summary>
+    private sealed class LimitedHandoff(ISiloLifecycle lifecycle, ExcludedSilos excluded) : ISiloLifecycle
+    {
+        public int HighestCompletedStage => lifecycle.HighestCompletedStage;
+
+        public int LowestStoppedStage => lifecycle.LowestStoppedStage;
+
+        public IDisposable Subscribe(string observerName, int stage, ILifecycleObserver observer) =>
+            lifecycle.Subscribe(observerName, stage, observer.OnStart, async cancellation =>
+            {
+                using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+                if (stage == ServiceLifecycleStage.GrainDirectoryShutdown && !excluded.Silos.IsEmpty)
+                    limit.CancelAfter(MaxHandoffTime);
+                await observer.OnStop(limit.Token);
+            });
+    }
+}

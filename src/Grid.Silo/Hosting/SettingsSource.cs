@@ -1,0 +1,45 @@
+using Grid.Client;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Selects the configuration that applies to an application's silo.</summary>
+internal static class SettingsSource
+{
+    public static HostSettings Read(IServiceProvider services)
+    {
+        SiloSetup setup = services.GetRequiredService<SiloSetup>();
+        IConfiguration configuration = services.GetService<IConfiguration>() ?? new ConfigurationBuilder().Build();
+        SectionReader reader = new(configuration);
+        HostSettings settings = new EmbeddedSettings(configuration, reader) { IsManual = setup.IsManual }.Read(setup.HasWebTestServer);
+        if (!setup.IsManual || FindProblem(services, setup, settings, reader) is not { } problem)
+            return settings;
+
+        // Up to version 0.5.0, such a silo never read the sections. They may belong to the application, which must still start.
+        IConfiguration empty = new ConfigurationBuilder().Build();
+        SectionReader ignored = new(empty);
+        ignored.Warnings.Add(
+            "The Grid section and the Silo section are ignored, including Grid:Profile and Grid:DataDirectory, so only the options in " +
+            $"code apply. Correct the configuration: {problem}");
+        return new EmbeddedSettings(empty, ignored) { IsManual = true }.Read();
+    }
+
+    private static string? FindProblem(IServiceProvider services, SiloSetup setup, HostSettings settings, SectionReader reader)
+    {
+        if (reader.Errors.Count > 0)
+            return string.Join(' ', reader.Errors);
+        if (settings.Grid.Profile != GridProfile.Production)
+            return null;
+        GridSecurityOptions security = services.GetRequiredService<IOptions<GridSecurityOptions>>().Value;
+        ProductionRequirements requirements =
+            settings.RequirementsWith(security, usesEmbeddedStore: false, setup.UsesDevelopmentClustering);
+        return (requirements with
+        {
+            Grid = SettingsBinding.ApplyCode(services, settings.Grid.Copy()),
+            Seeds = setup.UsesEmbeddedStore ? SettingsBinding.ApplyCode(services, new EmbeddedClusteringOptions()).Parse() : null,
+            Address = null,
+        }).Check();
+    }
+}

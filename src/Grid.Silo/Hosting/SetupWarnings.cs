@@ -1,0 +1,52 @@
+using Grid.Client.Hosting;
+using Grid.Consensus;
+using Grid.Silo.Membership;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Finds the choices of an application that Grid accepts although they are risky.</summary>
+internal sealed class SetupWarnings(
+    IServiceProvider services,
+    SiloSetup setup,
+    HostSettings settings,
+    SiloMembership membership,
+    IOptions<GridOptions> grid,
+    IOptions<ClusterOptions> cluster,
+    IOptions<ClusterMembershipOptions> orleans,
+    RegisterSettings? embeddedStore = null)
+{
+    private const int MinSilosForFailover = 3;
+
+    public IEnumerable<string> BeforeJoining()
+    {
+        foreach (string risk in setup.IsTableWrapped ? MembershipDefaults.FindRisks(orleans.Value) : [])
+            yield return risk;
+        if (setup.UsesEmbeddedStore || setup.UsesDevelopmentClustering)
+            yield break;
+
+        // The replacement must stay, because the clusters and the grain state of earlier versions have these IDs.
+        ClusterOptions own = SettingsBinding.ApplyCode(services, new ClusterOptions());
+        if (settings.Silo.ClusterId.Length == 0 && own.ClusterId != cluster.Value.ClusterId)
+            yield return DescribeReplacedId(nameof(own.ClusterId), own.ClusterId, "join its cluster");
+        if (settings.Silo.ServiceId.Length == 0 && own.ServiceId != cluster.Value.ServiceId)
+            yield return DescribeReplacedId(nameof(own.ServiceId), own.ServiceId, "find its grain state");
+    }
+
+    public string? AfterJoining()
+    {
+        if (embeddedStore is not { Silos.Count: > 0 and var seeds })
+            return null;
+        int expected = Math.Max(Math.Max(seeds, grid.Value.BootstrapSilos), membership.Current.Joined.Count);
+        return expected >= MinSilosForFailover
+            ? null
+            : "The cluster has fewer than three instances so far, and stores its metadata itself. Two instances don't survive a crash: " +
+                "the other one can stop serving until an operator acts. Run three, or configure an Orleans clustering provider.";
+    }
+
+    private static string DescribeReplacedId(string key, string replaced, string purpose) =>
+        $"The application sets no {key}, so builder.AddGrid() uses '{ConnectionText.DefaultId}' instead of Orleans' '{replaced}'. If the " +
+        $"application has run without Grid, set Silo:{key} to '{replaced}', or this silo won't {purpose}. Otherwise, set it to " +
+        $"'{ConnectionText.DefaultId}'.";
+}

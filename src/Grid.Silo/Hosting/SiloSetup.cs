@@ -1,0 +1,66 @@
+using Grid.Consensus;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Describes how the host has set up its silo.</summary>
+/// <remarks>
+/// Read the properties after the host has been built: an application or a test host can still add clustering after <c>AddGrid()</c>. Types
+/// of test hosts and internal types of Orleans are recognized by name.
+/// </remarks>
+internal sealed class SiloSetup(IServiceCollection services)
+{
+    private const string WebTestServer = "Microsoft.AspNetCore.TestHost.TestServer";
+    private const string DevelopmentMembership = "SystemTargetBasedMembershipTable";
+
+    private readonly IServiceCollection _services = services;
+    private readonly ServiceDescriptor? _hostTable = LastTable(services);
+    private ServiceDescriptor? _gridTable;
+
+    /// <summary>Whether the host had clustering before it added Grid.</summary>
+    public bool HadClustering => _hostTable is not null;
+
+    /// <summary>Whether the configuration overrides the options that the host set before it added Grid.</summary>
+    public bool PrefersConfiguration { get; set; }
+
+    /// <summary>Whether the host has asked for the embedded store after it added Grid.</summary>
+    public bool HasChosenEmbeddedStore { get; set; }
+
+    /// <summary>Whether the effective membership table is the one that Grid has wrapped.</summary>
+    public bool IsTableWrapped => LastTable(_services) == _gridTable;
+
+    /// <summary>Whether the host has chosen its clustering, which can be the embedded store.</summary>
+    public bool ClustersItself => HadClustering || !IsTableWrapped || HasChosenEmbeddedStore;
+
+    /// <summary>Whether the membership is in the embedded store.</summary>
+    public bool UsesEmbeddedStore =>
+        IsTableWrapped && (_hostTable is null || _hostTable.ImplementationType == typeof(RegisterMembershipTable));
+
+    /// <summary>Whether the application builds the whole silo in code. Grid then leaves its IDs and its startup as they are.</summary>
+    public bool IsManual => !PrefersConfiguration && ClustersItself;
+
+    /// <summary>Whether the effective table is Orleans' development table, whose registration directly follows that of its type.</summary>
+    public bool UsesDevelopmentClustering => IsTableWrapped ? HadDevelopmentClustering : IsDevelopment(_services);
+
+    /// <summary>Whether the application runs in <c>WebApplicationFactory</c>.</summary>
+    /// <remarks><c>UseTestServer()</c> registers the server by type, and the factory registers it by a method.</remarks>
+    public bool HasWebTestServer => _services.Any(static service =>
+        !service.IsKeyedService
+        && (service.ImplementationType ?? service.ImplementationFactory?.Method.ReturnType)?.FullName == WebTestServer);
+
+    private bool HadDevelopmentClustering { get; } = IsDevelopment(services);
+
+    /// <summary>Returns the setup of a host that has added Grid, or null.</summary>
+    public static SiloSetup? Find(IServiceCollection services) =>
+        (SiloSetup?)services.FirstOrDefault(Is<SiloSetup>)?.ImplementationInstance;
+
+    /// <summary>Records that Grid has registered its services.</summary>
+    public void Complete() => _gridTable = LastTable(_services);
+
+    private static bool Is<T>(ServiceDescriptor service) => service.ServiceType == typeof(T) && !service.IsKeyedService;
+
+    private static ServiceDescriptor? LastTable(IServiceCollection services) => services.LastOrDefault(Is<IMembershipTable>);
+
+    private static bool IsDevelopment(IServiceCollection services) =>
+        LastTable(services) is { } table && services[services.IndexOf(table) - 1].ServiceType.Name == DevelopmentMembership;
+}
