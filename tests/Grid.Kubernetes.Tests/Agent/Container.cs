@@ -16,8 +16,6 @@ internal sealed class Container
 
     public static readonly string DotnetRoot = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));
 
-    private const string EntryPoint = "/app/grid";
-
     /// <summary>Every program replaces the previous one, so that signals reach <c>grid</c>.</summary>
     private const string Script = """
         folder=$1 log=$2
@@ -63,6 +61,15 @@ internal sealed class Container
     public bool IsCrashed { get; private set; }
 
     private V1Container Spec => _pod.Spec.Containers[0];
+
+    private string EntryPoint => $"/app/{(Build == Sandbox.CartsBuild ? "carts" : "grid")}";
+
+    private string Build => Spec.Image.Split(':') switch
+    {
+        ["carts", _] => Sandbox.CartsBuild,
+        [.., PreviousTag] => Sandbox.PreviousBuild,
+        _ => Sandbox.Build,
+    };
 
     public void Signal(int signal)
     {
@@ -131,7 +138,7 @@ internal sealed class Container
             .. system.Where(Directory.Exists).Select(static path => (path, path, "bind,ro")),
             ("/proc", "/proc", "bind"),
             ("/dev", "/dev", "bind"),
-            (Spec.Image.EndsWith($":{PreviousTag}", StringComparison.Ordinal) ? Sandbox.PreviousBuild : Sandbox.Build, "/app", "bind,ro"),
+            (Build, "/app", "bind,ro"),
             .. (Spec.VolumeMounts ?? []).Select(mount => mount.SubPath is null
                 ? (volumes.FolderOf(mount.Name), mount.MountPath, mount.ReadOnlyProperty == true ? "bind,ro" : "bind")
                 : throw new NotSupportedException("The agent does not support subPath.")),

@@ -56,7 +56,7 @@ public sealed class Installation : ICollectionFixture<Installation>, IAsyncLifet
         {
             await Task.WhenAll(Cluster.Nodes.Select(static node => node.PowerOffAsync()));
             await Shell.RunAsync(
-                $"kubectl -n {Namespace} delete statefulsets,jobs --all",
+                $"kubectl -n {Namespace} delete statefulsets,deployments,replicasets,jobs --all",
                 $"kubectl -n {Namespace} delete pods --all --force",
                 $"kubectl -n {Namespace} delete pvc --all",
                 $"kubectl delete namespace {Namespace} --ignore-not-found --wait=false");

@@ -1,0 +1,183 @@
+# An application with an embedded Grid cache (tests/Grid.Carts), without volumes or an external store.
+# See src/docs/guides/existing-application.md.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: carts
+spec:
+  # The autoscaler sets the number of replicas.
+  strategy:
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 0
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: carts
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: carts
+    spec:
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        runAsGroup: 1654
+        seccompProfile:
+          type: RuntimeDefault
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: carts
+      containers:
+        - name: carts
+          image: carts:1
+          command: [/app/carts]
+          ports:
+            - name: http
+              containerPort: 8080
+            - name: silo
+              containerPort: 11111
+          env:
+            - name: ASPNETCORE_HTTP_PORTS
+              value: "8080"
+            - name: Logging__LogLevel__Microsoft
+              value: Warning
+            # Open requests end before the grace period does, so that the silo can record its exit.
+            - name: DOTNET_SHUTDOWNTIMEOUTSECONDS
+              value: "22"
+            - name: ConnectionStrings__grid
+              value: carts-silos:11111
+            - name: Grid__Profile
+              value: Cache
+            # More than half of the first pods, so that two groups of them can't both accept data.
+            - name: Grid__BootstrapSilos
+              value: "2"
+            - name: Silo__Address
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            # The copies of a shard are on different nodes.
+            - name: Silo__Zone
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+          resources:
+            requests:
+              cpu: 500m
+              memory: 1Gi
+            limits:
+              memory: 1Gi
+          startupProbe:
+            httpGet:
+              path: /live
+              port: http
+            periodSeconds: 2
+            failureThreshold: 150
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: http
+            periodSeconds: 3
+            timeoutSeconds: 3
+          livenessProbe:
+            httpGet:
+              path: /live
+              port: http
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          lifecycle:
+            # Load balancers need a moment to stop sending requests.
+            preStop:
+              sleep:
+                seconds: 2
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop: [ALL]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: carts
+spec:
+  selector:
+    app.kubernetes.io/name: carts
+  ports:
+    - name: http
+      port: 80
+      targetPort: http
+---
+# The silos find each other by this name before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: carts-silos
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: carts
+  ports:
+    - name: silo
+      port: 11111
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata:
+  name: carts
+spec:
+  scaleTargetRef:
+    apiVersion: apps/v1
+    kind: Deployment
+    name: carts
+  # Without an Orleans clustering provider, two pods don't survive a crash.
+  minReplicas: 3
+  maxReplicas: 6
+  metrics:
+    - type: Resource
+      resource:
+        name: cpu
+        target:
+          type: Utilization
+          averageUtilization: 70
+  behavior:
+    scaleDown:
+      policies:
+        - type: Pods
+          value: 1
+          periodSeconds: 60
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: carts
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: carts
+---
+# The example has no TLS, so only its own pods may reach the silos.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: carts
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: carts
+  ingress:
+    - ports:
+        - port: http
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: carts
+      ports:
+        - port: silo
