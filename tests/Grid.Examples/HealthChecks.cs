@@ -18,6 +18,7 @@ public sealed class HealthChecks
         using CancellationTokenSource deadline = new(Program.WaitLimit);
         while ((await http.GetAsync("/health", deadline.Token)).StatusCode != HttpStatusCode.OK)
             await Task.Delay(100, deadline.Token);
+        Assert.Equal(HttpStatusCode.OK, (await http.GetAsync("/live", deadline.Token)).StatusCode);
     });
 
     private static async Task PrintedProgram(string[] args)
@@ -25,9 +26,10 @@ public sealed class HealthChecks
         #region health-checks
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
         builder.AddGrid();
-        builder.Services.AddHealthChecks().AddGrid();
+        builder.Services.AddHealthChecks().AddGrid().AddGridLiveness(tags: ["live"]);
         WebApplication app = builder.Build();
         app.MapHealthChecks("/health");
+        app.MapHealthChecks("/live", new() { Predicate = check => check.Tags.Contains("live") });
         await app.RunAsync();
         #endregion
     }
