@@ -132,6 +132,21 @@ public sealed class BenchTests(OneSilo shared)
     }
 
     [Fact]
+    public async Task Bench_sync_measures_a_cohort_with_TLS_and_a_disk_and_the_mutations_between_zones()
+    {
+        string arguments = "bench sync --data J --scale 0.002 --rounds 1 --foreground 200 --before 3 --replicas 2 --tls --disk --zones "
+            + $"--port {Ports.Row(9)[0]} --set Grid:ShardCount=2 --set Grid:ProbesMissedMax=10 --set Grid:ReplicaTimeoutMs=20000";
+
+        JsonElement report = await RunAsync([.. arguments.Split(' '), .. RedisServer.IsInstalled ? [] : (string[])["--no-redis"]]);
+
+        Assert.True(report.GetProperty("copiesEqual").GetBoolean());
+        JsonElement writes = report.GetProperty("median").GetProperty("replicated");
+        Assert.InRange(Positive(writes, "wireBytes") / Positive(writes, "rawBytes"), 0.3, 0.7);
+        if (RedisServer.IsInstalled)
+            Positive(report, "ratio");
+    }
+
+    [Fact]
     public async Task Bench_streams_sends_through_both_providers_and_the_grids_loses_nothing()
     {
         JsonElement report = await RunAsync("bench", "streams", "--seconds", "0.1", "--size", "65536");
