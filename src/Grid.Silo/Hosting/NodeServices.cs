@@ -89,8 +89,21 @@ internal static class NodeServices
 
         // Only its owner can enter the directory, so the users of a machine cannot share one.
         if (string.IsNullOrEmpty(directory))
-            directory = Path.Combine(Path.GetTempPath(), $"grid-snapshots-{Environment.UserName}");
+            directory = Path.Combine(Path.GetTempPath(), $"grid-snapshots-{GetUserName()}");
         return new SnapshotFiles(directory, silo.Endpoint, silo.Generation, services.GetRequiredService<ILogger<SnapshotFiles>>());
+    }
+
+    private static string GetUserName()
+    {
+        try
+        {
+            return Environment.UserName;
+        }
+        catch (IOException)
+        {
+            // A minimal container image has no user database.
+            return "";
+        }
     }
 
     private static Lanes CreateLanes(IServiceProvider services)
