@@ -28,8 +28,8 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger, AdminAu
         Post(routes, "/drain", context => ActAsync(
             context,
             AdminJson.Default.DrainRequest,
-            static request => string.IsNullOrEmpty(request.Silo) ? "silo is missing" : request.Draining is null ? "draining is missing" : null,
-            static async (grid, request) => new ActionAnswer(await grid.SetDrainingAsync(request.Silo, request.Draining!.Value)),
+            static request => string.IsNullOrEmpty(request.Silo) ? "silo is missing" : null,
+            static async (grid, request) => new ActionAnswer(await grid.SetDrainingAsync(request.Silo, request.Draining)),
             AdminJson.Default.ActionAnswer));
         Post(routes, "/plan-loss", context => ActAsync(
             context, AdminJson.Default.LossRequest, static request => Missing(request.Shard), static (grid, request) => grid.PlanLossAsync(request.Shard!.Value), AdminJson.Default.LossReport));

@@ -57,7 +57,7 @@ internal sealed record ActionAnswer(string? Problem);
 internal sealed record MoveRequest(int? Shard, string Silo);
 
 /// <summary>A request to start or cancel draining a silo.</summary>
-internal sealed record DrainRequest(string Silo, bool? Draining);
+internal sealed record DrainRequest(string Silo, bool Draining = false);
 
 /// <summary>A request to plan or accept the data loss of a shard.</summary>
 internal sealed record LossRequest(int? Shard);

@@ -68,14 +68,6 @@ internal sealed record UserGrant(string Keyspaces, GridPermissions Permissions)
     /// <summary>Returns whether both grants give the same permission on some keyspace or topic.</summary>
     public bool Overlaps(UserGrant other) => (Permissions & other.Permissions) != 0 && (Covers(other._name) || other.Covers(_name));
 
-    /// <summary>Returns whether the grant names the same keyspaces as another, or gives all that the other gives.</summary>
-    public bool Supersedes(UserGrant other)
-    {
-        bool isSameKind = _name.AsSpan().StartsWith(TopicPrefix) == other._name.AsSpan().StartsWith(TopicPrefix);
-        bool isWider = Keyspaces is "*" || (Keyspaces[^1] == Star && isSameKind && Covers(other._name));
-        return Keyspaces == other.Keyspaces || (isWider && Permissions.HasFlag(other.Permissions));
-    }
-
     /// <summary>Returns whether the grant, written as <c>topic/NAME</c>, applies to a channel or to all that a glob pattern can match.</summary>
     public bool CoversTopic(ReadOnlySpan<byte> name, bool isPattern)
     {

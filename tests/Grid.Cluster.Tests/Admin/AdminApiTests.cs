@@ -67,8 +67,8 @@ public sealed class AdminApiTests(OneSilo shared)
         (HttpStatusCode done, JsonElement answer) = await PostAsync(http, "drain", drain, Token);
         Assert.True(done == HttpStatusCode.OK && !answer.TryGetProperty("problem", out _), answer.ToString());
         await cluster.UntilAsync("the silo is empty", WaitLimit, now => now.Silos.Single(silo => silo.Address == second).Draining && now.Shards.All(shard => shard.Primary == first));
-        Assert.Equal(HttpStatusCode.BadRequest, (await PostAsync(http, "drain", new { silo = second }, Token)).Status);
-        Assert.Equal(HttpStatusCode.OK, (await PostAsync(http, "drain", new { silo = second, draining = false }, Token)).Status);
+        Assert.Equal(HttpStatusCode.BadRequest, (await PostAsync(http, "drain", new { draining = false }, Token)).Status);
+        Assert.Equal(HttpStatusCode.OK, (await PostAsync(http, "drain", new { silo = second }, Token)).Status);
         status = await cluster.UntilAsync("it takes part again, and nothing moves any more", WaitLimit, now =>
             now.Rebalance is { State: "Settled", Left: 0 } && now.Silos.All(silo => !silo.Draining && now.Shards.Any(shard => shard.Primary == silo.Address)) && now.Shards.All(shard => shard.InSync.Count == 1 && shard.Copies.Count == 1));
 

@@ -66,7 +66,8 @@ public sealed partial class SecureOperationsTests
         [
             new("user add clerk orders=data") { Audits = "add user 'clerk'" },
             new("user grant clerk --password") { Audits = "change user 'clerk'" },
-            new("user grant clerk stock=read", ExitCode.Usage) { Prints = "also has orders=data" },
+            new("user grant clerk stock=read") { Prints = "replaced orders=data" },
+            new("user grant clerk orders=data") { Prints = "replaced stock=read" },
             new("user grant clerk stock=read --add"),
             new("user revoke clerk orders=delete,scan"),
             new("user list") { Prints = "orders=read,write stock=read" },

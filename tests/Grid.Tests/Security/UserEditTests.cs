@@ -21,17 +21,6 @@ public sealed class UserEditTests
 
     private KnownUser Shop => new UserTable(_users).Find("shop")!;
 
-    [Theory]
-    [InlineData("orders=read", "orders=data", true)]
-    [InlineData("*=all", "topic/news=read", true)]
-    [InlineData("o*=data", "orders*=read", true)]
-    [InlineData("stock=data", "orders=read", false)]
-    [InlineData("*=read", "orders=data", false)]
-    [InlineData("orders=data", "orders*=read", false)]
-    [InlineData("t*=data", "topic/news=read", false)]
-    public void A_grant_supersedes_only_those_that_it_names_or_includes(string listed, string held, bool expected) =>
-        Assert.Equal(expected, UserGrant.Parse(listed, out _)!.Supersedes(UserGrant.Parse(held, out _)!));
-
     [Fact]
     public void A_new_password_keeps_the_permissions_and_the_logins_by_certificate()
     {

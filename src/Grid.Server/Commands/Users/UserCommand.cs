@@ -49,11 +49,10 @@ internal static class UserCommand
             Description = "Also change the password, like 'grid user password'. If no permissions are listed, the user keeps all.",
         };
         Option<bool> add = new("--add") { Description = "Add the permissions, and keep the user's other ones." };
-        Option<bool> replace = new("--replace") { Description = "Replace all of the user's permissions, also on other keyspaces." };
+        Option<bool> replace = new("--replace") { Description = "Replace all of the user's permissions, which is the default." };
         ConnectOptions connect = new();
         Command grant = new("grant",
-            "Set a user's permissions, from the user's next request. If the user has permissions on keyspaces that are not listed, it " +
-            "needs --add or --replace.")
+            "Replace a user's permissions, from the user's next request, and print those that were removed.")
         { name, grants, add, replace, password };
         connect.AddTo(grant);
         grant.Validators.Add(result =>
@@ -74,7 +73,7 @@ internal static class UserCommand
             if (hash is not null && user.Grants.Count == 0 && !parsed.GetValue(replace))
                 return await EditAsync(cluster, edit, $"User '{user.Name}' has a new password.");
             user.Password = hash ?? "";
-            return await ReplaceGrantsAsync(cluster, user, replacesAll: parsed.GetValue(replace));
+            return await ReplaceGrantsAsync(cluster, user);
         });
         return grant;
     }
@@ -217,21 +216,9 @@ internal static class UserCommand
     private static IEnumerable<UserGrant> Parse(IEnumerable<string> texts) =>
         texts.Select(static text => UserGrant.Parse(text, out _)).OfType<UserGrant>();
 
-    /// <summary>
-    /// Neither outcome is a safe default for a keyspace that is not listed: a script for version 0.4.0 expects its permissions to be
-    /// removed, and other callers expect them to stay.
-    /// </summary>
-    private static async Task<int> ReplaceGrantsAsync(ClusterConnection cluster, UserRecord user, bool replacesAll)
+    private static async Task<int> ReplaceGrantsAsync(ClusterConnection cluster, UserRecord user)
     {
         string[] removed = [.. (await GrantsOfAsync(cluster, user.Name) ?? []).Except(user.Grants)];
-        UserGrant[] unlisted = [.. Parse(removed).Where(held => !Parse(user.Grants).Any(listed => listed.Supersedes(held)))];
-        if (unlisted.Length > 0 && !replacesAll)
-        {
-            throw new CommandException(ExitCode.Usage,
-                $"nothing was changed: user '{user.Name}' also has {string.Join<UserGrant>(' ', unlisted)}. Use --add to keep these " +
-                "permissions, or --replace to remove them.");
-        }
-
         UserAnswer answer = await UsersOf(cluster).SetUserAsync(user, isNew: false);
         if (answer.Problem is null && removed.Length > 0)
             Terminal.Note($"this replaced {string.Join(' ', removed)}. To keep a user's other permissions, use --add.");
