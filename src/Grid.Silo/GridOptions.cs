@@ -202,7 +202,7 @@ public sealed partial class GridOptions
 
     /// <summary>
     /// The maximum memory that a snapshot may use to preserve entries that are written while it runs, in bytes. A snapshot that needs more
-    /// is aborted.
+    /// is aborted. The retry of a full sync or a checkpoint may also use the size of its shard.
     /// </summary>
     [Setting(Least = 1 << 20, Most = 64L << 30)]
     public long SnapshotKeptBytesMax { get; set; } = 256L << 20;
@@ -267,7 +267,7 @@ public sealed partial class GridOptions
 
     /// <summary>
     /// How long a stopping silo waits for its shards to move to other silos, in milliseconds. The process manager must allow this time plus
-    /// 30 seconds. 0 = do not wait.
+    /// 30 seconds. The silo waits longer while the last copy of a shard is moving. 0 = do not wait.
     /// </summary>
     [Setting(Least = 0, Most = 3_600_000, FixedBecause = "it is read when the silo starts")]
     public int DrainMs { get; set; } = 25_000;

@@ -247,6 +247,9 @@ public enum PrimaryEvent
 
     /// <summary>A replica caught up after its sync, and moved from its command stream to the link that all shards share.</summary>
     HandedOff,
+
+    /// <summary>A link closed before its replica had synced and caught up. The details give the cause.</summary>
+    SyncFailed,
 }
 
 /// <summary>Describes one snapshot for one cohort.</summary>

@@ -48,6 +48,9 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
 
     public LinkPhase Phase { get; set; }
 
+    /// <summary>The end of the primary's log when the replica attached.</summary>
+    public long LogEndAtAttach { get; set; }
+
     public Handoff Handoff => field ??= new Handoff(this);
 
     /// <summary>The sequence number of the next item on the command stream.</summary>

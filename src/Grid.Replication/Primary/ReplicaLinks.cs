@@ -15,7 +15,13 @@ namespace Grid.Replication.Primary;
 /// </summary>
 internal sealed class ReplicaLinks : IFullSyncLinks
 {
+    /// <summary>An item above this size is one large mutation, which a slow link may never deliver within the timeout.</summary>
+    private const int LargeItemBytes = 1 << 20;
+
     private readonly Dictionary<string, long> _endedAttach = [];
+
+    /// <summary>The offsets from which silos' partial resyncs sent a large item and made no progress.</summary>
+    private readonly Dictionary<string, long> _stuckAt = [];
     private readonly PrimaryTerm _term;
     private readonly LinkTable _links;
     private readonly ReplicaTargets _targets;
@@ -72,6 +78,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         }
 
         PrimaryLink link = new(request, now.MonotonicMs) { AcknowledgedAtMs = _term.InSync.LastAcknowledgedMs(request.Copy, now.MonotonicMs) };
+        link.LogEndAtAttach = _term.LogEnd;
         _links.Add(link);
         FullSyncs.Suspect(request.FailedSnapshot, link.Silo, "the replica found its payload corrupt");
         string? problem = WhyNoPartialResync(request, out long common);
@@ -149,6 +156,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         {
             _targets.ForgetAsked(silo);
             _endedAttach.Remove(silo);
+            _stuckAt.Remove(silo);
             Retention.Forget(silo);
         }
     }
@@ -186,6 +194,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         link.Dispose();
         _term.Output.Report(PrimaryEvent.LinkEnded, link.Silo, details);
         _term.Output.CountLinkEnd(why);
+        NoteFailure(link, why, details);
         if (link.Phase == LinkPhase.Syncing)
             FullSyncs.OnMemberLeft(link);
     }
@@ -227,6 +236,8 @@ internal sealed class ReplicaLinks : IFullSyncLinks
             return $"no epoch of its history is known here (it ends at {request.LogEnd})";
         if (common < request.Applied)
             return $"it has applied {request.Applied}, but shares the log only up to {common}";
+        if (IsStuck(request))
+            return $"a mutation after {common} is too large to arrive within the timeout, and a snapshot sends it in pieces";
         if (!_term.Copy.Log.Reaches(common + 1))
         {
             if (!OffersDelta(request))
@@ -250,7 +261,25 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         _lease.AskGrants([link.Copy], now);
     }
 
-    private bool OffersDelta(AttachRequest request) => request.AcceptsDelta && _term.Options.Delta is not null;
+    private bool OffersDelta(AttachRequest request) => request.AcceptsDelta && _term.Options.Delta is not null && !IsStuck(request);
+
+    private bool IsStuck(AttachRequest request) => _stuckAt.TryGetValue(request.Copy.Silo, out long offset) && offset == request.LogEnd;
+
+    /// <summary>Reports a sync that has failed. A replica that reattaches during its load reports its own cause.</summary>
+    private void NoteFailure(PrimaryLink link, LinkEndReason why, string details)
+    {
+        bool hasTimedOut = why is LinkEndReason.Silent or LinkEndReason.Reattached or LinkEndReason.StreamFailed;
+        bool isStuck = link is { SnapshotId: 0, Unsent.LargestBytes: > LargeItemBytes } && link.Acknowledged <= link.Request.LogEnd;
+        if (hasTimedOut && isStuck && link.Request.LogEnd < link.LogEndAtAttach)
+        {
+            _stuckAt[link.Silo] = link.Request.LogEnd;
+            _term.Output.Report(PrimaryEvent.SyncFailed, link.Silo, $"an item of {link.Unsent.LargestBytes} bytes did not arrive in time");
+        }
+        else if (why == LinkEndReason.Overrun || (link.Phase == LinkPhase.Syncing && why != LinkEndReason.Reattached))
+        {
+            _term.Output.Report(PrimaryEvent.SyncFailed, link.Silo, details);
+        }
+    }
 
     /// <summary>Replaces the replica's copy, by a delta sync if it shares the history up to <paramref name="common"/>, which is then not 0.</summary>
     private void BeginFullSync(PrimaryLink link, long common, string problem, Instant now)

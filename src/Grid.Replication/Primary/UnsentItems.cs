@@ -13,6 +13,9 @@ internal struct UnsentItems
 
     public long Bytes { get; private set; }
 
+    /// <summary>The size of the largest item that the link has ever sent.</summary>
+    public int LargestBytes { get; private set; }
+
     /// <summary>Returns whether another item of this size can be sent. The first item always can.</summary>
     public readonly bool HasCapacityFor(int bytes, PrimaryOptions options) =>
         Count == 0 || (Count < options.ItemsUnsentMax && Bytes + bytes <= options.BytesUnsentMax);
@@ -26,6 +29,7 @@ internal struct UnsentItems
             (_laterSizes ??= new Queue<int>()).Enqueue(bytes);
         Count++;
         Bytes += bytes;
+        LargestBytes = Math.Max(LargestBytes, bytes);
     }
 
     /// <summary>Records that the stream accepted the oldest item.</summary>

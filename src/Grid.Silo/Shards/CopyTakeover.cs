@@ -51,7 +51,7 @@ internal sealed class CopyTakeover(
         ShardCopy copy = hosted.Copy;
         ShardRecord next = plan.Verdict == TakeoverVerdict.Create
             ? stored.Record.WithFirstPrimary(copy.Name, plan.Epoch, stored.Record.Lineage, Guid.NewGuid())
-            : plan.Adopt(stored.Record, Guid.NewGuid(), disk.Age);
+            : plan.Adopt(stored.Record, Guid.NewGuid(), plan.IsFromDisk ? disk.Age : TimeSpan.Zero);
 
         // The copy has not observed any skipped epochs: if the write fails, it must still be able to follow whichever primary won.
         RecordWrite write = await records.WriteAsync(next, stored.ETag);

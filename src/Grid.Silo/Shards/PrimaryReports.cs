@@ -23,6 +23,12 @@ internal sealed partial class PrimaryReports(
         instruments.Count(what);
         if (what == PrimaryEvent.ReignBegan)
             LogBecamePrimary(shard, epoch, details);
+        else if (what is PrimaryEvent.SnapshotGivenUp)
+            LogSnapshotAborted(shard, details);
+        else if (what is PrimaryEvent.SyncFailed)
+            LogSyncFailed(shard, silo, details);
+        else if (what is PrimaryEvent.CannotKeepUp)
+            LogCannotKeepUp(shard, silo, details);
         else
             LogEvent(shard, epoch, what, silo, details);
         string reported = what == PrimaryEvent.InSyncChanged ? $"in sync: {string.Join(", ", inSync.Select(static copy => copy.Silo))}" : details;
@@ -112,6 +118,17 @@ internal sealed partial class PrimaryReports(
 
     [LoggerMessage(EventId = 2810, Level = LogLevel.Error, Message = "Shard {Shard}: snapshot {Snapshot:x} failed")]
     public partial void LogSnapshotFailed(Exception failure, int shard, long snapshot);
+
+    [LoggerMessage(EventId = 2830, Level = LogLevel.Warning,
+        Message = "Shard {Shard}: a snapshot exceeded Grid:SnapshotKeptBytesMax and was aborted: {Cause}")]
+    private partial void LogSnapshotAborted(int shard, string cause);
+
+    [LoggerMessage(EventId = 2831, Level = LogLevel.Error,
+        Message = "Shard {Shard}: the replica on {Silo} cannot sync: {Cause}. Reduce the writes, or raise Grid:SyncPinBytesMax")]
+    private partial void LogCannotKeepUp(int shard, string silo, string cause);
+
+    [LoggerMessage(EventId = 2832, Level = LogLevel.Warning, Message = "Shard {Shard}: failed to sync the replica on {Silo}: {Cause}")]
+    private partial void LogSyncFailed(int shard, string silo, string cause);
 
     [LoggerMessage(EventId = 2811, Level = LogLevel.Debug, Message = "Became primary of shard {Shard} in epoch {Epoch}: {Details}")]
     private partial void LogBecamePrimary(int shard, long epoch, string details);

@@ -113,7 +113,10 @@ internal sealed partial class ReplicaGrain(
     {
         instruments.Count(what);
         _sync!.On(what);
-        LogEvent(_shard, _host!.EpochFollowed, what, details);
+        if (FailureLevelOf(what) is { } level)
+            LogSyncFailed(level, _shard, what, details);
+        else
+            LogEvent(_shard, _host!.EpochFollowed, what, details);
         if (what is ReplicaEvent.LoadBegan or ReplicaEvent.DeltaBegan)
             _loadSince = Stopwatch.GetTimestamp();
         events.Note(what, _shard, details, _loadSince);
@@ -130,6 +133,15 @@ internal sealed partial class ReplicaGrain(
         _wakes?.Dispose();
         DeactivateOnIdle();
     }
+
+    /// <summary>Returns the log level of an event that ends a sync without success. A change of primary also drops a load.</summary>
+    private static LogLevel? FailureLevelOf(ReplicaEvent what) => what switch
+    {
+        ReplicaEvent.LoadDropped or ReplicaEvent.DeltaDropped => LogLevel.Information,
+        ReplicaEvent.LoadTruncated or ReplicaEvent.LoadStalled or ReplicaEvent.LoadOverrun or ReplicaEvent.DeltaFailed => LogLevel.Warning,
+        ReplicaEvent.LoadDamaged or ReplicaEvent.LoadCorrupt or ReplicaEvent.LoadIncompatible or ReplicaEvent.LoadOverLimit => LogLevel.Warning,
+        _ => null,
+    };
 
     private void OnSettingsChanged(GridOptions changed) => _host!.Reconfigure();
 
@@ -157,6 +169,9 @@ internal sealed partial class ReplicaGrain(
 
     [LoggerMessage(EventId = 2815, Level = LogLevel.Debug, Message = "Shard {Shard}: epoch {Epoch}: replica: {What}: {Details}")]
     private partial void LogEvent(int shard, long epoch, ReplicaEvent what, string details);
+
+    [LoggerMessage(EventId = 2833, Message = "Shard {Shard}: the replica's sync did not finish ({What}): {Cause}")]
+    private partial void LogSyncFailed(LogLevel level, int shard, ReplicaEvent what, string cause);
 
     [LoggerMessage(EventId = 2816, Level = LogLevel.Debug,
         Message = "Shard {Shard}: failed to reach the primary; the replica will attach again")]

@@ -1,3 +1,4 @@
+using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Tests.Replication.Rigs;
 using Xunit;
@@ -42,6 +43,23 @@ public sealed class ReplicaJoinsTests
             _rig.SilosAre("a");
         _rig.Wait(afterMs);
         Assert.False(write.IsWaiting);
+    }
+
+    [Theory]
+    [InlineData(100, LinkPhase.Online)]
+    [InlineData(2 << 20, LinkPhase.Waiting)]
+    public void A_resync_that_times_out_on_a_large_value_is_retried_with_a_snapshot(int valueBytes, LinkPhase retry)
+    {
+        _rig.Do(Op.Set("k"));
+        long before = _rig.Core.LogEnd;
+        _rig.Do(Op.Set("k", new string('v', valueBytes)));
+        foreach (LinkPhase expected in (LinkPhase[])[LinkPhase.Online, retry])
+        {
+            _rig.Attach("b", ReplicaCapabilities.None, request => request with { LogEnd = before, Applied = before });
+            Assert.Equal(expected, _rig.Core.Links.Single().Phase);
+        }
+
+        Assert.Equal(retry == LinkPhase.Waiting, _rig.Events.Exists(static happened => happened.What == PrimaryEvent.SyncFailed));
     }
 
     /// <summary>Acknowledges the end of the log after each delay, during which another write arrives.</summary>
