@@ -18,7 +18,7 @@ builder.UseOrleans(silo =>
 #endif
     }
 #if GRID
-    silo.AddGrid();
+    silo.AddGrid(grid => grid.ShardCount = 12);
     silo.Services.AddHealthChecks().AddGrid(tags: ["ready"]).AddGridLiveness(tags: ["live"]);
 #endif
 });

@@ -42,7 +42,14 @@ internal static class SettingsBinding
 
     private static IEnumerable<ServiceDescriptor> CreateSteps(SiloSetup setup, Func<bool> applies)
     {
-        yield return Bind<GridOptions>(static (grid, settings, _) => settings.ApplyTo(grid));
+        yield return Bind<GridOptions>((grid, settings, _) =>
+        {
+            // Version 0.5.0 created the cluster of such a silo without the section, and a cluster's shard count never changes.
+            int shardCount = grid.ShardCount;
+            settings.ApplyTo(grid);
+            if (setup.IsManual)
+                grid.ShardCount = shardCount;
+        });
         yield return Bind<ClusterOptions>((cluster, settings, _) => settings.ApplyTo(cluster, keepsDefaults: setup.IsManual));
         yield return Bind<EndpointOptions>((endpoints, settings, _) => settings.ApplyTo(endpoints, setup.ClustersItself));
         yield return Bind<GridProcessOptions>(static (process, settings, _) => settings.ApplyTo(process));

@@ -23,6 +23,12 @@ internal sealed class SetupWarnings(
     {
         foreach (string risk in setup.IsTableWrapped ? MembershipDefaults.FindRisks(orleans.Value) : [])
             yield return risk;
+        if (setup.IsManual && settings.Configuration["Grid:ShardCount"] is not null && settings.Grid.ShardCount != grid.Value.ShardCount)
+        {
+            yield return $"Grid:ShardCount is ignored, and the silo uses {grid.Value.ShardCount} shards. With your own clustering, set " +
+                "the count of a new cluster in code: silo.AddGrid(grid => grid.ShardCount = ...).";
+        }
+
         if (setup.UsesEmbeddedStore || setup.UsesDevelopmentClustering)
             yield break;
 

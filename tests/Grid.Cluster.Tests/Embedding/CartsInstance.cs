@@ -26,7 +26,7 @@ internal sealed class CartsInstance : IAsyncDisposable
             $"--Orleans:Endpoints:SiloPort={ports[1]}", $"--Orleans:Endpoints:GatewayPort={ports[2]}",
             "--Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1", "--environment=Development", "--shutdownTimeoutSeconds=300",
             $"--ConnectionStrings:redis=127.0.0.1:{redisPort},connectTimeout=60000,asyncTimeout=60000",
-            "--Grid:Profile=Cache", "--Grid:ShardCount=12", "--Grid:DrainMs=90000", $"--{EmbeddedHost.LongTimeout}",
+            "--Grid:Profile=Cache", "--Grid:DrainMs=90000", $"--{EmbeddedHost.LongTimeout}",
             "--Logging:LogLevel:Default=Warning", "--Logging:LogLevel:Grid=Information", "--Logging:LogLevel:Microsoft.Extensions=None",
         ];
         string ownProject = typeof(CartsInstance).Assembly.GetName().Name!;

@@ -96,6 +96,15 @@ public sealed class ExistingApplicationTests
     }
 
     [Fact]
+    public void A_silo_with_its_own_clustering_keeps_the_shard_count_of_earlier_versions_and_warns()
+    {
+        using IHost host = EmbeddedHost.Build(
+            static builder => builder.UseOrleans(static silo => silo.UseLocalhostClustering().AddGrid()), "Grid:ShardCount=5");
+        Assert.Equal(new GridOptions().ShardCount, Get<GridOptions>(host).ShardCount);
+        Assert.Contains("Grid:ShardCount is ignored", Assert.Single(host.Services.GetRequiredService<SetupWarnings>().BeforeJoining()));
+    }
+
+    [Fact]
     public async Task Grid_runs_in_a_TestCluster()
     {
         await using TestCluster cluster = new TestClusterBuilder(1) { Options = { ConfigureFileLogging = false } }
@@ -207,9 +216,10 @@ public sealed class ExistingApplicationTests
             builder => Validated(builder).UseOrleans(silo =>
             {
                 silo.Services.AddKeyedSingleton<IGrainStorage>(GridConstants.RecordStorage, _records);
+                silo.Configure<GridOptions>(static grid => grid.ShardCount = 2);
                 configure(silo.UseLocalhostClustering(ports[0], ports[1], primary));
             }),
-            ["Grid:ShardCount=2", EmbeddedHost.LongTimeout, .. settings]);
+            [EmbeddedHost.LongTimeout, .. settings]);
     }
 
     private sealed class GridConfigurator : ISiloConfigurator
