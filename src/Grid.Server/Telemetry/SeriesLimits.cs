@@ -51,6 +51,8 @@ internal static class SeriesLimits
         ("grid.replication.lag", Many),
         ("grid.replication.pinned.", Many),
         ("grid.replication.kept.", Many),
+        ("grid.replication.raw.io", Many),
+        ("grid.replication.wire.io", Many),
         ("grid.replication.", Few),
         ("grid.silo.", Few),
         ("grid.store.call", Many),
