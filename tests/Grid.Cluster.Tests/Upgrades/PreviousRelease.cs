@@ -125,7 +125,8 @@ internal sealed class PreviousRelease
             $"{need}, which is missing here. Use a full clone, or run 'git fetch --unshallow'. Git reported: {lookup.Errors.Trim()}");
 
         string archive = Path.Combine(home.Sub("archive"), "release.zip");
-        (await RunAsync(root, git, ["archive", "-0", "--output", archive, Commit, "src", "silo.json", ".editorconfig"])).Expect(0);
+        string[] paths = ["src", "deploy", "silo.json", ".editorconfig"];
+        (await RunAsync(root, git, ["archive", "-0", "--output", archive, Commit, .. paths])).Expect(0);
         string source = home.Sub("source");
         await ZipFile.ExtractToDirectoryAsync(archive, source, TestContext.Current.CancellationToken);
         return source;
