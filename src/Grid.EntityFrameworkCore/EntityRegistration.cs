@@ -23,7 +23,8 @@ internal sealed class EntityRegistration<TKey, TEntity>(
         ContextSource contexts = new(services, contextType, Keyspace);
         EntityCatalog catalog = services.GetRequiredService<EntityCatalog>();
         OrleansFields fields = new(services);
-        return contexts.Inspect(context => new EntityStore<TKey, TEntity>(this, context, contexts, catalog, serializer, fields, control));
+        return contexts.Inspect(context =>
+            new EntityStore<TKey, TEntity>(this, context, FindProblem(context, services), contexts, catalog, serializer, fields, control));
     }
 
     /// <summary>Checks the model, and translates the queries. This finds errors early, and keeps compilation out of the first call.</summary>
@@ -31,8 +32,9 @@ internal sealed class EntityRegistration<TKey, TEntity>(
     public void Check(IServiceProvider services) => new ContextSource(services, contextType, Keyspace).Inspect(context =>
     {
         EntityTable<TKey, TEntity> table = new(context, Keyspace, Options.Mode);
+        ContextProblem? problem = FindProblem(context, services);
         if (services.GetService<ILoggerFactory>() is { } loggers)
-            StartupWarnings.Log(loggers, Keyspace, table.Type, FindRefusal(context));
+            StartupWarnings.Log(loggers, Keyspace, table.Type, problem, RefusalOf(problem));
         object?[][] keys =
             [[.. table.Key.Properties.Select(static part => part.ClrType.IsValueType ? Activator.CreateInstance(part.ClrType) : null)]];
         List<IQueryable<object>> queries = [.. table.Queries(context, keys, QueryTrackingBehavior.NoTracking)];
@@ -49,11 +51,15 @@ internal sealed class EntityRegistration<TKey, TEntity>(
         return queries.ConvertAll(static query => query.AsAsyncEnumerable().GetAsyncEnumerator());
     });
 
-    /// <summary>Returns the reason why the store must not write through a context, with its remedy, or null.</summary>
-    public string? FindRefusal(DbContext context) =>
-        Options.Mode != BackingStoreMode.ReadOnly && new ContextCheck(context, contextType, registrations).FindProblem() is { } problem
-            ? $"Grid cannot write {typeof(TEntity).Name}, because {problem}. {ContextCheck.Remedy}, or give the store a plain context"
-            : null;
+    public ContextProblem? FindProblem(DbContext context, IServiceProvider services) =>
+        new ContextCheck(context, contextType, registrations, services).FindProblem();
+
+    /// <summary>Returns the error for the calls that a problem prevents, with its remedy, or null if it prevents none.</summary>
+    /// <remarks>A read-only store refuses nothing, because its table can be one that all tenants share.</remarks>
+    public string? RefusalOf(ContextProblem? problem) => problem is null || Options.Mode == BackingStoreMode.ReadOnly
+        ? null
+        : $"Grid cannot {(problem.AffectsLoads ? "load or write" : "write")} {typeof(TEntity).Name}, because {problem.Reason}. "
+            + $"{ContextCheck.Remedy}, or give the store a plain context";
 
     public IQueryable<object?[]> PreloadKeys(DbContext context, EntityTable<TKey, TEntity> table) =>
         (preload is null ? context.Set<TEntity>() : preload(context.Set<TEntity>())).ValuesOf(table.Key.Properties);

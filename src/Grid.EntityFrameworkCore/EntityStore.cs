@@ -1,6 +1,7 @@
 using System.Data;
 using System.Runtime.CompilerServices;
 using Grid.Client;
+using Grid.EntityFrameworkCore.Admission;
 using Grid.EntityFrameworkCore.Caching.Invalidation;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
@@ -30,11 +31,12 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     private readonly RowWriter<TKey, TEntity> _rows;
     private readonly SqlDialect _dialect;
     private readonly string _database;
+    private readonly string? _loadRefusal;
 
     /// <exception cref="InvalidOperationException">The model is not supported.</exception>
     public EntityStore(
-        EntityRegistration<TKey, TEntity> registration, DbContext sample, ContextSource contexts, EntityCatalog catalog,
-        Func<IGridSerializer> serializer, OrleansFields fields, StoreControl control)
+        EntityRegistration<TKey, TEntity> registration, DbContext sample, ContextProblem? problem, ContextSource contexts,
+        EntityCatalog catalog, Func<IGridSerializer> serializer, OrleansFields fields, StoreControl control)
     {
         _registration = registration;
         _contexts = contexts;
@@ -49,8 +51,9 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
         _database = sample.Database.GetConnectionString() ?? "";
         Rules = new EntityRules<TKey, TEntity>(_table, _codec, writers, resets, _rows, catalog.HasKeyspace)
         {
-            Refusal = registration.FindRefusal(sample),
+            Refusal = registration.RefusalOf(problem),
         };
+        _loadRefusal = problem is { AffectsLoads: true } ? Rules.Refusal : null;
         EntityKeyspace keyspace = new(registration.Keyspace, _database, _table.Type, registration.Options.Mode, _codec.WriteKey);
         catalog.Add(keyspace, _dialect, registration.Options);
     }
@@ -62,6 +65,8 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
 
     public async Task<LoadedRow[]> LoadAsync(byte[][] keys, CancellationToken cancellation)
     {
+        if (_loadRefusal is not null)
+            return Array.ConvertAll(keys, _ => new LoadedRow(null, _loadRefusal));
         try
         {
             return await _catalog.LimitOf(_database)
@@ -115,6 +120,8 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     /// <remarks>With a retrying execution strategy, EF Core reads all keys before it returns the first.</remarks>
     public async IAsyncEnumerable<byte[]> GetPreloadKeysAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
+        if (_loadRefusal is not null)
+            yield break;
         await using AsyncServiceScope scope = _contexts.CreateScope();
         IQueryable<object?[]> keys = _registration.PreloadKeys(_contexts.Resolve(scope), _table);
         await foreach (object?[] key in keys.AsAsyncEnumerable().WithCancellation(cancellation))

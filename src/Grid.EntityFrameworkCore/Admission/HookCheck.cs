@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Reflection.Emit;
 using Grid.EntityFrameworkCore.Mapping;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
@@ -19,9 +20,11 @@ internal sealed class HookCheck
 
     private readonly Type[] _rowTypes;
     private readonly HashSet<FieldInfo?> _mappedFields;
+    private readonly HookServices _services;
 
-    public HookCheck(IModel model)
+    public HookCheck(IModel model, HookServices services)
     {
+        _services = services;
         ITypeBase[] types = [.. model.GetEntityTypes().SelectMany(ModelMembers.WithNested)];
         _rowTypes = [.. types.Select(static type => type.ClrType)];
         _mappedFields = [.. types.SelectMany(static type => type.GetMembers()).Select(static member => member.FieldInfo)];
@@ -30,9 +33,18 @@ internal sealed class HookCheck
     /// <summary>Returns the first member that some hooks use and that is not known to be safe, or null.</summary>
     public MemberInfo? FindUnknown(MethodBase[] hooks)
     {
-        Type[] receivers = [.. _rowTypes, .. hooks.Select(static hook => hook.ReflectedType!)];
+        Type[] receivers = [.. _rowTypes, .. _services.Classes, .. hooks.Select(static hook => hook.ReflectedType!)];
         return CodeReader.Walk(hooks, receivers).Select(static use => use.Member)
             .FirstOrDefault(member => !(member is FieldInfo field ? IsKnown(field) : IsKnown((MethodBase)member, receivers)));
+    }
+
+    private static bool IsConstant(FieldInfo field)
+    {
+        // The compiler names the field of a primary constructor's parameter <name>P, and does not make it read-only.
+        if (!field.Name.EndsWith(">P", StringComparison.Ordinal))
+            return field.IsInitOnly;
+        return !CodeReader.Walk(field.DeclaringType!.GetMethods(CodeReader.Declared), [])
+            .Any(use => use.Operation == OpCodes.Stfld && !use.Caller.IsConstructor && use.Member.HasSameMetadataDefinitionAs(field));
     }
 
     private bool IsKnown(MethodBase method, Type[] receivers)
@@ -61,10 +73,7 @@ internal sealed class HookCheck
             return true;
         if (IsRow(owner) && !field.IsStatic)
             return _mappedFields.Any(mapped => mapped?.HasSameMetadataDefinitionAs(field) is true);
-
-        // The compiler names the field of a primary constructor's parameter <name>P.
-        bool isConstant = field.IsInitOnly || field.Name.EndsWith(">P", StringComparison.Ordinal);
-        return (isConstant && (type.IsValueType || type == typeof(string)))
+        return ((type.IsValueType || type == typeof(string) || _services.AreIn(field)) && IsConstant(field))
             || type == typeof(TimeProvider) || type.IsAssignableTo(typeof(ILogger)) || type.IsAssignableTo(typeof(IQueryable));
     }
 

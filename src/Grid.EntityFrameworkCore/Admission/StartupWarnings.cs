@@ -8,11 +8,13 @@ namespace Grid.EntityFrameworkCore.Admission;
 /// <summary>Reports the problems of an entity store that do not keep its host from starting.</summary>
 internal static partial class StartupWarnings
 {
-    public static void Log(ILoggerFactory loggers, string keyspace, IEntityType type, string? refusal)
+    public static void Log(ILoggerFactory loggers, string keyspace, IEntityType type, ContextProblem? problem, string? refusal)
     {
         ILogger logger = loggers.CreateLogger("Grid.EntityFrameworkCore.Store");
         if (refusal is not null)
             LogRefusal(logger, keyspace, refusal);
+        else if (problem is { AffectsLoads: true })
+            LogSharedDatabase(logger, keyspace, problem.Reason);
         string[] columns =
             [.. type.WithNested().SelectMany(ModelMembers.StoredMembers).OfType<IProperty>()
                 .Where(MayEncrypt).Select(ModelMembers.FullName)];
@@ -27,6 +29,12 @@ internal static partial class StartupWarnings
 
     [LoggerMessage(LogLevel.Warning, "Keyspace '{Keyspace}' refuses writes, and all callers read the same rows: {Reason}.")]
     private static partial void LogRefusal(ILogger logger, string keyspace, string reason);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "Keyspace '{Keyspace}' reads the default database for all callers, although {Reason}. If tenants have different rows, use "
+        + "AddGridEntityCache.")]
+    private static partial void LogSharedDatabase(ILogger logger, string keyspace, string reason);
 
     [LoggerMessage(
         LogLevel.Warning,

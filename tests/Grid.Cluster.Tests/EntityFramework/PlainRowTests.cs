@@ -20,11 +20,13 @@ namespace Grid.Cluster.Tests.EntityFramework;
 /// <summary>
 /// Checks that write-behind refuses what is more than a plain row before it acknowledges, while reads and safe writes work.
 /// </summary>
-public sealed class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<PostgreSqlDatabase>, IAsyncLifetime
+public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<PostgreSqlDatabase>, IAsyncLifetime
 {
     private static readonly AsyncLocal<string?> Tenant = new();
 
     private readonly ConcurrentQueue<string> _log = new();
+    private readonly IServiceCollection _registrations = new ServiceCollection();
+    private BackingStoreMode _mode = BackingStoreMode.WriteBehind;
     private ServiceProvider? _services;
 
     private string Connection => $"{database.Connection};Database=office";
@@ -51,11 +53,58 @@ public sealed class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<P
     public Task An_event_handler_that_needs_the_user_is_refused() => RefuseContextAsync<SubscribingOffice>("SubscribingOffice.User");
 
     [Fact]
-    public Task A_database_that_ambient_state_selects_is_refused() => RefuseContextAsync<TenantOffice>("AsyncLocal.Value");
+    public Task A_database_that_ambient_state_selects_is_refused() => RefuseTenantAsync<TenantOffice>("AsyncLocal.Value");
 
     [Fact]
-    public Task A_database_that_a_scoped_service_selects_is_refused() => RefuseContextAsync<Office>(
+    public Task A_database_that_a_scoped_service_selects_is_refused() => RefuseTenantAsync<Office>(
         "Caller.Connection", (services, options) => options.UseNpgsql(services.GetRequiredService<Caller>().Connection ?? Connection));
+
+    [Fact]
+    public Task A_database_that_a_constructor_selects_is_refused() => RefuseTenantAsync<BranchOffice>("Caller.Connection");
+
+    [Fact]
+    public Task A_context_that_only_records_its_user_still_loads() => RefuseContextAsync<UserOffice>("AsyncLocal.Value");
+
+    [Fact]
+    public async Task A_read_only_store_warns_that_tenants_share_it()
+    {
+        _mode = BackingStoreMode.ReadOnly;
+        IKeyspace<int, Note> notes = await StartAsync<TenantOffice, int, Note>();
+
+        Assert.True(await notes.ExistsAsync(1));
+        Assert.Single(_log, static line => line.Contains("reads the default database", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(10, ServiceLifetime.Singleton, typeof(ConstantSignature))]
+    [InlineData(11, ServiceLifetime.Scoped, typeof(ConstantSignature))]
+    [InlineData(12, ServiceLifetime.Singleton, typeof(TimedSignature))]
+    public async Task A_hook_can_use_a_harmless_service(int id, ServiceLifetime lifetime, Type service)
+    {
+        _registrations.AddSingleton(static _ => new Clock(TimeProvider.System)).Add(new(typeof(ISignature), service, lifetime));
+        IKeyspace<int, Note> notes = await StartAsync<SigningOffice, int, Note>();
+        await notes.SetAsync(id, new Note { Id = id });
+        await notes.FlushAsync();
+
+        Assert.StartsWith("signed", (await notes.GetAsync(id)).Value!.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(ServiceLifetime.Singleton, typeof(AmbientSignature), "PlainRowTests.Tenant")]
+    [InlineData(ServiceLifetime.Singleton, typeof(CountingSignature), "CountingSignature.count")]
+    [InlineData(ServiceLifetime.Transient, typeof(CapturedSignature), "SigningOffice.signature")]
+    public Task A_hook_cannot_use_a_service_with_state(ServiceLifetime lifetime, Type service, string reason)
+    {
+        _registrations.Add(new(typeof(ISignature), service, lifetime));
+        return RefuseContextAsync<SigningOffice>(reason);
+    }
+
+    [Fact]
+    public Task A_hook_cannot_use_a_service_that_each_scope_chooses()
+    {
+        _registrations.AddScoped<ISignature>(static _ => Tenant.Value is null ? new ConstantSignature() : new AmbientSignature());
+        return RefuseContextAsync<SigningOffice>("SigningOffice.signature");
+    }
 
     [Fact]
     public async Task A_hook_that_uses_only_rows_the_clock_and_a_logger_runs()
@@ -120,6 +169,20 @@ public sealed class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<P
         IKeyspace<int, Note> notes = await StartAsync<TContext, int, Note>(configure);
 
         Assert.True(await notes.ExistsAsync(1));
+        await RefuseWritesAsync(notes, reason);
+    }
+
+    private async Task RefuseTenantAsync<TContext>(string reason, Action<IServiceProvider, DbContextOptionsBuilder>? configure = null)
+        where TContext : Office
+    {
+        IKeyspace<int, Note> notes = await StartAsync<TContext, int, Note>(configure);
+
+        await RefuseAsync(reason, () => notes.GetAsync(1).AsTask());
+        await RefuseWritesAsync(notes, reason);
+    }
+
+    private async Task RefuseWritesAsync(IKeyspace<int, Note> notes, string reason)
+    {
         await RefuseAsync(reason, () => notes.SetAsync(3, new Note { Id = 3 }).AsTask());
         await RefuseAsync(reason, () => notes.DeleteAsync(1).AsTask());
         Assert.Single(_log, line => line.Contains(reason, StringComparison.Ordinal));
@@ -132,14 +195,18 @@ public sealed class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<P
         where TEntity : class
     {
         string name = Guid.NewGuid().ToString("N");
-        _services = new ServiceCollection()
+        _services = _registrations
             .AddLogging(logging => logging.AddProvider(new LineLog(_log)))
             .AddInProcessGrid(static grid => grid.ShardCount = 1)
             .Configure<GridClientOptions>(static client => client.Timeout = Until.Limit)
             .AddScoped<Caller>()
             .AddDbContext<TContext>(options => options.UseNpgsql(Connection))
             .AddDbContext<TContext>(configure)
-            .AddGridEntityStore<TContext, TKey, TEntity>(name, static store => store.Timeout = Until.Limit)
+            .AddGridEntityStore<TContext, TKey, TEntity>(name, store =>
+            {
+                store.Mode = _mode;
+                store.Timeout = Until.Limit;
+            })
             .BuildServiceProvider();
         await _services.GetServices<IHostedService>().OfType<ModelCheck>().Single().StartingAsync(default);
         return _services.GetRequiredService<IGrid>().GetKeyspace<TKey, TEntity>(name);
