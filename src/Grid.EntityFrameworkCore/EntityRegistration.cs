@@ -1,10 +1,14 @@
 using Grid.Client;
 using Grid.EntityFrameworkCore.Admission;
+using Grid.EntityFrameworkCore.Caching;
+using Grid.EntityFrameworkCore.Caching.Invalidation;
 using Grid.EntityFrameworkCore.Databases;
 using Grid.EntityFrameworkCore.Mapping;
 using Grid.EntityFrameworkCore.Values;
 using Grid.Silo.Stores;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -32,6 +36,7 @@ internal sealed class EntityRegistration<TKey, TEntity>(
     public void Check(IServiceProvider services) => new ContextSource(services, contextType, Keyspace).Inspect(context =>
     {
         EntityTable<TKey, TEntity> table = new(context, Keyspace, Options.Mode);
+        CheckCaches(services, context, table.Type);
         ContextProblem? problem = FindProblem(context, services);
         if (services.GetService<ILoggerFactory>() is { } loggers)
             StartupWarnings.Log(loggers, Keyspace, table.Type, problem, RefusalOf(problem));
@@ -63,4 +68,18 @@ internal sealed class EntityRegistration<TKey, TEntity>(
 
     public IQueryable<object?[]> PreloadKeys(DbContext context, EntityTable<TKey, TEntity> table) =>
         (preload is null ? context.Set<TEntity>() : preload(context.Set<TEntity>())).ValuesOf(table.Key.Properties);
+
+    /// <exception cref="InvalidOperationException">The store's writes would leave old rows in another context's cache.</exception>
+    private void CheckCaches(IServiceProvider services, DbContext context, IEntityType type)
+    {
+        bool invalidates = context.GetService<IDbContextOptions>().Interceptors().OfType<WriteInterceptor>().Any();
+        if (invalidates || Options.Mode == BackingStoreMode.ReadOnly)
+            return;
+        if (services.GetServices<IEntityCache>().Any(cache => cache.HasRowsOf(services, context, type)))
+        {
+            throw new InvalidOperationException(
+                $"Keyspace '{Keyspace}' writes {typeof(TEntity).Name} through {contextType.Name}, which would leave old rows in another "
+                + $"context's entity cache. Call AddGridEntityCache<{contextType.Name}>(), or add the type to that cache's ExcludedTypes.");
+        }
+    }
 }

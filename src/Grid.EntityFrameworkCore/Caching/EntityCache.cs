@@ -5,27 +5,36 @@ using Grid.EntityFrameworkCore.Caching.Lookups;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.EntityFrameworkCore.Caching;
 
+/// <summary>A cache of the host, whatever its context type.</summary>
+internal interface IEntityCache
+{
+    /// <summary>Returns whether the cache is known to hold the rows of an entity type of another context.</summary>
+    bool HasRowsOf(IServiceProvider services, DbContext other, IEntityType type);
+}
+
 /// <summary>Composes the cache of one context type.</summary>
-internal sealed class EntityCache<TContext> : IDisposable
+internal sealed class EntityCache<TContext> : IEntityCache, IDisposable
     where TContext : DbContext
 {
     private readonly RowCache _rows;
+    private readonly TableCatalog _tables;
 
     public EntityCache(IServiceProvider services, EntityCacheOptions options)
     {
         // A silo's entity stores resolve contexts while the grid is being created.
         Lazy<IGrid> grid = new(services.GetRequiredService<IGrid>, LazyThreadSafetyMode.PublicationOnly);
         CacheTelemetry telemetry = new(services.GetService<ILoggerFactory>(), services.GetService<IMeterFactory>());
-        TableCatalog tables = new(options.ExcludedTypes);
+        _tables = new TableCatalog(options.ExcludedTypes);
         _rows = new RowCache(grid, options, telemetry);
         StoreEvictions stores = new(grid, [.. services.GetServices<IStoreKeyspace>()], telemetry);
         Interceptors =
-            [new LookupInterceptor(_rows, tables, options, telemetry), new WriteInterceptor(new WriteTracker(_rows, tables, stores))];
+            [new LookupInterceptor(_rows, _tables, options, telemetry), new WriteInterceptor(new WriteTracker(_rows, _tables, stores))];
     }
 
     public IInterceptor[] Interceptors { get; }
@@ -36,19 +45,22 @@ internal sealed class EntityCache<TContext> : IDisposable
     {
         if (services.GetService<IServiceProviderIsService>()?.IsService(typeof(IGrid)) is false)
             throw new InvalidOperationException($"The cache of {typeof(TContext).Name} needs a grid. Call AddGridClient() or AddGrid().");
-        if (LacksInterceptors(services))
+        if (Matches(services, context => !context.GetService<IDbContextOptions>().Interceptors().Contains(Interceptors[0])))
             throw ContextState.NoCache(typeof(TContext));
     }
 
+    public bool HasRowsOf(IServiceProvider services, DbContext other, IEntityType type) => Matches(services, context =>
+        context.Model.GetRelationalModel().FindTable(type.GetTableName()!, type.GetSchema()) is { } table && _tables.IsCached(table)
+        && CacheKeys.OfDatabase(context.Database.GetDbConnection()) == CacheKeys.OfDatabase(other.Database.GetDbConnection()));
+
     public void Dispose() => _rows.Dispose();
 
-    private bool LacksInterceptors(IServiceProvider services)
+    private static bool Matches(IServiceProvider services, Func<DbContext, bool> condition)
     {
         AsyncServiceScope scope = services.CreateAsyncScope();
         try
         {
-            return scope.ServiceProvider.GetService<TContext>()?.GetService<IDbContextOptions>().Interceptors().Contains(Interceptors[0])
-                is false;
+            return scope.ServiceProvider.GetService<TContext>() is { } context && condition(context);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {

@@ -53,6 +53,8 @@ public sealed partial class PlainRowTests
         }
     }
 
+    private sealed class CachedOffice(DbContextOptions<CachedOffice> options) : Office(options);
+
     private sealed class UserOffice(DbContextOptions options) : Office(options)
     {
         public string? User { get; } = Tenant.Value;

@@ -160,6 +160,24 @@ public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassF
         Assert.Equal(desk, (await desks.GetAsync(desk.Id)).Value);
     }
 
+    [Fact]
+    public Task A_store_that_would_bypass_the_cache_of_another_context_does_not_start()
+    {
+        _registrations.AddDbContext<CachedOffice>(options => options.UseNpgsql(Connection)).AddGridEntityCache<CachedOffice>();
+        return RefuseAsync("old rows", () => StartAsync<Office, int, Note>());
+    }
+
+    [Fact]
+    public async Task A_store_can_write_a_table_that_the_cache_of_another_context_excludes()
+    {
+        _registrations.AddDbContext<CachedOffice>(options => options.UseNpgsql(Connection))
+            .AddGridEntityCache<CachedOffice>(static cache => cache.ExcludedTypes.Add(typeof(Note)));
+        IKeyspace<int, Note> notes = await StartAsync<Office, int, Note>();
+
+        await notes.SetAsync(20, new Note { Id = 20 });
+        await notes.FlushAsync();
+    }
+
     private static async Task RefuseAsync(string reason, Func<Task> write) =>
         Assert.Matches($"{reason}.*AddGridEntityCache", (await Assert.ThrowsAnyAsync<Exception>(write)).Message);
 
@@ -208,7 +226,8 @@ public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassF
                 store.Timeout = Until.Limit;
             })
             .BuildServiceProvider();
-        await _services.GetServices<IHostedService>().OfType<ModelCheck>().Single().StartingAsync(default);
+        foreach (ModelCheck check in _services.GetServices<IHostedService>().OfType<ModelCheck>())
+            await check.StartingAsync(default);
         return _services.GetRequiredService<IGrid>().GetKeyspace<TKey, TEntity>(name);
     }
 

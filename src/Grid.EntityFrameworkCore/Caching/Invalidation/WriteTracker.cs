@@ -60,14 +60,15 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
         }
 
         DbTransaction? own = null;
+        bool isAutocommit = open is null;
         if (open is null && changes.HasTokens && (!IsRaw(data.CommandSource) || SqlText.CanRunInTransaction(command.CommandText)))
         {
-            DbConnection connection = command.Connection!;
-            own = data.IsAsync ? await connection.BeginTransactionAsync(cancellation).ConfigureAwait(false) : connection.BeginTransaction();
+            own = await BeginAsync(command.Connection!, data, changes, cancellation).ConfigureAwait(false);
+            isAutocommit = own is not null;
             command.Transaction = own;
         }
 
-        _statements.AddOrUpdate(command, new Statement(changes, writes, IsAutocommit: open is null, own));
+        _statements.AddOrUpdate(command, new Statement(changes, writes, isAutocommit, own));
     }
 
     /// <summary>Ends a command that has returned a count. For raw SQL, that can be the count of only one statement.</summary>
@@ -92,6 +93,12 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
             // If a failure has ended the transaction, its exception is already on the way to the caller.
             if (statement.Own is { } own && command.Connection?.State == ConnectionState.Open && own.Connection is not null)
                 await RunAsync(isAsync, () => own.CommitAsync(), own.Commit).ConfigureAwait(false);
+        }
+        catch (DbUpdateException failure) when (statement is { IsAutocommit: true, Own: null })
+        {
+            throw new DbUpdateException(
+                "The SQL has run outside a transaction and is committed, so do not repeat it. Its cached rows could not be invalidated. "
+                + "Call InvalidateCacheAsync when Grid is available, and start the host before seeding.", failure.InnerException);
         }
         finally
         {
@@ -138,6 +145,26 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
     }
 
     private static bool IsRaw(CommandSource source) => source is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery;
+
+    /// <summary>Returns null if the application has begun a transaction on the connection without passing it to EF Core.</summary>
+    /// <remarks>
+    /// Npgsql runs every command in such a transaction, and reveals it only by refusing another. Its commit is never reported, so a
+    /// statement that needs evictions still fails.
+    /// </remarks>
+    private static async Task<DbTransaction?> BeginAsync(
+        DbConnection connection, CommandEventData data, ChangeSet changes, CancellationToken cancellation)
+    {
+        try
+        {
+            return data.IsAsync
+                ? await connection.BeginTransactionAsync(cancellation).ConfigureAwait(false)
+                : connection.BeginTransaction();
+        }
+        catch (InvalidOperationException) when (changes.Evictions.Count == 0 && new SqlDialect(data.Context!).IsPostgreSql)
+        {
+            return null;
+        }
+    }
 
     private static async Task RunAsync(bool isAsync, Func<Task> asynchronous, Action synchronous)
     {

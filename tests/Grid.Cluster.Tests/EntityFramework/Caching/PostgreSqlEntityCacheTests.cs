@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Transactions;
 using Grid.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore;
@@ -51,6 +52,35 @@ public sealed class PostgreSqlEntityCacheTests(PostgreSqlDatabase database) : En
         });
 
         Assert.Equal(10, await BedsAsync(app));
+    }
+
+    [Theory]
+    [InlineData(false, 10)]
+    [InlineData(true, 11)]
+    public async Task A_save_joins_a_transaction_that_was_begun_on_the_connection(bool commits, int beds)
+    {
+        await using ClinicContext context = App.Open();
+        await context.Database.OpenConnectionAsync();
+        await using DbTransaction transaction = await context.Database.GetDbConnection().BeginTransactionAsync();
+        AddBed(context);
+        await context.SaveChangesAsync();
+        Assert.Equal(10, await BedsAsync());
+
+        await (commits ? transaction.CommitAsync() : transaction.RollbackAsync());
+
+        Assert.Equal(beds, await BedsAsync());
+    }
+
+    [Fact]
+    public async Task A_script_reports_its_commit_after_a_failed_invalidation()
+    {
+        ClinicApp app = Start(grid: new UnreachableGrid(Client));
+        await using ClinicContext context = app.Open();
+        DbUpdateException failure = await Assert.ThrowsAsync<DbUpdateException>(
+            () => context.Database.ExecuteSqlAsync($"""BEGIN; UPDATE wards SET beds = 11 WHERE "Id" = {Ward.Id}; COMMIT"""));
+
+        Assert.Contains("is committed", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(11, await BedsAsync(app));
     }
 
     [Theory]
