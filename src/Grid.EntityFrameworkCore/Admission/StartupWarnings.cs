@@ -27,17 +27,16 @@ internal static partial class StartupWarnings
         && (converter.ProviderClrType == typeof(string) || converter.ProviderClrType == typeof(byte[]))
         && (converter.GetType().IsApplicationCode() || converter.GetType().BaseType == typeof(ValueConverter));
 
-    [LoggerMessage(LogLevel.Warning, "Keyspace '{Keyspace}' refuses writes, and all callers read the same rows: {Reason}.")]
+    [LoggerMessage(EventId = 6601, Level = LogLevel.Warning, Message =
+        "Keyspace '{Keyspace}' refuses writes, and all callers read the same rows: {Reason}.")]
     private static partial void LogRefusal(ILogger logger, string keyspace, string reason);
 
-    [LoggerMessage(
-        LogLevel.Warning,
+    [LoggerMessage(EventId = 6602, Level = LogLevel.Warning, Message =
         "Keyspace '{Keyspace}' reads the default database for all callers, although {Reason}. If tenants have different rows, use "
         + "AddGridEntityCache.")]
     private static partial void LogSharedDatabase(ILogger logger, string keyspace, string reason);
 
-    [LoggerMessage(
-        LogLevel.Warning,
+    [LoggerMessage(EventId = 6603, Level = LogLevel.Warning, Message =
         "Keyspace '{Keyspace}' holds {Columns} without their value converters. If those encrypt, the plain text is in Grid's memory, data "
         + "directories and backups. AddGridEntityCache keeps such columns encrypted.")]
     private static partial void LogDecrypted(ILogger logger, string keyspace, string columns);

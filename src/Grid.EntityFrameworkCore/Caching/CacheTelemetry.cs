@@ -27,15 +27,19 @@ internal sealed partial class CacheTelemetry(ILoggerFactory? loggers, IMeterFact
             LogUncached(entity, reason);
     }
 
-    [LoggerMessage(LogLevel.Warning, "Failed to use the entity cache; lookups read the database for the next {Seconds} s. {Error}")]
+    [LoggerMessage(EventId = 6604, Level = LogLevel.Warning, Message =
+        "Failed to use the entity cache; lookups read the database for the next {Seconds} s. {Error}")]
     public partial void LogBypassing(double seconds, string error);
 
-    [LoggerMessage(LogLevel.Warning, "Failed to invalidate cached rows; retrying. Until then, other instances can read old rows. {Error}")]
+    [LoggerMessage(EventId = 6605, Level = LogLevel.Warning, Message =
+        "Failed to invalidate cached rows; retrying. Until then, other instances can read old rows. {Error}")]
     public partial void LogPostponed(string error);
 
-    [LoggerMessage(LogLevel.Warning, "Failed to evict committed changes from keyspace '{Keyspace}', which can serve old rows. {Error}")]
+    [LoggerMessage(EventId = 6606, Level = LogLevel.Warning, Message =
+        "Failed to evict committed changes from keyspace '{Keyspace}', which can serve old rows. {Error}")]
     public partial void LogNotEvicted(string keyspace, string error);
 
-    [LoggerMessage(LogLevel.Warning, "Lookups of {Entity} read the database, because {Reason}.")]
+    [LoggerMessage(EventId = 6607, Level = LogLevel.Warning, Message =
+        "Lookups of {Entity} read the database, because {Reason}.")]
     private partial void LogUncached(string entity, string reason);
 }
