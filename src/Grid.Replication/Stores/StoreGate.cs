@@ -327,33 +327,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
                 return conflict;
         }
 
-        return isVoid ? null : _tokens.CheckRemote(transaction) ?? CheckMessages(transaction, through);
-    }
-
-    /// <summary>
-    /// Refuses a call whose job or event could be delivered before its row is committed, or although the row is rejected.
-    /// </summary>
-    private Obstacle? CheckMessages(Transaction transaction, BackedShard? through)
-    {
-        BackedShard? behind = null;
-        bool hasMessage = false;
-        foreach (Entry entry in transaction.Entries)
-            Note(entry);
-        foreach (Entry entry in transaction.RemoteEntries)
-            Note(entry);
-        return behind is null || !hasMessage ? null : Unsupported(
-            $"keyspace '{behind.Name}' is write-behind, so a job or event of the same transaction could run before its row is committed. "
-            + "Use write-through, enqueue after FlushAsync, or save with EF Core and cache with AddGridEntityCache");
-
-        void Note(Entry entry)
-        {
-            if (!entry.IsChanged || entry.HasOnlyNewExpiry)
-                return;
-            hasMessage |= entry.Keyspace.StartsWith("grid-queue:", StringComparison.Ordinal)
-                || entry.Keyspace.StartsWith("orleans:streams:", StringComparison.Ordinal);
-            if (stores.Find(entry.Keyspace) is { Settings: { Mode: StoreMode.WriteBehind, Rules: not null } } backing && backing != through)
-                behind = backing;
-        }
+        return isVoid ? null : _tokens.CheckRemote(transaction) ?? MessageGate.Check(stores, transaction, through);
     }
 
     /// <summary>Returns a keyspace whose changes a call must store first, or null. One with a cascading delete takes precedence.</summary>
