@@ -1,6 +1,7 @@
 using System.Globalization;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
+using Grid.Replication.Pairs;
 
 namespace Grid.Node.FullSync;
 
@@ -30,6 +31,13 @@ internal sealed class CohortSender(
     private readonly List<SyncMember> _members = [.. members];
     private readonly TimeSpan _heartbeatPeriod = stallTime / 4;
     private readonly long _began = time.GetTimestamp();
+    private int _retryPieceBytes = SnapshotPacer.MinPieceBytes;
+
+    /// <summary>
+    /// Whether the last snapshot failed, perhaps because a whole chunk takes longer than the stall time on this link. The pieces then
+    /// start small, and grow while they arrive quickly.
+    /// </summary>
+    public bool IsRetry { get; init; }
 
     /// <summary>The number of remaining members.</summary>
     public int Count
@@ -55,11 +63,14 @@ internal sealed class CohortSender(
             {
                 // Divide the rest evenly, so that no tiny piece is left over.
                 int left = payload - sent;
-                int pieces = 1 + ((left - 1) / _members.Min(static member => member.NextPieceBytes()));
+                int maxBytes = _members.Min(static member => member.NextPieceBytes());
+                int pieces = 1 + ((left - 1) / (IsRetry ? Math.Min(maxBytes, _retryPieceBytes) : maxBytes));
                 int bytes = left / pieces;
                 SendToAll(bytes == payload ? items.Piece(chunk.Retain()) : items.CopiedPiece(chunk.Span.Slice(LinkItem.HeadLength + sent, bytes)));
                 sent += bytes;
+                long sentAt = time.GetTimestamp();
                 await WhenHeldAtMostAsync(bytes + SmallBytes, cancellation);
+                AdaptRetry(bytes, time.GetElapsedTime(sentAt));
             }
         }
         finally
@@ -96,6 +107,14 @@ internal sealed class CohortSender(
         while (!await EndsWithinAsync(made, _heartbeatPeriod, CancellationToken.None))
             SendHeartbeat();
         return await made;
+    }
+
+    private void AdaptRetry(int bytes, TimeSpan waited)
+    {
+        if (waited > stallTime / 3)
+            _retryPieceBytes = Math.Max(SnapshotPacer.MinPieceBytes, bytes / 2);
+        else if (waited < stallTime / 8)
+            _retryPieceBytes = Math.Max(_retryPieceBytes, 2 * bytes);
     }
 
     private void SendHeartbeat() => SendToAll(items.Heartbeat());

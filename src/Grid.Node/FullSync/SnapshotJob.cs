@@ -150,7 +150,10 @@ internal sealed class SnapshotJob : IDisposable
         new(Plan, _setting.Shard, _setting.ChunkBytes, _setting.OnTurn) { Effort = _setting.Effort() };
 
     private CohortSender NewSender(IReadOnlyList<SyncMember> members, SnapshotItems items) =>
-        new(members, items, _setting.RateLimiter, _setting.StallTime, (member, problem) => _setting.MemberFailed(member.Identity, problem), _setting.Time);
+        new(members, items, _setting.RateLimiter, _setting.StallTime, (member, problem) => _setting.MemberFailed(member.Identity, problem), _setting.Time)
+        {
+            IsRetry = _setting.IsRetry,
+        };
 
     /// <summary>Returns the announcement that starts a snapshot stream. The command stream already has one.</summary>
     private PooledBuffer? AnnouncementFor(SnapshotMember member, SyncAnnouncement announcement) =>
@@ -186,6 +189,9 @@ internal sealed record SnapshotJobSetting
 
     /// <summary>How long a member may accept nothing before it is dropped.</summary>
     public required TimeSpan StallTime { get; init; }
+
+    /// <inheritdoc cref="CohortSender.IsRetry"/>
+    public bool IsRetry { get; init; }
 
     public required SyncRateLimiter RateLimiter { get; init; }
 

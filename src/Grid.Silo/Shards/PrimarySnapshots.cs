@@ -36,6 +36,7 @@ internal sealed class PrimarySnapshots(
     TimeProvider time) : IDisposable
 {
     private SnapshotJob? _job;
+    private bool _hasUnservedMember;
 
     /// <summary>The primary's part of the syncs' traces.</summary>
     public SyncTraces Traces { get; } = new(shard);
@@ -65,6 +66,7 @@ internal sealed class PrimarySnapshots(
             // A received chunk includes its stream's ID, and the buffer pool rounds up to a power of two.
             ChunkBytes = settings.Current.SnapshotChunkBytes - StreamFrames.MaxIdBytes,
             StallTime = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs),
+            IsRetry = _hasUnservedMember,
             RateLimiter = syncs.RateLimiter,
             Effort = () => SnapshotEffort.Choose(settings.Current, plan.Transport, plan.Members, streams.IsStoringFaster),
             Files = syncs.Files,
@@ -76,6 +78,7 @@ internal sealed class PrimarySnapshots(
             MemberFailed = (member, reason) => turns.Post(() => Fail(member, reason)),
             Time = time,
         });
+        _hasUnservedMember = true;
         _ = plan.Transport == SyncTransport.Disk ? SaveAsync(_job, span) : SendAsync(_job, span);
     }
 
@@ -134,6 +137,7 @@ internal sealed class PrimarySnapshots(
     {
         SnapshotOutcome? outcome = await CarryOutAsync(job, span, job.SendAsync);
         await job.EndScanAsync();
+        _hasUnservedMember = outcome?.MembersServed != job.Plan.Members.Count;
         if (outcome is not null)
         {
             foreach (SnapshotMember member in job.Plan.Members)

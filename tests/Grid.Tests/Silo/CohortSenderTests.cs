@@ -49,6 +49,17 @@ public sealed class CohortSenderTests
         });
     }
 
+    [Theory]
+    [InlineData(5, ChunkBytes / 2, ChunkBytes)]
+    [InlineData(StallMs / 2, 1, 32 << 10)]
+    public async Task The_pieces_of_a_retry_start_small_and_grow_only_on_a_fast_link(int pieceMs, int minLargest, int maxLargest)
+    {
+        Taker taker = new("a", _time, pieceMs);
+        await _time.RunAsync(() => SendAllAsync(NewSender([taker], isRetry: true), 3, TestContext.Current.CancellationToken));
+        Assert.InRange(taker.Pieces[0].Length, 1, 16 << 10);
+        Assert.InRange(taker.Pieces.Max(static piece => piece.Length), minLargest, maxLargest);
+    }
+
     [Fact]
     public async Task Members_are_waited_for_side_by_side_and_not_one_after_the_other()
     {
@@ -268,10 +279,13 @@ public sealed class CohortSenderTests
         await sender.EndAsync(0, cancellation);
     }
 
-    private CohortSender NewSender(Taker[] takers, int bytesPerSecond = 0)
+    private CohortSender NewSender(Taker[] takers, int bytesPerSecond = 0, bool isRetry = false)
     {
         SyncRateLimiter limiter = new(new GridSettings(Options.Create(new GridOptions { SyncBytesPerSecondMax = bytesPerSecond })), _time);
-        return new CohortSender([.. takers.Select(static taker => taker.Member)], new SnapshotItems(7, epoch: 1), limiter, TimeSpan.FromMilliseconds(StallMs), LeftBehind, _time);
+        return new CohortSender([.. takers.Select(static taker => taker.Member)], new SnapshotItems(7, epoch: 1), limiter, TimeSpan.FromMilliseconds(StallMs), LeftBehind, _time)
+        {
+            IsRetry = isRetry,
+        };
     }
 
     private Task LeftBehind(SyncMember member, string problem)
