@@ -1,9 +1,10 @@
 namespace Grid.Replication.Layout;
 
 /// <summary>Extends a drain beyond its time limit while a remaining silo is receiving a shard that it would otherwise lack.</summary>
-internal sealed class DrainExtension
+/// <param name="maxPauseMs">The longest pause that the receiving silo survives.</param>
+internal sealed class DrainExtension(int maxPauseMs)
 {
-    /// <summary>How long no such shard may be in transfer. It covers the rebalancer's period, a retry and the last handover.</summary>
+    /// <summary>How long no such shard may be in transfer, beyond a pause. It covers a retry and the last handover.</summary>
     public const int MaxIdleMs = 10_000;
 
     /// <summary>How long transfers may run without any of them finishing.</summary>
@@ -15,7 +16,7 @@ internal sealed class DrainExtension
 
     /// <summary>Records the placement of the draining silo's shards.</summary>
     /// <param name="shards">The shards that have a primary.</param>
-    /// <param name="staying">The silos that are not draining.</param>
+    /// <param name="staying">The silos that are not draining, including suspended ones.</param>
     /// <param name="nowMs">The current time.</param>
     public void Observe(IEnumerable<ShardPresent> shards, IReadOnlyCollection<string> staying, long nowMs)
     {
@@ -32,5 +33,5 @@ internal sealed class DrainExtension
     }
 
     /// <summary>Returns whether the silo must keep running although its time is up.</summary>
-    public bool IsNeeded(long nowMs) => nowMs - _activeAtMs < MaxIdleMs && nowMs - _finishedAtMs < MaxTransferMs;
+    public bool IsNeeded(long nowMs) => nowMs - _activeAtMs < maxPauseMs + MaxIdleMs && nowMs - _finishedAtMs < MaxTransferMs;
 }

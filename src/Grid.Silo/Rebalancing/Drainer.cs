@@ -178,7 +178,7 @@ internal sealed partial class Drainer(
     {
         CancellationToken canceled = _enough.Token;
         IReadOnlyList<ShardCover>? left = null;
-        DrainExtension extension = new();
+        DrainExtension extension = new(settings.Current.MaxPauseMs);
         bool isExtended = false;
         while (true)
         {
@@ -217,14 +217,15 @@ internal sealed partial class Drainer(
     private async Task<IReadOnlyList<ShardCover>> CoverAsync(DrainExtension extension)
     {
         string[] targets = evacuation.Targets();
+        string[] paused = [.. membership.Current.Suspended.Where(silo => silo != host.Silo && !siloFacts.Draining.Contains(silo))];
         int wanted = settings.Current.Replicas + 1;
 
         // Copies that will return with this silo are not replaced, as long as the shard stays writable without them.
         int needed = siloFacts.Own.Returns ? Math.Min(wanted, settings.Current.MinInSync + 1) : wanted;
-        int reachable = targets.Length == 0 && IsAnyJoining() ? 1 : Math.Min(needed, targets.Length);
+        int reachable = targets.Length == 0 && (paused.Length > 0 || IsAnyJoining()) ? 1 : Math.Min(needed, targets.Length);
         Dictionary<int, ShardPresent> placement = (await PlacementPoll.RunAsync(membership.Current, siloFacts)).Shards;
         int[] own = [.. host.All.Where(static copy => copy.Copy.State != CopyState.Empty).Select(static copy => copy.Shard).Order()];
-        extension.Observe(own.Select(placement.GetValueOrDefault).OfType<ShardPresent>(), targets, time.NowMs);
+        extension.Observe(own.Select(placement.GetValueOrDefault).OfType<ShardPresent>(), [.. targets, .. paused], time.NowMs);
         return [.. own.Select(shard => new ShardCover(shard, CountElsewhere(shard), needed, reachable))];
 
         int CountElsewhere(int shard) => placement.GetValueOrDefault(shard)?.InSync.Count(targets.Contains) ?? 0;

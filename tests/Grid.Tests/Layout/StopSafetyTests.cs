@@ -24,11 +24,11 @@ public sealed class StopSafetyTests
     [Theory]
     [InlineData("ab", "b", "b", 0)]
     [InlineData("a", "b", "", 0)]
-    [InlineData("a", "", "b", DrainExtension.MaxIdleMs)]
+    [InlineData("a", "", "b", 30_000 + DrainExtension.MaxIdleMs)]
     [InlineData("a", "b", "b", DrainExtension.MaxTransferMs)]
     public void A_drain_is_extended_only_while_a_last_copy_can_move(string inSync, string linked, string staying, long expectedMs)
     {
-        DrainExtension extension = new();
+        DrainExtension extension = new(maxPauseMs: 30_000);
         long nowMs = 0;
         for (; nowMs <= DrainExtension.MaxTransferMs; nowMs += 1000)
         {

@@ -132,7 +132,7 @@ internal sealed class ProgressScenario
         ReplaceDistantSilo();
         StartWrites(intervalUs: 2000, linkShare: 2);
         _primary.Avoid([_primary.Silo.Name]);
-        DrainExtension extension = new();
+        DrainExtension extension = new(maxPauseMs: 0);
         long beganMs = _world.NowMs;
         while (FindPrimary()?.Silo != Distant)
         {
