@@ -32,6 +32,7 @@ internal sealed class CohortSender(
     private readonly TimeSpan _heartbeatPeriod = stallTime / 4;
     private readonly long _began = time.GetTimestamp();
     private int _retryPieceBytes = SnapshotPacer.MinPieceBytes;
+    private TimeSpan _lastWait;
 
     /// <summary>
     /// Whether the last snapshot failed, perhaps because a whole chunk takes longer than the stall time on this link. The pieces then
@@ -111,9 +112,12 @@ internal sealed class CohortSender(
 
     private void AdaptRetry(int bytes, TimeSpan waited)
     {
-        if (waited > stallTime / 3)
+        // Two pieces can arrive together, so one short wait does not show a fast link.
+        TimeSpan forTwoPieces = _lastWait + waited;
+        _lastWait = waited;
+        if (forTwoPieces > stallTime / 2)
             _retryPieceBytes = Math.Max(SnapshotPacer.MinPieceBytes, bytes / 2);
-        else if (waited < stallTime / 8)
+        else if (forTwoPieces < stallTime / 4)
             _retryPieceBytes = Math.Max(_retryPieceBytes, 2 * bytes);
     }
 

@@ -51,11 +51,12 @@ public sealed class CohortSenderTests
 
     [Theory]
     [InlineData(5, ChunkBytes / 2, ChunkBytes)]
-    [InlineData(StallMs / 2, 1, 32 << 10)]
-    public async Task The_pieces_of_a_retry_start_small_and_grow_only_on_a_fast_link(int pieceMs, int minLargest, int maxLargest)
+    [InlineData(2 * StallMs, 1, ChunkBytes / 4)]
+    public async Task The_pieces_of_a_retry_start_small_and_grow_only_on_a_fast_link(int chunkMs, int minLargest, int maxLargest)
     {
-        Taker taker = new("a", _time, pieceMs);
+        Taker taker = new("a", _time, chunkMs);
         await _time.RunAsync(() => SendAllAsync(NewSender([taker], isRetry: true), 3, TestContext.Current.CancellationToken));
+        Assert.Empty(_leftBehind);
         Assert.InRange(taker.Pieces[0].Length, 1, 16 << 10);
         Assert.InRange(taker.Pieces.Max(static piece => piece.Length), minLargest, maxLargest);
     }
