@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Grid.Formats.Links;
 using Grid.Node.FullSync;
+using Grid.Node.Pairs;
 using Grid.Silo;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
@@ -112,7 +113,10 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
         before = WireBytes(cluster);
         SyncRateLimiter limiter = cluster.ServicesOf(cluster.PrimaryOf(0)).GetRequiredService<SyncRateLimiter>();
         tally.LosePiece(3, then: () => limiter.Reserve(4 * BytesPerSecond));
-        long brokenOff = await SyncAsync() - before - whole;
+        long both = await SyncAsync() - before;
+
+        // The retry starts with smaller pieces, so it has more headers than the first sync.
+        long brokenOff = both - tally.NewestSync.Sum();
         Assert.Equal(truncated + 1, cluster.Counters.Errors("truncated"));
         long[] sums = [.. items.Select((_, i) => items.Take(i + 1).Sum(static bytes => (long)bytes))];
         Assert.InRange(Array.IndexOf(sums, brokenOff), 4, items.Length - 2);
@@ -120,12 +124,23 @@ public sealed class SyncBoundTests(TalliedSilos silos) : IClassFixture<TalliedSi
 
         async Task<long> SyncAsync()
         {
+            await UntilChunksAreSentWholeAsync(cluster, replica);
             long completed = cluster.Counters.Syncs("full", "completed");
             await cluster.DropReplicaAsync(0, replica);
             await Until.TrueAsync(() => cluster.Counters.Syncs("full", "completed") == completed + 1, () => $"no sync is complete\n{cluster.Counters}");
             await cluster.UntilHealthyAsync(copies: 2);
             return WireBytes(cluster);
         }
+    }
+
+    /// <summary>Pieces are smaller than chunks shortly after a write, and if the last snapshot was interrupted.</summary>
+    private static Task UntilChunksAreSentWholeAsync(GridCluster cluster, InProcessSiloHandle replica)
+    {
+        PairSender pairs = cluster.ServicesOf(cluster.PrimaryOf(0)).GetRequiredService<PairSender>();
+        string silo = replica.SiloAddress.ToParsableString();
+        return Until.TrueAsync(
+            () => Ended(cluster) == cluster.Counters.Rounds && pairs.NextPieceBytes(silo, int.MaxValue) == int.MaxValue,
+            () => $"a snapshot is running, or pieces are still paced\n{cluster.Counters}");
     }
 
     private static long WireBytes(GridCluster cluster) => cluster.Counters["grid.sync.wire.io"];
