@@ -152,7 +152,7 @@ internal sealed class SnapshotJob : IDisposable
     private CohortSender NewSender(IReadOnlyList<SyncMember> members, SnapshotItems items) =>
         new(members, items, _setting.RateLimiter, _setting.StallTime, (member, problem) => _setting.MemberFailed(member.Identity, problem), _setting.Time)
         {
-            IsRetry = _setting.IsRetry,
+            IsRetry = _setting.IsRetry(),
         };
 
     /// <summary>Returns the announcement that starts a snapshot stream. The command stream already has one.</summary>
@@ -190,8 +190,8 @@ internal sealed record SnapshotJobSetting
     /// <summary>How long a member may accept nothing before it is dropped.</summary>
     public required TimeSpan StallTime { get; init; }
 
-    /// <inheritdoc cref="CohortSender.IsRetry"/>
-    public bool IsRetry { get; init; }
+    /// <summary>Returns <see cref="CohortSender.IsRetry"/> for the next transfer. A saved snapshot can have several.</summary>
+    public Func<bool> IsRetry { get; init; } = static () => false;
 
     public required SyncRateLimiter RateLimiter { get; init; }
 

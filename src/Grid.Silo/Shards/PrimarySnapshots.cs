@@ -36,7 +36,9 @@ internal sealed class PrimarySnapshots(
     TimeProvider time) : IDisposable
 {
     private SnapshotJob? _job;
-    private bool _hasUnservedMember;
+
+    /// <summary>Whether a member didn't receive all of the last transfer. The sending threads read it.</summary>
+    private volatile bool _hasUnservedMember;
 
     /// <summary>The primary's part of the syncs' traces.</summary>
     public SyncTraces Traces { get; } = new(shard);
@@ -66,7 +68,7 @@ internal sealed class PrimarySnapshots(
             // A received chunk includes its stream's ID, and the buffer pool rounds up to a power of two.
             ChunkBytes = settings.Current.SnapshotChunkBytes - StreamFrames.MaxIdBytes,
             StallTime = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs),
-            IsRetry = _hasUnservedMember,
+            IsRetry = () => _hasUnservedMember,
             RateLimiter = syncs.RateLimiter,
             Effort = () => SnapshotEffort.Choose(settings.Current, plan.Transport, plan.Members, streams.IsStoringFaster),
             Files = syncs.Files,
@@ -78,7 +80,6 @@ internal sealed class PrimarySnapshots(
             MemberFailed = (member, reason) => turns.Post(() => Fail(member, reason)),
             Time = time,
         });
-        _hasUnservedMember = true;
         _ = plan.Transport == SyncTransport.Disk ? SaveAsync(_job, span) : SendAsync(_job, span);
     }
 
@@ -169,11 +170,15 @@ internal sealed class PrimarySnapshots(
         SnapshotMember member = receiver.Identity;
         try
         {
-            if (await syncs.Threads.RunAsync(() => job.SendSavedAsync(saved, receiver)).ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding))
+            bool isServed = await syncs.Threads.RunAsync(() => job.SendSavedAsync(saved, receiver))
+                .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding);
+            _hasUnservedMember = !isServed;
+            if (isServed)
                 ReportSent(member);
         }
         catch (Exception failure)
         {
+            _hasUnservedMember = true;
             if (failure is not OperationCanceledException)
             {
                 reports.LogSnapshotFailed(failure, shard, job.Plan.SnapshotId);
