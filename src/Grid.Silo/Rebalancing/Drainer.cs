@@ -116,25 +116,24 @@ internal sealed partial class Drainer(
         rebalancer.Wake();
         IReadOnlyList<ShardCover>? covered = await EmptyAsync(static () => true, limit.Token);
         await recording.WaitAsync(limit.Token);
-        if (covered is { } left)
+        ShardCover[] underReplicated = [.. (covered ?? []).Where(static shard => shard.IsUnderReplicated)];
+        if (covered is null || covered.Any(static shard => shard.Elsewhere is null))
         {
-            ReportUnderReplicated([.. left.Where(static shard => shard.Elsewhere < shard.Wanted)]);
-            return;
+            LogUnknown();
+            events.Add(EventKind.Drain, EventSeverity.Warning, "the silo is leaving without knowing whether its shards have other copies");
+        }
+        else if (underReplicated.Length == 0)
+        {
+            LogEmpty();
+            events.Add(EventKind.Drain, EventSeverity.Info, "all of the silo's shards have moved to other silos");
         }
 
-        LogUnknown();
-        events.Add(EventKind.Drain, EventSeverity.Warning, "the silo is leaving without knowing whether its shards have other copies");
+        if (underReplicated.Length > 0)
+            ReportUnderReplicated(underReplicated);
     }
 
     private void ReportUnderReplicated(ShardCover[] underReplicated)
     {
-        if (underReplicated.Length == 0)
-        {
-            LogEmpty();
-            events.Add(EventKind.Drain, EventSeverity.Info, "all of the silo's shards have moved to other silos");
-            return;
-        }
-
         events.Add(EventKind.Drain, EventSeverity.Warning, $"the silo is leaving {underReplicated.Length} shards under-replicated");
         bool hasRemainingSilos = evacuation.Targets().Length > 0;
         if (hasRemainingSilos)
@@ -222,21 +221,18 @@ internal sealed partial class Drainer(
 
         // Copies that will return with this silo are not replaced, as long as the shard stays writable without them.
         int needed = siloFacts.Own.Returns ? Math.Min(wanted, settings.Current.MinInSync + 1) : wanted;
-        int reachable = targets.Length == 0 && (paused.Length > 0 || IsAnyJoining()) ? 1 : Math.Min(needed, targets.Length);
-        Dictionary<int, ShardPresent> placement = (await PlacementPoll.RunAsync(membership.Current, siloFacts)).Shards;
+        bool isReceiverExpected = paused.Length > 0 || IsAnyJoining();
+        PlacementPoll poll = await PlacementPoll.RunAsync(membership.Current, siloFacts);
         int[] own = [.. host.All.Where(static copy => copy.Copy.State != CopyState.Empty).Select(static copy => copy.Shard).Order()];
-        extension.Observe(own.Select(placement.GetValueOrDefault).OfType<ShardPresent>(), [.. targets, .. paused], time.NowMs);
-        return [.. own.Select(shard => new ShardCover(shard, CountElsewhere(shard), needed, reachable))];
+        extension.Observe(own.Select(poll.Shards.GetValueOrDefault).OfType<ShardPresent>(), [.. targets, .. paused], time.NowMs);
+        return [.. own.Select(shard => new ShardCover(shard, CountElsewhere(shard), needed, targets.Length, isReceiverExpected))];
 
-        int CountElsewhere(int shard) => placement.GetValueOrDefault(shard)?.InSync.Count(targets.Contains) ?? 0;
-    }
-
-    /// <summary>A shard's number of in-sync copies on remaining silos, with the target and the achievable number.</summary>
-    private readonly record struct ShardCover(int Shard, int Elsewhere, int Wanted, int Reachable)
-    {
-        public bool IsCovered => Elsewhere >= Reachable;
-
-        public bool IsLast => Elsewhere == 0;
+        int? CountElsewhere(int shard)
+        {
+            if (poll.Shards.TryGetValue(shard, out ShardPresent? present))
+                return present.InSync.Count(targets.Contains);
+            return poll.IsComplete || targets.Length == 0 ? 0 : null;
+        }
     }
 
     [LoggerMessage(EventId = 2506, Level = LogLevel.Information, Message = "Operator set draining to {Draining}")]
