@@ -31,7 +31,12 @@ internal static class DistantHosts
         string[] command = [.. network.WithinClients, program, "-method", method, "-showLiveOutput"];
 
         // Building the image's binary needs a package registry, which the namespace cannot reach.
-        Dictionary<string, string> environment = new() { [NetworkVariable] = network.Name, ["GRID_TEST_IMAGE"] = "0" };
+        Dictionary<string, string> environment = new()
+        {
+            [NetworkVariable] = network.Name,
+            ["GRID_TEST_IMAGE"] = "0",
+            [GridBinary.PathVariable] = GridBinary.Path,
+        };
         await using ChildProcess child = ChildProcess.Start(command[0], command[1..], AppContext.BaseDirectory, environment);
         int exitCode = await child.ExitAsync(TestTimeout);
         context.TestOutputHelper!.WriteLine(child.Output + child.Errors);

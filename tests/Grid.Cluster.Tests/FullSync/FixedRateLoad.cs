@@ -7,7 +7,7 @@ namespace Grid.Cluster.Tests.FullSync;
 /// <remarks>The first failure ends the load, so the client's timeout bounds the calls in flight.</remarks>
 internal sealed class FixedRateLoad : IAsyncDisposable
 {
-    private readonly List<Task<TimeSpan>> _calls = [];
+    private readonly List<Task<(DateTime BeganAt, TimeSpan Latency)>> _calls = [];
     private readonly Task _sending;
     private volatile bool _isStopped;
     private volatile Exception? _failure;
@@ -17,6 +17,9 @@ internal sealed class FixedRateLoad : IAsyncDisposable
     public FixedRateLoad(int perSecond, Func<int, Task> call) => _sending = Task.Factory.StartNew(
         () => Send(perSecond, call), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
+    /// <summary>When the longest call began, for a comparison with the logs. Read it after the load has stopped.</summary>
+    public DateTime LongestBeganAt => _calls.Select(static call => call.Result).MaxBy(static call => call.Latency).BeganAt;
+
     public void AssertNoFailure() => Assert.True(_failure is null, $"A call failed: {_failure}");
 
     /// <summary>Waits for the calls in flight, asserts that none has failed, and returns the sorted latencies of all calls.</summary>
@@ -24,7 +27,7 @@ internal sealed class FixedRateLoad : IAsyncDisposable
     {
         await DisposeAsync();
         AssertNoFailure();
-        return [.. (await Task.WhenAll(_calls)).Order()];
+        return [.. (await Task.WhenAll(_calls)).Select(static call => call.Latency).Order()];
     }
 
     public async ValueTask DisposeAsync()
@@ -47,8 +50,9 @@ internal sealed class FixedRateLoad : IAsyncDisposable
         }
     }
 
-    private async Task<TimeSpan> TimeAsync(Func<int, Task> call, int number)
+    private async Task<(DateTime BeganAt, TimeSpan Latency)> TimeAsync(Func<int, Task> call, int number)
     {
+        DateTime beganAt = DateTime.Now;
         long start = Stopwatch.GetTimestamp();
         try
         {
@@ -59,6 +63,6 @@ internal sealed class FixedRateLoad : IAsyncDisposable
             _failure ??= failure;
         }
 
-        return Stopwatch.GetElapsedTime(start);
+        return (beganAt, Stopwatch.GetElapsedTime(start));
     }
 }

@@ -14,8 +14,8 @@ using Xunit;
 namespace Grid.Cluster.Tests.FullSync;
 
 /// <summary>
-/// A <c>grid init</c> cluster with an imported Redis dump replaces all its silos, 15 ms apart, while the writes never pause. Only the
-/// failure detection and the client's timeout differ from the defaults, because the machine can be starved.
+/// A <c>grid init</c> cluster with an imported Redis dump replaces all its silos, 15 ms apart, while the writes never pause. The
+/// silos and the client have default settings.
 /// </summary>
 [Collection(Processes.Name)]
 [Trait(Suite.Name, Suite.Extended)]
@@ -34,7 +34,7 @@ public sealed class SiloReplacementTests(ITestOutputHelper output)
         Tool.NeedAll("redis-server", "ip");
         await DistantHosts.RunAsync(async network =>
         {
-            await using SecureCluster cluster = await SecureCluster.StartOnAsync(network, ["--Grid:ProbesMissedMax=10"]);
+            await using SecureCluster cluster = await SecureCluster.StartOnAsync(network, []);
             await RedisDump.ImportAsync(cluster, Records, HashFields);
             using IHost application = await ConnectAsync(cluster);
             IGrid grid = application.Services.GetRequiredService<IGrid>();
@@ -61,7 +61,7 @@ public sealed class SiloReplacementTests(ITestOutputHelper output)
         await cluster.AddUserAsync("shop", "a long password", "*=data");
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection(cluster.ClientSettings("shop", "a long password"));
-        builder.AddGridClient(static options => options.Timeout = TimeSpan.FromSeconds(20));
+        builder.AddGridClient();
         IHost application = builder.Build();
         await application.StartAsync(Token);
         return application;
@@ -132,6 +132,7 @@ public sealed class SiloReplacementTests(ITestOutputHelper output)
     {
         double[] ms = [.. (await load.StopAsync()).Select(static latency => Math.Round(latency.TotalMilliseconds))];
         output.WriteLine($"{name}: {ms.Length} writes, p50 {ms[ms.Length / 2]} ms, p99 {ms[ms.Length * 99 / 100]} ms, longest {ms[^1]} ms");
+        output.WriteLine($"The longest began at {load.LongestBeganAt:HH:mm:ss.fff}.");
         return ms.Length;
     }
 }

@@ -10,12 +10,16 @@ namespace Grid.Cluster.Tests.Server;
 /// </summary>
 public sealed class GridBinary : IAsyncLifetime
 {
+    /// <summary>The environment variable with the path of a binary that is already built.</summary>
+    internal const string PathVariable = "GRID_TEST_BINARY";
+
     /// <summary>
     /// Runtime settings for short-lived processes. Idle threads sleep immediately instead of spinning, which saves scarce CPU time.
     /// </summary>
     public static IReadOnlyDictionary<string, string> Runtime { get; private set; } = new Dictionary<string, string> { ["DOTNET_TieredPGO"] = "0", ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0" };
 
-    public static string Path { get; private set; } = System.IO.Path.Combine(AppContext.BaseDirectory, "grid");
+    public static string Path { get; private set; } =
+        Environment.GetEnvironmentVariable(PathVariable) ?? System.IO.Path.Combine(AppContext.BaseDirectory, "grid");
 
     public async ValueTask InitializeAsync()
     {
