@@ -25,6 +25,7 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     private readonly EntityRegistration<TKey, TEntity> _registration;
     private readonly ContextSource _contexts;
     private readonly EntityCatalog _catalog;
+    private readonly StoreInvalidations _invalidations;
     private readonly StoreControl _control;
     private readonly EntityTable<TKey, TEntity> _table;
     private readonly EntityCodec<TKey, TEntity> _codec;
@@ -35,27 +36,29 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
 
     /// <exception cref="InvalidOperationException">The model is not supported.</exception>
     public EntityStore(
-        EntityRegistration<TKey, TEntity> registration, DbContext sample, ContextProblem? problem, ContextSource contexts,
-        EntityCatalog catalog, Func<IGridSerializer> serializer, OrleansFields fields, StoreControl control)
+        EntityRegistration<TKey, TEntity> registration, DbContext sample, ContextSource contexts, IServiceProvider services,
+        Func<IGridSerializer> serializer, StoreControl control)
     {
         _registration = registration;
         _contexts = contexts;
-        _catalog = catalog;
+        _catalog = services.GetRequiredService<EntityCatalog>();
+        _invalidations = new StoreInvalidations(services, () => control.Client, registration.Options.Timeout);
         _control = control;
         _table = new EntityTable<TKey, TEntity>(sample, registration.Keyspace, registration.Options.Mode);
         _codec = new EntityCodec<TKey, TEntity>(_table, serializer);
         _dialect = new SqlDialect(sample);
-        WriterCheck<TKey, TEntity> writers = new(_table.Type, _codec, fields);
+        WriterCheck<TKey, TEntity> writers = new(_table.Type, _codec, new OrleansFields(services));
         TimestampResets resets = new(_table.Type, SaveHooks.Exist(sample));
         _rows = new RowWriter<TKey, TEntity>(_table, _codec, _dialect, writers, resets, SaveHooks.AreSynchronous(sample));
         _database = sample.Database.GetConnectionString() ?? "";
-        Rules = new EntityRules<TKey, TEntity>(_table, _codec, writers, resets, _rows, catalog.HasKeyspace)
+        ContextProblem? problem = registration.FindProblem(sample, _table.Type, services);
+        Rules = new EntityRules<TKey, TEntity>(_table, _codec, writers, resets, _rows, _catalog.HasKeyspace)
         {
-            Refusal = registration.RefusalOf(problem),
+            Refusal = problem?.Describe(_table.Type),
         };
         _loadRefusal = problem is { AffectsLoads: true } ? Rules.Refusal : null;
         EntityKeyspace keyspace = new(registration.Keyspace, _database, _table.Type, registration.Options.Mode, _codec.WriteKey);
-        catalog.Add(keyspace, _dialect, registration.Options);
+        _catalog.Add(keyspace, _dialect, registration.Options);
     }
 
     public IRowRules Rules { get; }
@@ -93,12 +96,33 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
                 return [await SealAsync(context, seal, affected, cancellation)];
             BatchTransaction transaction = new(context, _dialect, Fences, _registration.Options.Timeout, async changes =>
             {
-                await _rows.WriteAsync(context, changes, affected, cancellation);
+                await _invalidations.RunAsync(context, () => _rows.WriteAsync(context, changes, affected, cancellation));
 
                 // Triggers and the precision of columns can change values without EF Core's knowledge.
                 return await _rows.ReadAsync(context, changes.Select(static change => change.Key), cancellation);
             });
             return await transaction.RunAsync(batches, typeof(TEntity).Name, cancellation);
+        }
+    }
+
+    public async Task<SaveResult> TryAsync(RowChange change, CancellationToken cancellation)
+    {
+        SaveResult result = await AttemptAsync();
+        if (result.Outcome != SaveOutcome.Blocked)
+            return result;
+        await AwaitAsync(BarrierKind.Related, cancellation);
+        return await AttemptAsync();
+
+        Task<SaveResult> AttemptAsync() => _catalog.LimitOf(_database).WriteAsync(() => UseContextAsync(RunAsync), cancellation);
+
+        Task<SaveResult> RunAsync(DbContext context)
+        {
+            BatchTransaction transaction = new(context, _dialect, Fences, _registration.Options.Timeout, async changes =>
+            {
+                await _rows.WriteAsync(context, changes, new AffectedRows([], _control), cancellation);
+                return [];
+            });
+            return transaction.TryAsync(change, typeof(TEntity).Name, cancellation);
         }
     }
 
@@ -132,7 +156,7 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
     {
         await using AsyncServiceScope scope = _contexts.CreateScope();
         DbContext context = _contexts.Resolve(scope);
-        StoreEvictions.OwnWriters.AddOrUpdate(context, null);
+        StoreInvalidations.Running.AddOrUpdate(context, null);
         try
         {
             return await use(context);
@@ -140,7 +164,7 @@ internal sealed class EntityStore<TKey, TEntity> : IPreloadedStore
         finally
         {
             // The context can return to the application's pool.
-            StoreEvictions.OwnWriters.Remove(context);
+            StoreInvalidations.Running.Remove(context);
         }
     }
 

@@ -33,8 +33,8 @@ public static class GridEntityCacheExtensions
             throw new ArgumentException($"{typeof(TContext).Name} has a cache already.", nameof(services));
         return services
             .AddSingleton(root => new EntityCache<TContext>(root, options))
-            .AddSingleton<IEntityCache>(static root => root.GetRequiredService<EntityCache<TContext>>())
-            .AddSingleton<IHostedService>(static root => new ModelCheck(root, root.GetRequiredService<EntityCache<TContext>>().Check))
+            .AddSingleton(new RegisteredCache(options.Keyspace))
+            .AddSingleton<IHostedService>(static root => root.GetRequiredService<EntityCache<TContext>>())
             .ConfigureDbContext<TContext>(static (root, builder) => builder.UseGridEntityCache<TContext>(root), ServiceLifetime.Singleton);
     }
 

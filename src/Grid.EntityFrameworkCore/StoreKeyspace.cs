@@ -25,7 +25,7 @@ internal sealed class StoreKeyspace<TKey, TEntity>(ContextSource contexts, strin
         IKeyspace<TKey, TEntity> entries = grid.GetKeyspace<TKey, TEntity>(keyspace);
         if (keys is null || !Array.TrueForAll(keys, HasKeyTypes))
         {
-            await new StoreCalls(entries.Bytes).InvalidateAsync([], cancellation).ConfigureAwait(false);
+            await EvictAllAsync(grid, cancellation).ConfigureAwait(false);
         }
         else
         {
@@ -45,6 +45,9 @@ internal sealed class StoreKeyspace<TKey, TEntity>(ContextSource contexts, strin
             // The store reports that to operators.
         }
     }
+
+    public Task EvictAllAsync(IGrid grid, CancellationToken cancellation) =>
+        new StoreCalls(grid.GetKeyspace(keyspace)).InvalidateAsync([], cancellation).AsTask();
 
     /// <summary>Another context can map the table with other types.</summary>
     private bool HasKeyTypes(object?[] key) =>

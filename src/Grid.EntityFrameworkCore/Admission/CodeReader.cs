@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Collections;
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
@@ -6,7 +8,26 @@ using System.Runtime.CompilerServices;
 namespace Grid.EntityFrameworkCore.Admission;
 
 /// <summary>A method's reference to a field or to another method.</summary>
-internal readonly record struct MemberUse(MethodBase Caller, OpCode Operation, MemberInfo Member);
+internal readonly record struct MemberUse(MethodBase Caller, OpCode Operation, MemberInfo Member)
+{
+    /// <summary>The offset in the caller's code.</summary>
+    public int Position { get; init; } = -1;
+
+    /// <summary>The offset of the first instruction that can affect this one.</summary>
+    public int InputsFrom { get; init; }
+
+    public Type Owner => Member.DeclaringType!;
+
+    public bool IsStore => Operation == OpCodes.Stfld || Operation == OpCodes.Stsfld;
+
+    public Type[] TypeArguments => (Member as MethodInfo)?.GetGenericArguments() ?? [];
+
+    public bool CanDependOn(MemberUse other) =>
+        other.Position >= InputsFrom && other.Position < Position && other.Caller.Id() == Caller.Id();
+}
+
+/// <summary>Identifies a member, whatever its type arguments.</summary>
+internal readonly record struct MemberId(Module Module, int Token);
 
 /// <summary>Lists the members that the application's code uses, without running it.</summary>
 internal static class CodeReader
@@ -19,17 +40,29 @@ internal static class CodeReader
     [
         "System", "Microsoft.AspNetCore", "Microsoft.Data", "Microsoft.EntityFrameworkCore", "Microsoft.Extensions", "Aspire", "Azure",
         "EFCore.NamingConventions", "Grid.Client", "Grid.EntityFrameworkCore", "MySql", "MySqlConnector", "Npgsql", "Orleans", "Pomelo",
-        "Serilog", "NLog",
+        "Serilog", "NLog", "Newtonsoft.Json", "NodaTime",
     ];
 
     private static readonly Dictionary<short, OpCode> Operations =
         typeof(OpCodes).GetFields().Select(static field => (OpCode)field.GetValue(null)!).ToDictionary(static code => code.Value);
 
-    public static bool IsApplicationCode(this MemberInfo member) =>
-        !Array.Exists(Libraries, library => IsWithin(member.Module.Assembly.GetName().Name, library));
+    private static readonly ConcurrentDictionary<Assembly, bool> IsLibrary = [];
 
-    /// <summary>Returns whether a dotted name is another one, or is nested in it.</summary>
-    public static bool IsWithin(string? name, string outer) => $"{name}.".StartsWith($"{outer}.", StringComparison.Ordinal);
+    public static bool IsApplicationCode(this MemberInfo member) => !IsLibrary.GetOrAdd(
+        member.Module.Assembly, static assembly => Array.Exists(Libraries, library => IsWithin(assembly.GetName().Name, library)));
+
+    /// <summary>Returns whether a list names a member, its type, or one of its namespaces.</summary>
+    public static bool IsIn(this MemberInfo member, string[] names)
+    {
+        string fullName = $"{member.DeclaringType!.Namespace}.{member.DeclaringType.Name}.{member.Name}";
+        return Array.Exists(names, name => IsWithin(fullName, name));
+    }
+
+    public static MemberId Id(this MemberInfo member) => new(member.Module, member.MetadataToken);
+
+    public static bool IsMutableCollection(this Type type) =>
+        type.Namespace is "System.Collections" or "System.Collections.Generic" or "System.Collections.Concurrent"
+        && type.GetInterfaces().Append(type).Any(static one => one == typeof(ICollection) || one.Id() == typeof(ICollection<>).Id());
 
     public static bool IsGenerated(this MemberInfo member) => member.IsDefined(typeof(CompilerGeneratedAttribute)) || member.Name[0] == '<';
 
@@ -40,56 +73,57 @@ internal static class CodeReader
             yield return own;
     }
 
-    /// <summary>Returns the uses in some methods, and then in all of the application's methods that those can call.</summary>
-    /// <param name="roots">The methods.</param>
-    /// <param name="receivers">The types whose overrides and implementations a virtual call can reach.</param>
-    public static IEnumerable<MemberUse> Walk(IEnumerable<MethodBase> roots, IReadOnlyCollection<Type> receivers)
+    public static IEnumerable<string> LiteralsOf(MethodBase method) =>
+        Decode(method).Where(static step => step.Operation == OpCodes.Ldstr).Select(step => method.Module.ResolveString(step.Operand));
+
+    /// <summary>Returns the uses in one method. A constructor's assignments are independent until it has a variable or a branch.</summary>
+    public static IEnumerable<MemberUse> Read(MethodBase method)
     {
-        HashSet<(Module, int)> seen = [];
-        for (Queue<MethodBase> open = new(roots); open.TryDequeue(out MethodBase? method);)
+        Type[]? typeArguments = method.DeclaringType?.GetGenericArguments();
+        Type[] methodArguments = method.IsGenericMethod ? method.GetGenericArguments() : [];
+        int inputsFrom = 0;
+        int dependentUntil = method.IsConstructor ? 0 : int.MaxValue;
+        foreach ((OpCode operation, int operand, int end) in Decode(method))
         {
-            if (method.DeclaringType is null || !method.IsApplicationCode() || !seen.Add((method.Module, method.MetadataToken)))
-                continue;
-            if (method.GetCustomAttribute<StateMachineAttribute>()?.StateMachineType.GetMethod("MoveNext", Declared) is { } body)
-                open.Enqueue(body);
-            foreach (MemberUse use in Read(method))
+            if (operation.OperandType is OperandType.InlineField or OperandType.InlineMethod)
             {
-                yield return use;
-                foreach (MethodBase target in use.Member is MethodBase called ? Overrides(called, receivers).Prepend(called) : [])
-                    open.Enqueue(target);
+                MemberInfo member = method.Module.ResolveMember(operand, typeArguments, methodArguments)!;
+                yield return new MemberUse(method, operation, member) { Position = end, InputsFrom = inputsFrom };
+                if (end >= dependentUntil && (operation == OpCodes.Stfld || (operation == OpCodes.Call && member is ConstructorInfo)))
+                    inputsFrom = end + 1;
+            }
+            else if (operation.OperandType is OperandType.InlineBrTarget or OperandType.ShortInlineBrTarget)
+            {
+                dependentUntil = Math.Max(dependentUntil, end + operand);
+            }
+            else if (operation.Name!.Split('.')[0] is "stloc" or "ldloca" or "starg" or "switch" or "ret")
+            {
+                dependentUntil = int.MaxValue;
             }
         }
     }
 
-    /// <summary>Returns the methods of some types that have the name of one of the application's virtual methods.</summary>
-    public static IEnumerable<MethodInfo> Overrides(MethodBase method, IEnumerable<Type> receivers) =>
-        from receiver in method.IsVirtual && method.IsApplicationCode() ? receivers : []
-        where receiver.IsAssignableTo(method.DeclaringType)
-        from own in receiver.ApplicationTypes().SelectMany(static type => type.GetMethods(Declared))
-        where !own.IsAbstract && own.Name.Split('.')[^1] == method.Name
-        select own;
+    private static bool IsWithin(string? name, string outer) => $"{name}.".StartsWith($"{outer}.", StringComparison.Ordinal);
 
-    private static IEnumerable<MemberUse> Read(MethodBase method)
+    private static IEnumerable<(OpCode Operation, int Operand, int End)> Decode(MethodBase method)
     {
         byte[] code = method.GetMethodBody()?.GetILAsByteArray() ?? [];
-        Type[] typeArguments = method.DeclaringType!.GetGenericArguments();
-        Type[] methodArguments = method.IsGenericMethod ? method.GetGenericArguments() : [];
         for (int position = 0; position < code.Length;)
         {
             OpCode operation =
                 Operations[code[position] == TwoBytePrefix ? BinaryPrimitives.ReadInt16BigEndian(code.AsSpan(position)) : code[position]];
             position += operation.Size;
-            if (operation.OperandType is OperandType.InlineField or OperandType.InlineMethod)
-                yield return new(method, operation, method.Module.ResolveMember(IntAt(position), typeArguments, methodArguments)!);
-            position += operation.OperandType switch
+            (int operand, int size) = operation.OperandType switch
             {
-                OperandType.InlineNone => 0,
-                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
-                OperandType.InlineVar => 2,
-                OperandType.InlineI8 or OperandType.InlineR => 8,
-                OperandType.InlineSwitch => 4 + (4 * IntAt(position)),
-                _ => 4,
+                OperandType.InlineNone => (0, 0),
+                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => ((sbyte)code[position], 1),
+                OperandType.InlineVar => (0, 2),
+                OperandType.InlineI8 or OperandType.InlineR => (0, 8),
+                OperandType.InlineSwitch => (0, 4 + (4 * IntAt(position))),
+                _ => (IntAt(position), 4),
             };
+            position += size;
+            yield return (operation, operand, position);
         }
 
         int IntAt(int position) => BinaryPrimitives.ReadInt32LittleEndian(code.AsSpan(position));

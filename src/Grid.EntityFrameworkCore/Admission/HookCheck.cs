@@ -1,81 +1,119 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
 using Grid.EntityFrameworkCore.Mapping;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Metadata;
-using Microsoft.Extensions.Logging;
 
 namespace Grid.EntityFrameworkCore.Admission;
 
-/// <summary>Accepts the save hooks that use only rows, constants, the clock and a logger, such as timestamps and soft deletes.</summary>
-/// <remarks>Those have the same effect on a silo as in the caller's scope, and a rollback undoes all of it.</remarks>
+/// <summary>Examines the save hooks of one class: whether they can affect a store's rows, and whether a rollback undoes them.</summary>
 internal sealed class HookCheck
 {
-    private static readonly string[] PureNamespaces =
+    /// <summary>The parts of libraries that only compute, read settings or record diagnostics.</summary>
+    private static readonly string[] Harmless =
     [
-        "Microsoft.EntityFrameworkCore", "Microsoft.Extensions.Logging", "System.Collections", "System.ComponentModel.DataAnnotations",
-        "System.Globalization", "System.Linq", "System.Runtime.CompilerServices", "System.Runtime.ExceptionServices",
-        "System.Runtime.InteropServices", "System.Security.Cryptography", "System.Text", "System.Threading.Tasks",
+        "Microsoft.EntityFrameworkCore", "Microsoft.Extensions.Configuration", "Microsoft.Extensions.DependencyInjection",
+        "Microsoft.Extensions.Hosting", "Microsoft.Extensions.Internal", "Microsoft.Extensions.Logging", "Microsoft.Extensions.Options",
+        "Microsoft.Extensions.Primitives", "Microsoft.AspNetCore.DataProtection", "Newtonsoft.Json", "NLog", "NodaTime", "Serilog",
+        "System.Buffers", "System.Collections", "System.ComponentModel", "System.Data.Common.DbException", "System.Diagnostics",
+        "System.Globalization", "System.IO.MemoryStream", "System.IO.Path", "System.Linq", "System.Net.WebUtility", "System.Numerics",
+        "System.Reflection", "System.Runtime", "System.Security.Cryptography", "System.Text", "System.Threading.CancellationToken",
+        "System.Threading.Interlocked", "System.Threading.Lock", "System.Threading.Monitor", "System.Threading.Scope",
+        "System.Threading.Tasks", "System.Threading.Volatile", "Npgsql.PostgresException", "Grid.Client.IGrid.GetKeyspace",
     ];
 
-    private readonly Type[] _rowTypes;
-    private readonly HashSet<FieldInfo?> _mappedFields;
-    private readonly HookServices _services;
+    /// <summary>The parts of those and of System that notify other code, run unknown code, or open another transaction.</summary>
+    private static readonly string[] Exceptions =
+    [
+        "Microsoft.EntityFrameworkCore.DbContext..ctor", "Microsoft.EntityFrameworkCore.IDbContextFactory`1",
+        "Microsoft.Extensions.DependencyInjection.IServiceScope", "Microsoft.Extensions.DependencyInjection.AsyncServiceScope",
+        "System.Activator", "System.Delegate.DynamicInvoke", "System.Diagnostics.Process", "System.IObserver`1", "System.IProgress`1",
+        "System.Reflection.MethodBase.Invoke", "System.Threading.Tasks.Dataflow", "System.Threading.Tasks.TaskCompletionSource",
+        "System.Threading.Tasks.TaskCompletionSource`1",
+    ];
 
-    public HookCheck(IModel model, HookServices services)
+    private static readonly string[] Evictions = ["Grid.Client.GridBackingStoreExtensions.EvictAsync", "Grid.Client.GridKey"];
+    private static readonly string[] Mutators = ["Add", "TryAdd", "Remove", "TryRemove", "Clear", "Enqueue", "Insert", "Push", "set_Item"];
+
+    private readonly HostObjects _objects;
+    private readonly IEntityType _stored;
+    private readonly ITypeBase[] _rowTypes;
+
+    public HookCheck(HostObjects objects, IEntityType stored, IEnumerable<MethodBase> hooks)
     {
-        _services = services;
-        ITypeBase[] types = [.. model.GetEntityTypes().SelectMany(ModelMembers.WithNested)];
-        _rowTypes = [.. types.Select(static type => type.ClrType)];
-        _mappedFields = [.. types.SelectMany(static type => type.GetMembers()).Select(static member => member.FieldInfo)];
+        _objects = objects;
+        _stored = stored;
+        _rowTypes = [.. stored.Model.GetEntityTypes().SelectMany(ModelMembers.WithNested)];
+        Code = CallGraph.Of(objects, hooks, _rowTypes.Select(static type => type.ClrType));
     }
 
-    /// <summary>Returns the first member that some hooks use and that is not known to be safe, or null.</summary>
-    public MemberInfo? FindUnknown(MethodBase[] hooks)
+    public CallGraph Code { get; }
+
+    /// <summary>Whether the hooks get only the entries of other types from the context.</summary>
+    public bool HandlesOnlyOtherTypes => Code.Uses.FindAll(AccessesRows) is [_, ..] accesses && accesses.TrueForAll(ListsOtherType);
+
+    /// <summary>Whether the hooks can add further entities to a save, which other hooks would then handle.</summary>
+    public bool CanTrackMore => Code.Uses.Exists(static use => AccessesRows(use) && use.Member.Name is not ("Entries" or "get_Entry"))
+        || Code.Uses.Exists(use => use.Operation == OpCodes.Newobj && _stored.Model.FindEntityType(use.Owner) is not null);
+
+    /// <summary>Returns a field of the stored type that the hooks read although no entry has its value, or null.</summary>
+    public MemberInfo? FindUnmapped() => Code.Uses.Find(use => use is { IsStore: false, Member: FieldInfo { IsStatic: false } field }
+        && IsStored(use.Owner)
+        && !_stored.WithNested().SelectMany(static type => type.GetMembers()).Any(member => member.FieldInfo?.Id() == field.Id())).Member;
+
+    /// <summary>Returns the first member that can have an effect outside the transaction, or null.</summary>
+    /// <param name="mayEvict">Whether an eviction of a key that is being stored returns without waiting for that.</param>
+    public MemberInfo? FindEffect(bool mayEvict) => Code.Uses
+        .Find(use => use.Member is FieldInfo field ? HasEffect(field) : HasEffect(use) && !(mayEvict && use.Member.IsIn(Evictions))).Member;
+
+    private static bool AccessesRows(MemberUse use) => use.Member.Name switch
     {
-        Type[] receivers = [.. _rowTypes, .. _services.Classes, .. hooks.Select(static hook => hook.ReflectedType!)];
-        return CodeReader.Walk(hooks, receivers).Select(static use => use.Member)
-            .FirstOrDefault(member => !(member is FieldInfo field ? IsKnown(field) : IsKnown((MethodBase)member, receivers)));
+        "get_ChangeTracker" or "DetectChanges" or "SaveChanges" or "SaveChangesAsync" => false,
+        _ => use.Owner == typeof(DbContext) || use.Owner == typeof(ChangeTracker) || use.Owner == typeof(EntityEntryEventArgs)
+            || (use.Member as FieldInfo)?.FieldType.IsAssignableTo(typeof(IQueryable)) is true,
+    };
+
+    /// <summary>The graph has only one instantiation of a generic caller.</summary>
+    private bool ListsOtherType(MemberUse use) =>
+        use is { Member.Name: "Entries", TypeArguments: [var type], Caller: { IsGenericMethod: false, DeclaringType.IsGenericType: false } }
+        && !IsStored(type);
+
+    private bool IsStored(Type type) => _stored.WithNested().Any(nested => nested.ClrType.IsAssignableTo(type));
+
+    private bool IsRow(Type type) => Array.Exists(_rowTypes, row => row.ClrType.IsAssignableTo(type));
+
+    private bool HasEffect(MemberUse call)
+    {
+        if (call.Member.Name == nameof(Action.Invoke) && call.Owner.IsAssignableTo(typeof(Delegate)))
+            return !Code.Uses.Exists(use => Supplies(use, call.Owner));
+        if (call.Member.IsApplicationCode())
+            return Code.IsUnresolved(call.Member);
+        bool getsContext = call.Member.Name.EndsWith("Service", StringComparison.Ordinal)
+            && call.TypeArguments.Any(typeof(DbContext).IsAssignableFrom);
+        bool isKnown = call.Owner.Namespace == nameof(System) || call.Member.IsIn(Harmless) || CallerState.IsAmbient(call.Member);
+        return getsContext || call.Member.IsIn(Exceptions) || !(isKnown || IsRow(call.Owner));
+
+        static bool Supplies(MemberUse use, Type type) =>
+            (use.Operation == OpCodes.Newobj ? use.Owner : (use.Member as FieldInfo)?.FieldType)?.HasSameMetadataDefinitionAs(type) is true;
     }
 
-    private static bool IsConstant(FieldInfo field)
-    {
-        // The compiler names the field of a primary constructor's parameter <name>P, and does not make it read-only.
-        if (!field.Name.EndsWith(">P", StringComparison.Ordinal))
-            return field.IsInitOnly;
-        return !CodeReader.Walk(field.DeclaringType!.GetMethods(CodeReader.Declared), [])
-            .Any(use => use.Operation == OpCodes.Stfld && !use.Caller.IsConstructor && use.Member.HasSameMetadataDefinitionAs(field));
-    }
-
-    private bool IsKnown(MethodBase method, Type[] receivers)
-    {
-        Type type = method.DeclaringType!;
-
-        // The walk covers the body of a lambda, but not a delegate from elsewhere or another context's transaction.
-        if (type.IsAssignableTo(typeof(Delegate)))
-            return method.IsConstructor;
-        if (method.IsConstructor && type.IsAssignableTo(typeof(DbContext)))
-            return false;
-        if (method.IsApplicationCode())
-            return !method.IsAbstract || CodeReader.Overrides(method, receivers).Any();
-        if (type == typeof(IServiceProvider) || type == typeof(Activator) || method.Name == nameof(IServiceProvider.GetService))
-            return false;
-        return type.Namespace == nameof(System) || type == typeof(CancellationToken) || IsRow(type)
-            || (type.IsAssignableTo(typeof(MemberInfo)) && (method.IsStatic || method.IsSpecialName))
-            || Array.Exists(PureNamespaces, name => CodeReader.IsWithin(type.Namespace, name));
-    }
-
-    private bool IsKnown(FieldInfo field)
+    /// <summary>A field that outlives the save can hold unknown subscribers, another context, or a queue that other code reads.</summary>
+    private bool HasEffect(FieldInfo field)
     {
         Type owner = field.DeclaringType!;
-        Type type = field.FieldType;
-        if (!field.IsApplicationCode() || owner.IsGenerated() || (owner.IsValueType && !field.IsStatic))
+        bool isTemporary = field.IsStatic
+            ? owner.IsGenerated()
+            : owner.IsValueType || owner.IsAssignableTo(typeof(IAsyncStateMachine)) || IsRow(owner) || Code.Creates(owner);
+        if (isTemporary || !field.IsApplicationCode())
+            return false;
+        if (field.FieldType.IsAssignableTo(typeof(Delegate)))
+            return _objects.ValuesOf(field) is [] || owner.GetEvent(field.Name, CodeReader.Declared | BindingFlags.Static) is not null;
+        if (_objects.ValuesOf(field).Exists(value => value is DbContext && value != _objects.Roots[0]))
             return true;
-        if (IsRow(owner) && !field.IsStatic)
-            return _mappedFields.Any(mapped => mapped?.HasSameMetadataDefinitionAs(field) is true);
-        return ((type.IsValueType || type == typeof(string) || _services.AreIn(field)) && IsConstant(field))
-            || type == typeof(TimeProvider) || type.IsAssignableTo(typeof(ILogger)) || type.IsAssignableTo(typeof(IQueryable));
+        bool isOwnedByScope = !field.IsStatic && !field.IsGenerated() && field.IsPrivate && _objects.IsScoped(owner);
+        return !isOwnedByScope && field.FieldType.IsMutableCollection()
+            && Code.Uses.Exists(use => field.FieldType.IsAssignableTo(use.Owner) && Mutators.Any(use.Member.Name.StartsWith));
     }
-
-    private bool IsRow(Type type) => Array.Exists(_rowTypes, type.IsAssignableFrom);
 }

@@ -8,13 +8,11 @@ namespace Grid.EntityFrameworkCore.Admission;
 /// <summary>Reports the problems of an entity store that do not keep its host from starting.</summary>
 internal static partial class StartupWarnings
 {
-    public static void Log(ILoggerFactory loggers, string keyspace, IEntityType type, ContextProblem? problem, string? refusal)
+    public static void Log(ILoggerFactory loggers, string keyspace, IEntityType type, string? refusal)
     {
         ILogger logger = loggers.CreateLogger("Grid.EntityFrameworkCore.Store");
         if (refusal is not null)
             LogRefusal(logger, keyspace, refusal);
-        else if (problem is { AffectsLoads: true })
-            LogSharedDatabase(logger, keyspace, problem.Reason);
         string[] columns =
             [.. type.WithNested().SelectMany(ModelMembers.StoredMembers).OfType<IProperty>()
                 .Where(MayEncrypt).Select(ModelMembers.FullName)];
@@ -28,13 +26,8 @@ internal static partial class StartupWarnings
         && (converter.GetType().IsApplicationCode() || converter.GetType().BaseType == typeof(ValueConverter));
 
     [LoggerMessage(EventId = 6601, Level = LogLevel.Warning, Message =
-        "Keyspace '{Keyspace}' refuses writes, and all callers read the same rows: {Reason}.")]
+        "Keyspace '{Keyspace}' refuses calls: {Reason}.")]
     private static partial void LogRefusal(ILogger logger, string keyspace, string reason);
-
-    [LoggerMessage(EventId = 6602, Level = LogLevel.Warning, Message =
-        "Keyspace '{Keyspace}' reads the default database for all callers, although {Reason}. If tenants have different rows, use "
-        + "AddGridEntityCache.")]
-    private static partial void LogSharedDatabase(ILogger logger, string keyspace, string reason);
 
     [LoggerMessage(EventId = 6603, Level = LogLevel.Warning, Message =
         "Keyspace '{Keyspace}' holds {Columns} without their value converters. If those encrypt, the plain text is in Grid's memory, data "

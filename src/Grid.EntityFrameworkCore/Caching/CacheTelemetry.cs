@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -18,6 +19,9 @@ internal sealed partial class CacheTelemetry(ILoggerFactory? loggers, IMeterFact
     private readonly Counter<long> _lookups = (meters?.Create(GridTelemetry.MeterName) ?? SharedMeter).CreateCounter<long>(
         "grid.entity_cache.lookups", "{lookup}", "Calls of FindCachedAsync.");
 
+    public static CacheTelemetry Of(IServiceProvider services) =>
+        new(services.GetService<ILoggerFactory>(), services.GetService<IMeterFactory>());
+
     public void CountLookup(string entity, string result) => _lookups.Add(1, new("grid.entity", entity), new("grid.outcome", result));
 
     /// <summary>Logs each reason once for each entity type.</summary>
@@ -26,6 +30,11 @@ internal sealed partial class CacheTelemetry(ILoggerFactory? loggers, IMeterFact
         if (!_reported.ContainsKey((entity, reason)) && _reported.Count < MaxReported && _reported.TryAdd((entity, reason), true))
             LogUncached(entity, reason);
     }
+
+    [LoggerMessage(EventId = 6602, Level = LogLevel.Warning, Message =
+        "An entity store failed to read keyspace '{Keyspace}'. If an application has begun to cache the store's table there, it can read "
+        + "old rows until they expire. {Error}")]
+    public partial void LogUnchecked(string keyspace, string error);
 
     [LoggerMessage(EventId = 6604, Level = LogLevel.Warning, Message =
         "Failed to use the entity cache; lookups read the database for the next {Seconds} s. {Error}")]
@@ -36,7 +45,7 @@ internal sealed partial class CacheTelemetry(ILoggerFactory? loggers, IMeterFact
     public partial void LogPostponed(string error);
 
     [LoggerMessage(EventId = 6606, Level = LogLevel.Warning, Message =
-        "Failed to evict committed changes from keyspace '{Keyspace}', which can serve old rows. {Error}")]
+        "Failed to evict committed changes from keyspace '{Keyspace}'; retrying. Until then, it can serve old rows. {Error}")]
     public partial void LogNotEvicted(string keyspace, string error);
 
     [LoggerMessage(EventId = 6607, Level = LogLevel.Warning, Message =

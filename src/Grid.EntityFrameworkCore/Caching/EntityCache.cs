@@ -1,66 +1,76 @@
-using System.Diagnostics.Metrics;
 using Grid.Client;
 using Grid.EntityFrameworkCore.Caching.Invalidation;
 using Grid.EntityFrameworkCore.Caching.Lookups;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
-using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Hosting;
 
 namespace Grid.EntityFrameworkCore.Caching;
 
-/// <summary>A cache of the host, whatever its context type.</summary>
-internal interface IEntityCache
-{
-    /// <summary>Returns whether the cache is known to hold the rows of an entity type of another context.</summary>
-    bool HasRowsOf(IServiceProvider services, DbContext other, IEntityType type);
-}
-
 /// <summary>Composes the cache of one context type.</summary>
-internal sealed class EntityCache<TContext> : IEntityCache, IDisposable
+internal sealed class EntityCache<TContext> : IHostedLifecycleService, IDisposable
     where TContext : DbContext
 {
     private readonly RowCache _rows;
-    private readonly TableCatalog _tables;
+    private readonly IServiceProvider _services;
+    private readonly StoreEvictions _stores;
+    private readonly PeriodicTimer? _rounds;
 
     public EntityCache(IServiceProvider services, EntityCacheOptions options)
     {
         // A silo's entity stores resolve contexts while the grid is being created.
         Lazy<IGrid> grid = new(services.GetRequiredService<IGrid>, LazyThreadSafetyMode.PublicationOnly);
-        CacheTelemetry telemetry = new(services.GetService<ILoggerFactory>(), services.GetService<IMeterFactory>());
-        _tables = new TableCatalog(options.ExcludedTypes);
+        CacheTelemetry telemetry = CacheTelemetry.Of(services);
+        TableCatalog tables = new(options.ExcludedTypes);
+        _services = services;
         _rows = new RowCache(grid, options, telemetry);
-        StoreEvictions stores = new(grid, [.. services.GetServices<IStoreKeyspace>()], telemetry);
+        _stores = new StoreEvictions(grid, [.. services.GetServices<IStoreKeyspace>()], options, telemetry);
         Interceptors =
-            [new LookupInterceptor(_rows, _tables, options, telemetry), new WriteInterceptor(new WriteTracker(_rows, _tables, stores))];
+            [new LookupInterceptor(_rows, tables, options, telemetry), new WriteInterceptor(new WriteTracker(_rows, tables, _stores))];
+        if (_stores.Keyspaces.Length == 0)
+            return;
+        _rounds = new PeriodicTimer(WriterLeases.Round, services.GetService<TimeProvider>() ?? TimeProvider.System);
+        _ = _stores.MonitorAsync(_rounds);
     }
 
     public IInterceptor[] Interceptors { get; }
 
     /// <summary>Finds a context that ignores the registered options, whose saves would leave old rows in the cache.</summary>
     /// <exception cref="InvalidOperationException">The context lacks the interceptors, or the host has no grid.</exception>
-    public void Check(IServiceProvider services)
+    public Task StartingAsync(CancellationToken cancellationToken)
     {
-        if (services.GetService<IServiceProviderIsService>()?.IsService(typeof(IGrid)) is false)
+        if (_services.GetService<IServiceProviderIsService>()?.IsService(typeof(IGrid)) is false)
             throw new InvalidOperationException($"The cache of {typeof(TContext).Name} needs a grid. Call AddGridClient() or AddGrid().");
-        if (Matches(services, context => !context.GetService<IDbContextOptions>().Interceptors().Contains(Interceptors[0])))
-            throw ContextState.NoCache(typeof(TContext));
+        return LacksInterceptors() ? throw ContextState.NoCache(typeof(TContext)) : Task.CompletedTask;
     }
 
-    public bool HasRowsOf(IServiceProvider services, DbContext other, IEntityType type) => Matches(services, context =>
-        context.Model.GetRelationalModel().FindTable(type.GetTableName()!, type.GetSchema()) is { } table && _tables.IsCached(table)
-        && CacheKeys.OfDatabase(context.Database.GetDbConnection()) == CacheKeys.OfDatabase(other.Database.GetDbConnection()));
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public void Dispose() => _rows.Dispose();
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    private static bool Matches(IServiceProvider services, Func<DbContext, bool> condition)
+    /// <summary>Releases the leases while the grid is certain to be running.</summary>
+    public Task StoppingAsync(CancellationToken cancellationToken) => _stores.ReleaseLeasesAsync();
+
+    /// <summary>Releases the leases that the last requests have taken again.</summary>
+    public Task StopAsync(CancellationToken cancellationToken) => _stores.ReleaseLeasesAsync();
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public void Dispose()
     {
-        AsyncServiceScope scope = services.CreateAsyncScope();
+        _rounds?.Dispose();
+        _rows.Dispose();
+    }
+
+    private bool LacksInterceptors()
+    {
+        AsyncServiceScope scope = _services.CreateAsyncScope();
         try
         {
-            return scope.ServiceProvider.GetService<TContext>() is { } context && condition(context);
+            TContext? context = scope.ServiceProvider.GetService<TContext>();
+            return context?.GetService<IDbContextOptions>().Interceptors().Contains(Interceptors[0]) is false;
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {

@@ -30,6 +30,7 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     /// <summary>The tokens of the tables that were changed during an outage, or null if all have been deleted since.</summary>
     private volatile HashSet<string>? _postponed;
     private volatile bool _isDisposed;
+    private volatile bool _expectsRows;
     private long _bypassUntil = long.MinValue;
 
     private TimeProvider Time => grid.Value.TimeProvider;
@@ -78,6 +79,27 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
         }
     }
 
+    /// <summary>Returns whether one of some tables has a token. In an outage, that is true if one is expected or was seen.</summary>
+    /// <remarks>A store whose rows nobody caches must keep saving while other shards are down, as when the whole cluster stops.</remarks>
+    public async Task<bool> HasRowsOfAsync(string[] tables, bool isExpected)
+    {
+        if (isExpected)
+            _expectsRows = true;
+        try
+        {
+            if (Array.TrueForAll(await Entries.GetManyAsync(tables, _lookup).ConfigureAwait(false), static token => token.Value is null))
+                return false;
+            _expectsRows = true;
+        }
+        catch (Exception failure) when (IsOutage(failure))
+        {
+            if (!_expectsRows)
+                telemetry.LogUnchecked(options.Keyspace, failure.Message);
+        }
+
+        return _expectsRows;
+    }
+
     /// <summary>Deletes tokens. The caller has changed their rows, and must not commit if this fails.</summary>
     /// <param name="tokens">The keys of the tokens.</param>
     /// <param name="tables">The keys of their tables' tokens.</param>
@@ -109,6 +131,7 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     {
         try
         {
+            await CallerContext.LeaveAsync();
             await Entries.DeleteManyAsync(tokens).ConfigureAwait(false);
         }
         catch (GridManyException many)

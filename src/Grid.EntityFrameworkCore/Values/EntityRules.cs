@@ -35,6 +35,8 @@ internal sealed class EntityRules<TKey, TEntity>(
 
     public string? Refusal { get; init; }
 
+    public bool SupportsTrials => true;
+
     public bool HasConcurrencyTokens => table.Tokens.Length > 0;
 
     public bool MayNeedVerdict => HasConcurrencyTokens || resets.ArePossible;

@@ -26,7 +26,15 @@ internal sealed class BatchTransaction(
     /// <param name="batches">The batches.</param>
     /// <param name="entity">The name of the entity type, for errors.</param>
     /// <param name="cancellation">Cancels the transaction.</param>
-    public async Task<SaveResult[]> RunAsync(StoreBatch[] batches, string entity, CancellationToken cancellation)
+    public Task<SaveResult[]> RunAsync(StoreBatch[] batches, string entity, CancellationToken cancellation) =>
+        RunAsync(token => CommitAsync(batches, token), batches.Length, entity, cancellation);
+
+    /// <summary>Returns the result that a change would have. It is rolled back, so it needs no fence.</summary>
+    public async Task<SaveResult> TryAsync(RowChange change, string entity, CancellationToken cancellation) =>
+        (await RunAsync(token => RollBackAsync(change, token), count: 1, entity, cancellation))[0];
+
+    private async Task<SaveResult[]> RunAsync(
+        Func<CancellationToken, Task<SaveResult[]>> transaction, int count, string entity, CancellationToken cancellation)
     {
         try
         {
@@ -43,7 +51,7 @@ internal sealed class BatchTransaction(
             await context.Database.OpenConnectionAsync(token);
             try
             {
-                return await CommitAsync(batches, token);
+                return await transaction(token);
             }
             catch (Exception failure) when (Classify(failure) is { } outcome)
             {
@@ -61,7 +69,7 @@ internal sealed class BatchTransaction(
             {
                 IsConflict = failure is RowConflictException,
             };
-            return [.. Enumerable.Repeat(result, batches.Length)];
+            return [.. Enumerable.Repeat(result, count)];
         }
     }
 
@@ -100,6 +108,17 @@ internal sealed class BatchTransaction(
         }
 
         throw FenceTable.Contended();
+    }
+
+    private async Task<SaveResult[]> RollBackAsync(RowChange change, CancellationToken cancellation)
+    {
+        await using IDbContextTransaction transaction = await context.Database.BeginTransactionAsync(dialect.Isolation, cancellation);
+        if ((dialect.LimitSession(SingleLockWaitMs) ?? dialect.LimitTransaction(SingleLockWaitMs, timeout)) is { Length: > 0 } limit)
+            await context.Database.ExecuteSqlRawAsync(limit, cancellation);
+        await write([change]);
+        if (dialect.IsPostgreSql)
+            await context.Database.ExecuteSqlRawAsync("SET CONSTRAINTS ALL IMMEDIATE", cancellation);
+        return [new SaveResult(SaveOutcome.Stored)];
     }
 
     private static SaveResult[] ResultsOf(StoreBatch[] batches, Dictionary<int, FencePosition> stored, byte[]?[] rows)

@@ -15,10 +15,15 @@ internal static class SaveHooks
 
     /// <summary>Returns the methods of a context and its interceptors that a save calls.</summary>
     public static IEnumerable<MethodInfo> MethodsOf(DbContext context) => InterceptorsOf(context)
-        .SelectMany(static interceptor => interceptor.GetType().GetInterfaceMap(typeof(ISaveChangesInterceptor)).TargetMethods)
+        .SelectMany(static interceptor => MethodsOf(interceptor.GetType()))
         .Concat(context.GetType().GetMethods().Where(static method =>
             method.GetBaseDefinition().DeclaringType == typeof(DbContext)
             && method.Name is nameof(context.SaveChanges) or nameof(context.SaveChangesAsync)));
+
+    /// <summary>Returns the methods of a class that a save calls if it is an interceptor.</summary>
+    public static MethodInfo[] MethodsOf(Type type) => type.IsClass && type.IsAssignableTo(typeof(ISaveChangesInterceptor))
+        ? type.GetInterfaceMap(typeof(ISaveChangesInterceptor)).TargetMethods
+        : [];
 
     /// <summary>Returns whether only <c>SaveChanges</c> runs them all. If neither method does, the context's own override decides.</summary>
     public static bool AreSynchronous(DbContext context)
@@ -26,7 +31,7 @@ internal static class SaveHooks
         bool?[] needs =
         [
             .. from interceptor in InterceptorsOf(context)
-               let methods = interceptor.GetType().GetInterfaceMap(typeof(ISaveChangesInterceptor)).TargetMethods
+               let methods = MethodsOf(interceptor.GetType())
                from name in (string[])[nameof(interceptor.SavingChanges), nameof(interceptor.SavedChanges)]
                select NeedsSynchronous(methods, name),
         ];

@@ -22,6 +22,9 @@ internal interface IRowRules
     /// <summary>The reason why the store accepts no write at all, with its remedy, or null.</summary>
     string? Refusal => null;
 
+    /// <summary>Whether the store can apply a change and roll it back, to find out whether the database accepts it.</summary>
+    bool SupportsTrials => false;
+
     /// <summary>Returns the reason why the store is certain to reject a value, or null. The current one can be empty.</summary>
     string? FindRejection(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ReadOnlySpan<byte> current) => null;
 

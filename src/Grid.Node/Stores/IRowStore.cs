@@ -18,6 +18,9 @@ internal interface IRowStore
 
     /// <summary>Waits for a barrier, and returns its <see cref="StoreBarrier.Progress"/>.</summary>
     Task<long> AwaitAsync(BarrierKind kind, CancellationToken cancellation) => Task.FromResult(0L);
+
+    /// <summary>Returns the result that a change would have, if the store <see cref="IRowRules.SupportsTrials"/>.</summary>
+    Task<SaveResult> TryAsync(RowChange change, CancellationToken cancellation) => throw new NotSupportedException();
 }
 
 /// <summary>A row's value, the reason why it cannot be loaded, or neither if it does not exist.</summary>

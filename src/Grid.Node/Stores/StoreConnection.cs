@@ -67,15 +67,26 @@ internal sealed class StoreConnection(
             Flush();
     }
 
-    /// <summary>Waits for a barrier. It uses no connection, and each primary has at most two.</summary>
-    public void Await(ShardHost host, StoreBarrier barrier) => work.Queue(new ActionWork(() => _caller.Run<long>(
-        cancellation => store.AwaitAsync(barrier.Kind, cancellation),
-        (progress, failure) =>
+    /// <summary>Waits for a barrier. Each primary has at most two, and one trial for each key that is set aside.</summary>
+    public void Await(ShardHost host, StoreBarrier barrier)
+    {
+        work.Queue(new ActionWork(barrier.Trial is { } change ? () => Try(change) : Wait));
+
+        void Wait() => _caller.Run<long>(cancellation => store.AwaitAsync(barrier.Kind, cancellation), (progress, failure) =>
         {
             barrier.Progress = progress;
             barrier.Error = failure?.Error;
-            host.Post(static (primary, ended, now) => primary.OnBarrierEnded(ended, now), barrier);
-        })));
+            End();
+        });
+
+        void Try(RowChange trial) => _caller.Run<SaveResult>(cancellation => store.TryAsync(trial, cancellation), (verdict, failure) =>
+        {
+            barrier.Verdict = failure is null ? verdict : new SaveResult(failure.Outcome, failure.Error);
+            End();
+        });
+
+        void End() => host.Post(static (primary, ended, now) => primary.OnBarrierEnded(ended, now), barrier);
+    }
 
     /// <summary>Starts the load that is scheduled.</summary>
     public void Flush() => work.Queue(new ActionWork(StartLoad));

@@ -160,6 +160,12 @@ internal sealed class StoreBarrier(string keyspace, BarrierKind kind)
 
     public BarrierKind Kind => kind;
 
+    /// <summary>A change that the store applies and rolls back, or null. The store then waits only if a constraint blocks it.</summary>
+    public RowChange? Trial { get; init; }
+
+    /// <summary>The result that the <see cref="Trial"/> would have had.</summary>
+    public SaveResult Verdict { get; set; }
+
     /// <summary>The reason why the wait has failed, or null.</summary>
     public string? Error { get; set; }
 

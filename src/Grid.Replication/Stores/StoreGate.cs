@@ -31,6 +31,7 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
         Obstacle.Deferral("the shard has reached MaxUnsavedEntriesPerShard, and its backing store is slow", 5);
 
     private readonly TokenGate _tokens = new(stores);
+    private readonly TrialGate _trials = new(stores);
 
     private enum ChangeSource
     {
@@ -148,12 +149,15 @@ internal sealed class StoreGate(ShardStores stores, EntryWriter entries)
             ?? (operation.Kind == OperationKind.Set ? CheckStorable(backing, operation.Key, hash, operation.Value) : null);
     }
 
-    /// <summary>Refuses a write behind that the store would reject whatever the database has.</summary>
-    private static Obstacle? CheckStorable(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value) =>
-        backing.Settings is { MarksWrites: true, Rules: { } rules }
-        && rules.FindRejection(key, value, backing.StateOf(key, hash).Value) is { } why
-            ? Obstacle.Error($"{StoreErrorCodes.Rejected} {why}")
-            : null;
+    /// <summary>Refuses a write behind that the store is known to reject.</summary>
+    private Obstacle? CheckStorable(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value)
+    {
+        if (backing.Settings is not { MarksWrites: true, Rules: { } rules })
+            return null;
+        if (rules.FindRejection(key, value, backing.StateOf(key, hash).Value) is { } why)
+            return Obstacle.Error($"{StoreErrorCodes.Rejected} {why}");
+        return rules.SupportsTrials ? _trials.Check(backing, key, hash, value) : null;
+    }
 
     /// <summary>Returns whether a value lacks members that must be loaded, because readers would otherwise get their defaults.</summary>
     private static bool NeedsRow(BackedShard backing, ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, Instant now) =>

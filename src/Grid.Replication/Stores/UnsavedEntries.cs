@@ -33,6 +33,9 @@ internal sealed class UnsavedEntry : KeyState
     /// <summary>The attempts since a constraint has first blocked the entry, or null.</summary>
     public BlockedAttempts? Blocked { get; set; }
 
+    /// <summary>The trials of values that would replace the one that is set aside, or null.</summary>
+    public List<StoreBarrier>? Trials { get; set; }
+
     /// <summary>The oldest write that may be unsaved.</summary>
     public UnsavedWrite Oldest { get; set; }
 
@@ -126,6 +129,7 @@ internal sealed class UnsavedEntries
     {
         SetAsideCount += (error is null ? 0 : 1) - (entry.Error is null ? 0 : 1);
         entry.Error = error;
+        entry.Trials = null;
     }
 
     public static void Detach(UnsavedEntry entry) => entry.Node.List?.Remove(entry.Node);

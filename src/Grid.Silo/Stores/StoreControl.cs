@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Feeds;
+using Grid.Client.Hosting;
 using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;
 using Grid.Client.Stores;
@@ -22,6 +23,9 @@ internal sealed class StoreControl(Func<IGrid> grid)
 
     private readonly Lazy<OperationDispatcher> _session =
         new(() => Keyspace.Of(grid().GetKeyspace("default")).Calls.Dispatcher.CreateSession());
+
+    /// <summary>A client on that session.</summary>
+    public IGrid Client => field ??= new GridClient(_session.Value, GridJsonSerializer.Instance);
 
     public void Close()
     {

@@ -48,6 +48,23 @@ public abstract class EntityStoreTests(TestDatabase database) : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_key_that_is_set_aside_acknowledges_only_a_value_that_the_database_accepts()
+    {
+        IKeyspace<string, Product> products = Open<string, Product>(configure: static store => store.Mode = BackingStoreMode.WriteBehind);
+        await products.SetAsync(Name, new Product(Name, -1) { Note = "kept" });
+        await Assert.ThrowsAsync<GridCommandException>(() => products.FlushAsync().AsTask());
+
+        await Task.WhenAll(Enumerable.Range(2, 12).Select(sold => RejectAsync(products, Name, new(Name, -sold), "stock_not_negative")));
+        GridBatch batch = new();
+        batch.Set(products, Name, new Product(Name, 1) { CustomerId = 404 });
+        await Assert.ThrowsAsync<GridCommandException>(() => batch.ExecuteAsync().AsTask());
+        await products.UpdateAsync(Name, static old => old.Value! with { Stock = old.Value.Stock + 5 });
+        await products.FlushAsync();
+
+        Assert.True(await FindAsync<Product>(Name) is { Stock: 4, Note: "kept" });
+    }
+
+    [Fact]
     public async Task Owned_and_complex_values_change_with_their_row()
     {
         IKeyspace<int, Customer> customers = Open<int, Customer>();

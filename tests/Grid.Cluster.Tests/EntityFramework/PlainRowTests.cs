@@ -20,12 +20,11 @@ namespace Grid.Cluster.Tests.EntityFramework;
 /// <summary>
 /// Checks that write-behind refuses what is more than a plain row before it acknowledges, while reads and safe writes work.
 /// </summary>
-public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<PostgreSqlDatabase>, IAsyncLifetime
+public sealed class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<PostgreSqlDatabase>, IAsyncLifetime
 {
     private static readonly AsyncLocal<string?> Tenant = new();
 
     private readonly ConcurrentQueue<string> _log = new();
-    private readonly IServiceCollection _registrations = new ServiceCollection();
     private BackingStoreMode _mode = BackingStoreMode.WriteBehind;
     private ServiceProvider? _services;
 
@@ -44,7 +43,8 @@ public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassF
 
     [Fact]
     public Task A_hook_that_needs_the_user_is_refused() =>
-        RefuseContextAsync<Office>("Auditor.http", static (_, options) => options.AddInterceptors(new Auditor(new HttpContextAccessor())));
+        RefuseContextAsync<Office>(
+            "IHttpContextAccessor.HttpContext", static (_, options) => options.AddInterceptors(new Auditor(new HttpContextAccessor())));
 
     [Fact]
     public Task A_hook_with_an_effect_outside_the_transaction_is_refused() => RefuseContextAsync<NotifyingOffice>("NotifyingOffice.Sent");
@@ -63,47 +63,29 @@ public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassF
     public Task A_database_that_a_constructor_selects_is_refused() => RefuseTenantAsync<BranchOffice>("Caller.Connection");
 
     [Fact]
-    public Task A_context_that_only_records_its_user_still_loads() => RefuseContextAsync<UserOffice>("AsyncLocal.Value");
-
-    [Fact]
-    public async Task A_read_only_store_warns_that_tenants_share_it()
+    public async Task A_read_only_store_does_not_load_the_default_database_for_a_tenant()
     {
         _mode = BackingStoreMode.ReadOnly;
         IKeyspace<int, Note> notes = await StartAsync<TenantOffice, int, Note>();
 
-        Assert.True(await notes.ExistsAsync(1));
-        Assert.Single(_log, static line => line.Contains("reads the default database", StringComparison.Ordinal));
-    }
-
-    [Theory]
-    [InlineData(10, ServiceLifetime.Singleton, typeof(ConstantSignature))]
-    [InlineData(11, ServiceLifetime.Scoped, typeof(ConstantSignature))]
-    [InlineData(12, ServiceLifetime.Singleton, typeof(TimedSignature))]
-    public async Task A_hook_can_use_a_harmless_service(int id, ServiceLifetime lifetime, Type service)
-    {
-        _registrations.AddSingleton(static _ => new Clock(TimeProvider.System)).Add(new(typeof(ISignature), service, lifetime));
-        IKeyspace<int, Note> notes = await StartAsync<SigningOffice, int, Note>();
-        await notes.SetAsync(id, new Note { Id = id });
-        await notes.FlushAsync();
-
-        Assert.StartsWith("signed", (await notes.GetAsync(id)).Value!.Text, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(ServiceLifetime.Singleton, typeof(AmbientSignature), "PlainRowTests.Tenant")]
-    [InlineData(ServiceLifetime.Singleton, typeof(CountingSignature), "CountingSignature.count")]
-    [InlineData(ServiceLifetime.Transient, typeof(CapturedSignature), "SigningOffice.signature")]
-    public Task A_hook_cannot_use_a_service_with_state(ServiceLifetime lifetime, Type service, string reason)
-    {
-        _registrations.Add(new(typeof(ISignature), service, lifetime));
-        return RefuseContextAsync<SigningOffice>(reason);
+        await RefuseAsync("AsyncLocal.Value", () => notes.GetAsync(1).AsTask());
     }
 
     [Fact]
-    public Task A_hook_cannot_use_a_service_that_each_scope_chooses()
+    public async Task A_hook_can_evict_a_key_that_is_written_behind()
     {
-        _registrations.AddScoped<ISignature>(static _ => Tenant.Value is null ? new ConstantSignature() : new AmbientSignature());
-        return RefuseContextAsync<SigningOffice>("SigningOffice.signature");
+        IKeyspace<int, Note> notes = await StartAsync<EvictingOffice, int, Note>();
+        await notes.SetAsync(10, new Note { Id = 10, Text = "stored" });
+        await notes.FlushAsync();
+
+        Assert.Equal("stored", (await notes.GetAsync(10)).Value!.Text);
+    }
+
+    [Fact]
+    public Task A_hook_cannot_evict_a_key_that_is_written_through()
+    {
+        _mode = BackingStoreMode.WriteThrough;
+        return RefuseContextAsync<EvictingOffice>("EvictAsync");
     }
 
     [Fact]
@@ -160,24 +142,6 @@ public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassF
         Assert.Equal(desk, (await desks.GetAsync(desk.Id)).Value);
     }
 
-    [Fact]
-    public Task A_store_that_would_bypass_the_cache_of_another_context_does_not_start()
-    {
-        _registrations.AddDbContext<CachedOffice>(options => options.UseNpgsql(Connection)).AddGridEntityCache<CachedOffice>();
-        return RefuseAsync("old rows", () => StartAsync<Office, int, Note>());
-    }
-
-    [Fact]
-    public async Task A_store_can_write_a_table_that_the_cache_of_another_context_excludes()
-    {
-        _registrations.AddDbContext<CachedOffice>(options => options.UseNpgsql(Connection))
-            .AddGridEntityCache<CachedOffice>(static cache => cache.ExcludedTypes.Add(typeof(Note)));
-        IKeyspace<int, Note> notes = await StartAsync<Office, int, Note>();
-
-        await notes.SetAsync(20, new Note { Id = 20 });
-        await notes.FlushAsync();
-    }
-
     private static async Task RefuseAsync(string reason, Func<Task> write) =>
         Assert.Matches($"{reason}.*AddGridEntityCache", (await Assert.ThrowsAnyAsync<Exception>(write)).Message);
 
@@ -213,7 +177,8 @@ public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassF
         where TEntity : class
     {
         string name = Guid.NewGuid().ToString("N");
-        _services = _registrations
+        _services = new ServiceCollection()
+            .AddSingleton(name)
             .AddLogging(logging => logging.AddProvider(new LineLog(_log)))
             .AddInProcessGrid(static grid => grid.ShardCount = 1)
             .Configure<GridClientOptions>(static client => client.Timeout = Until.Limit)
@@ -351,6 +316,28 @@ public sealed partial class PlainRowTests(PostgreSqlDatabase database) : IClassF
             : base(options) => SavingChanges += (_, _) => Add(new Code(User ?? ""));
 
         public string? User { get; set; }
+    }
+
+    private sealed class EvictingOffice(DbContextOptions options, IServiceProvider services, string keyspace) : Office(options)
+    {
+        public override async Task<int> SaveChangesAsync(CancellationToken cancellationToken = default)
+        {
+            int count = await base.SaveChangesAsync(cancellationToken);
+            foreach (EntityEntry<Note> note in ChangeTracker.Entries<Note>())
+                await services.GetRequiredService<IGrid>().GetKeyspace<int, Note>(keyspace).EvictAsync(note.Entity.Id, cancellationToken);
+            return count;
+        }
+    }
+
+    private sealed class BranchOffice(DbContextOptions options, Caller caller) : Office(options)
+    {
+        private readonly string? _connection = caller.Connection;
+
+        protected override void OnConfiguring(DbContextOptionsBuilder optionsBuilder)
+        {
+            if (_connection is not null)
+                optionsBuilder.UseNpgsql(_connection);
+        }
     }
 
     private sealed class TenantOffice(DbContextOptions options) : Office(options)

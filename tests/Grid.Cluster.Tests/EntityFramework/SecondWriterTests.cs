@@ -8,6 +8,8 @@ using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Grid.Cluster.Tests.EntityFramework;
@@ -164,6 +166,105 @@ public sealed class SecondWriterTests(PostgreSqlDatabase database) : IClassFixtu
         }
     }
 
+    [Fact]
+    public async Task A_store_without_the_cache_invalidates_the_cache_of_another_host()
+    {
+        await using StoreHost<string, Product> silo = new(_id, () => database.Open(), configure: null);
+        await using ServiceProvider app = StartApp(silo.Client);
+        ShopContext context = app.GetRequiredService<ShopContext>();
+        for (int stock = 1; stock <= 2; stock++)
+        {
+            await silo.Rows.SetAsync(_id, new Product(_id, stock));
+            Assert.Equal(stock, (await context.Set<Product>().FindCachedAsync(_id))!.Stock);
+            context.ChangeTracker.Clear();
+        }
+
+        await silo.Rows.DeleteAsync(_id);
+        Assert.Null(await context.Set<Product>().FindCachedAsync(_id));
+    }
+
+    [Fact]
+    public async Task Another_instance_evicts_the_commit_of_one_that_has_crashed()
+    {
+        await StartAsync(BackingStoreMode.WriteThrough);
+        FakeTimeProvider time = new();
+        await using ServiceProvider survivor = StartApp(Client, time);
+        await using ServiceProvider crashed = StartApp(Client);
+        ShopContext context = crashed.GetRequiredService<ShopContext>();
+        await using IDbContextTransaction transaction = await context.Database.BeginTransactionAsync();
+        await RestockAsync(context);
+
+        // The instance never learns of this commit, and its clock has stopped.
+        await transaction.GetDbTransaction().CommitAsync();
+
+        await Until.AnswersAsync("the entry is evicted, and the lease is removed", async () =>
+        {
+            time.Advance(TimeSpan.FromSeconds(2));
+            return await StockAsync() == 110 && !await HasLeaseAsync();
+        });
+    }
+
+    [Fact]
+    public async Task A_commit_without_a_response_is_evicted_and_a_stopping_instance_returns_its_lease()
+    {
+        await using StoreHost<string, Product> silo = new(_id, () => database.Open(), configure: null);
+        await silo.Rows.SetAsync(_id, new Product(_id, 10));
+        _services = StartApp(silo.Client, null, new FirstCommit(isAfter: true, static () => throw new IOException("Connection lost.")));
+        ShopContext context = _services.GetRequiredService<ShopContext>();
+        await using IDbContextTransaction transaction = await context.Database.BeginTransactionAsync();
+        await RestockAsync(context);
+
+        await Assert.ThrowsAsync<IOException>(() => transaction.CommitAsync());
+
+        await Until.AnswersAsync("the entry is evicted", async () => await StockAsync() == 110);
+        Assert.True(await HasLeaseAsync());
+        await _services.GetRequiredService<IHostedService>().StopAsync(default);
+        Assert.False(await HasLeaseAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_synchronous_save_calls_Grid_outside_the_context_that_it_blocks(bool hasScheduler)
+    {
+        await StartAsync(BackingStoreMode.WriteThrough);
+        ContextRecorder grid = new(Client);
+        await using ServiceProvider app = StartApp(grid);
+        TaskScheduler scheduler = hasScheduler ? new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler : TaskScheduler.Default;
+
+        await Until.OverAsync("the saves", Task.Factory.StartNew(Save, default, TaskCreationOptions.LongRunning, scheduler));
+
+        Assert.Equal((12, false), (await StockAsync(), grid.HadContext));
+
+        void Save()
+        {
+            SynchronizationContext.SetSynchronizationContext(hasScheduler ? null : new BlockedContext());
+            ShopContext context = app.GetRequiredService<ShopContext>();
+            context.Entry(context.Find<Product>(_id)!).Property(row => row.Stock).CurrentValue++;
+            context.SaveChanges();
+            using TransactionScope scope = new();
+            context.Set<Product>().Where(row => row.Id == _id).ExecuteUpdate(set => set.SetProperty(row => row.Stock, 12));
+            scope.Complete();
+        }
+    }
+
+    /// <summary>Starts an application outside the silos, by default with a clock that does not advance.</summary>
+    private ServiceProvider StartApp(IGrid grid, TimeProvider? time = null, params IInterceptor[] interceptors)
+    {
+        ServiceProvider app = new ServiceCollection()
+            .AddSingleton(grid)
+            .AddSingleton(time ?? new FakeTimeProvider())
+            .AddDbContext<ShopContext>(options => options.UseNpgsql(database.Connection).AddInterceptors(interceptors))
+            .AddGridEntityCache<ShopContext>(static cache => cache.LookupTimeout = Until.Limit)
+            .AddGridEntityClient<ShopContext, string, Product>(_id)
+            .BuildServiceProvider();
+        _ = app.GetRequiredService<IHostedService>();
+        return app;
+    }
+
+    private async Task<bool> HasLeaseAsync() =>
+        await Client.GetKeyspace("entity-cache").GetHash<string, long>($"writers of {_id}").GetAllAsync() is [_, ..];
+
     private async Task StartAsync(BackingStoreMode mode, params IInterceptor[] interceptors)
     {
         await using ShopContext context = database.Open();
@@ -203,5 +304,29 @@ public sealed class SecondWriterTests(PostgreSqlDatabase database) : IClassFixtu
     {
         await using ShopContext context = database.Open();
         return await context.FindAsync<Product>(_id);
+    }
+
+    /// <summary>The context of a thread that is blocked, and therefore runs no callback.</summary>
+    private sealed class BlockedContext : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+        }
+    }
+
+    private sealed class ContextRecorder(IGrid grid) : IGrid
+    {
+        public bool HadContext { get; private set; }
+
+        public IKeyspace GetKeyspace(string name, KeyspaceOptions? options = null) => Enter().GetKeyspace(name, options);
+
+        public IKeyspace<TKey, TValue> GetKeyspace<TKey, TValue>(string name, KeyspaceOptions? options = null)
+            where TKey : notnull => Enter().GetKeyspace<TKey, TValue>(name, options);
+
+        private IGrid Enter()
+        {
+            HadContext |= SynchronizationContext.Current is not null || TaskScheduler.Current != TaskScheduler.Default;
+            return grid;
+        }
     }
 }

@@ -1,4 +1,5 @@
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Update;
@@ -6,7 +7,7 @@ using Microsoft.EntityFrameworkCore.Update;
 namespace Grid.EntityFrameworkCore.Caching.Invalidation;
 
 /// <summary>The rows that one save or statement can change.</summary>
-internal sealed class ChangeSet(TableCatalog tables, StoreEvictions stores, string database)
+internal sealed class ChangeSet(TableCatalog tables, IStoreKeyspace[] stores, string database)
 {
     /// <summary>The number of rows from which their whole table is invalidated.</summary>
     public const int MaxRows = 1000;
@@ -36,6 +37,13 @@ internal sealed class ChangeSet(TableCatalog tables, StoreEvictions stores, stri
         }
     }
 
+    /// <summary>Adds an entity that was saved from a state, unless that has inserted its row.</summary>
+    public void AddSaved(EntityEntry entry, EntityState state)
+    {
+        foreach (RowMapping mapping in tables.MappingsOf(entry.Metadata).Where(mapping => state != EntityState.Added || !mapping.OwnsRow))
+            AddChange(mapping, Array.ConvertAll(mapping.Key, part => part is null ? null : entry.Property(part).CurrentValue), state);
+    }
+
     /// <summary>Adds every table whose name occurs in a statement.</summary>
     public void AddStatement(IModel model, string sql)
     {
@@ -43,7 +51,7 @@ internal sealed class ChangeSet(TableCatalog tables, StoreEvictions stores, stri
         foreach (ITable table in model.GetRelationalModel().Tables.Where(table => SqlText.Mentions(sql, table.Name)))
         {
             if (onlyInserts)
-                Evictions.AddRange(stores.Of(table, key: null));
+                Evictions.AddRange(EvictionsOf(table, key: null));
             else
                 AddTables(SqlText.CanDeleteRows(sql) ? [table, .. TableCatalog.CascadesOf(table)] : [table]);
         }
@@ -53,7 +61,7 @@ internal sealed class ChangeSet(TableCatalog tables, StoreEvictions stores, stri
     {
         foreach (ITable table in changed)
         {
-            Evictions.AddRange(stores.Of(table, key: null));
+            Evictions.AddRange(EvictionsOf(table, key: null));
             if (tables.IsCached(table))
                 _rows[CacheKeys.OfTable(database, table.Name)] = null;
         }
@@ -72,20 +80,24 @@ internal sealed class ChangeSet(TableCatalog tables, StoreEvictions stores, stri
     {
         // The cache has no missing rows, but an entity store can. The database may have yet to generate the key.
         if (isInsert)
-        {
-            Evictions.AddRange(mapping.OwnsRow ? stores.Of(mapping.Table, ReadKey) : []);
-            return;
-        }
-
-        object?[] key = ReadKey();
-        Evictions.AddRange(stores.Of(mapping.Table, () => key));
-        if (mapping.IsCached)
-            AddRow(CacheKeys.OfTable(database, mapping.Table.Name), RowMapping.NameOf(mapping.ToProvider(key)));
-        if (entry.EntityState == EntityState.Deleted && mapping.OwnsRow)
-            AddTables(mapping.Cascades);
+            Evictions.AddRange(mapping.OwnsRow ? EvictionsOf(mapping.Table, ReadKey) : []);
+        else
+            AddChange(mapping, ReadKey(), entry.EntityState);
 
         object?[] ReadKey() => Array.ConvertAll(mapping.Key, part => part is null ? null : entry.GetCurrentValue(part));
     }
+
+    private void AddChange(RowMapping mapping, object?[] key, EntityState state)
+    {
+        Evictions.AddRange(EvictionsOf(mapping.Table, () => key));
+        if (mapping.IsCached)
+            AddRow(CacheKeys.OfTable(database, mapping.Table.Name), RowMapping.NameOf(mapping.ToProvider(key)));
+        if (state == EntityState.Deleted && mapping.OwnsRow)
+            AddTables(mapping.Cascades);
+    }
+
+    private IEnumerable<Eviction> EvictionsOf(ITable table, Func<object?[]>? key) =>
+        stores.Where(store => store.HasRowsOf(table)).Select(store => new Eviction(store, key));
 
     private void AddRow(string table, string? row)
     {

@@ -1,6 +1,4 @@
-using System.Runtime.CompilerServices;
 using Grid.Client;
-using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Metadata;
 
 namespace Grid.EntityFrameworkCore.Caching.Invalidation;
@@ -14,26 +12,48 @@ internal interface IStoreKeyspace
 
     /// <summary>Makes the entries of some primary keys, or all entries for null, show their current rows.</summary>
     Task RefreshAsync(IGrid grid, object?[][]? keys, CancellationToken cancellation);
+
+    /// <summary>Evicts all saved entries, without waiting for the others.</summary>
+    Task EvictAllAsync(IGrid grid, CancellationToken cancellation);
 }
 
 /// <summary>An entry whose row has changed. A null key stands for all entries.</summary>
 internal readonly record struct Eviction(IStoreKeyspace Store, Func<object?[]>? Key);
 
 /// <summary>Evicts committed changes from the keyspaces of entity stores, whose loads do not check for row locks. Thread-safe.</summary>
-internal sealed class StoreEvictions(Lazy<IGrid> grid, IStoreKeyspace[] stores, CacheTelemetry telemetry)
+internal sealed class StoreEvictions(Lazy<IGrid> grid, IStoreKeyspace[] stores, EntityCacheOptions options, CacheTelemetry telemetry)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The contexts that entity stores are using. An eviction would wait for the store's own lock.</summary>
-    public static ConditionalWeakTable<DbContext, object?> OwnWriters { get; } = [];
+    private readonly Dictionary<IStoreKeyspace, WriterLeases> _leases =
+        stores.ToDictionary(static store => store, store => new WriterLeases(grid, store, options));
 
-    public IEnumerable<Eviction> Of(ITable table, Func<object?[]>? key) =>
-        stores.Where(store => store.HasRowsOf(table)).Select(store => new Eviction(store, key));
+    public IStoreKeyspace[] Keyspaces => stores;
+
+    /// <summary>Call this before the commit of some changes. It never fails, so that inserts work during an outage.</summary>
+    public Task AcquireLeasesAsync(List<Eviction> evictions) => evictions.Count == 0
+        ? Task.CompletedTask
+        : TryAllAsync(evictions.Select(static eviction => eviction.Store).Distinct().Select(store => _leases[store].AcquireAsync()));
+
+    public Task ReleaseLeasesAsync() => TryAllAsync(_leases.Values.Select(static leases => leases.ReleaseAsync()));
+
+    /// <summary>Runs the rounds of the <see cref="WriterLeases"/> until a timer is disposed.</summary>
+    public async Task MonitorAsync(PeriodicTimer rounds)
+    {
+        while (await rounds.WaitForNextTickAsync().ConfigureAwait(false))
+        {
+            using CancellationTokenSource timeout = new(Timeout);
+            await TryAllAsync(_leases.Values.Select(leases => leases.RunRoundAsync(timeout.Token))).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Logs a failure and does not throw it, because the caller has committed.</summary>
     public Task EvictAsync(IEnumerable<Eviction> evictions) => Task.WhenAll(evictions
         .GroupBy(static eviction => eviction.Store, static eviction => eviction.Key)
         .Select(keys => EvictAsync(keys.Key, [.. keys])));
+
+    private static async Task TryAllAsync(IEnumerable<Task> calls) =>
+        await Task.WhenAll(calls).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private async Task EvictAsync(IStoreKeyspace store, Func<object?[]>?[] keys)
     {
@@ -41,11 +61,13 @@ internal sealed class StoreEvictions(Lazy<IGrid> grid, IStoreKeyspace[] stores, 
         {
             using CancellationTokenSource timeout = new(Timeout);
             bool isAll = keys.Length > ChangeSet.MaxRows || keys.Contains(null);
-            await store.RefreshAsync(grid.Value, isAll ? null : Array.ConvertAll(keys, static key => key!()), timeout.Token)
-                .ConfigureAwait(false);
+            object?[][]? values = isAll ? null : Array.ConvertAll(keys, static key => key!());
+            await CallerContext.LeaveAsync();
+            await store.RefreshAsync(grid.Value, values, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
+            _leases[store].OnEvictionFailed();
             telemetry.LogNotEvicted(store.Keyspace, failure.Message);
         }
     }

@@ -45,6 +45,9 @@ internal sealed class TransactionWrites(RowCache cache, StoreEvictions stores)
         return evictions.Length == 0 ? Task.CompletedTask : stores.EvictAsync(evictions);
     }
 
+    /// <summary>Evicts after a commit that may have succeeded. It does not wait, because the rows can still be locked.</summary>
+    public void OnInDoubt() => _ = stores.EvictAsync(_unevicted.SelectMany(static changes => changes.Evictions));
+
     /// <summary>
     /// Call this only when the statements have ended, so that their rows are locked. The commit repeats it after a failure.
     /// </summary>

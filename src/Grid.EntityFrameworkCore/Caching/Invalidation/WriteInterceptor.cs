@@ -107,6 +107,18 @@ internal sealed class WriteInterceptor(WriteTracker writes) : ISaveChangesInterc
         DbTransaction transaction, TransactionEndEventData eventData, CancellationToken cancellationToken) =>
         writes.OnCommittedAsync(transaction);
 
+    public void TransactionFailed(DbTransaction transaction, TransactionErrorEventData eventData)
+    {
+        if (eventData.Action == nameof(transaction.Commit))
+            writes.OnCommitFailed(transaction);
+    }
+
+    public Task TransactionFailedAsync(DbTransaction transaction, TransactionErrorEventData eventData, CancellationToken cancellationToken)
+    {
+        TransactionFailed(transaction, eventData);
+        return Task.CompletedTask;
+    }
+
     private static void Wait(Task task) => task.GetAwaiter().GetResult();
 
     private static T After<T>(Task task, T result)

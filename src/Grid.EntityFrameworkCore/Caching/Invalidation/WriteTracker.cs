@@ -53,6 +53,7 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
         TransactionWrites? open = FindTransaction(context, command.Transaction);
         TransactionWrites writes = open ?? new TransactionWrites(cache, stores);
         writes.Add(changes);
+        await stores.AcquireLeasesAsync(changes.Evictions).ConfigureAwait(false);
         if (open is not null && data.CommandSource == CommandSource.SaveChanges)
         {
             _contexts.GetOrCreateValue(context).Transaction = open;
@@ -96,9 +97,15 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
         }
         catch (DbUpdateException failure) when (statement is { IsAutocommit: true, Own: null })
         {
+            statement.Writes.OnInDoubt();
             throw new DbUpdateException(
                 "The SQL has run outside a transaction and is committed, so do not repeat it. Its cached rows could not be invalidated. "
                 + "Call InvalidateCacheAsync when Grid is available, and start the host before seeding.", failure.InnerException);
+        }
+        catch (Exception failure) when (statement.IsAutocommit && failure is not DbUpdateException)
+        {
+            statement.Writes.OnInDoubt();
+            throw;
         }
         finally
         {
@@ -125,6 +132,12 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
     public Task OnCommittedAsync(DbTransaction transaction) =>
         _transactions.Remove(transaction, out TransactionWrites? writes) ? writes.EvictAsync() : Task.CompletedTask;
 
+    public void OnCommitFailed(DbTransaction transaction)
+    {
+        if (_transactions.TryGetValue(transaction, out TransactionWrites? writes))
+            writes.OnInDoubt();
+    }
+
     /// <summary>Invalidates the tables of an entity type at the application's request.</summary>
     public async Task InvalidateAsync(DbContext context, IEntityType type)
     {
@@ -135,10 +148,11 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
 
         // Only an open connection is certain to know its database.
         await context.Database.OpenConnectionAsync().ConfigureAwait(false);
-        ChangeSet changes = new(tables, stores, CacheKeys.OfDatabase(context.Database.GetDbConnection()));
+        ChangeSet changes = new(tables, stores.Keyspaces, CacheKeys.OfDatabase(context.Database.GetDbConnection()));
         await context.Database.CloseConnectionAsync().ConfigureAwait(false);
         changes.AddTables(type.GetDerivedTypesInclusive().SelectMany(tables.MappingsOf).Select(static mapping => mapping.Table));
         writes.Add(changes);
+        await stores.AcquireLeasesAsync(changes.Evictions).ConfigureAwait(false);
         await writes.InvalidateAsync().ConfigureAwait(false);
         if (open is null)
             await writes.EvictAsync().ConfigureAwait(false);
@@ -176,20 +190,26 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
 
     private ChangeSet? ChangesOf(DbContext context, DbCommand command, CommandSource source)
     {
+        bool isBulk = source is CommandSource.ExecuteUpdate or CommandSource.ExecuteDelete;
+        bool isStatement = isBulk || (IsRaw(source) && SqlText.CanWrite(command.CommandText));
+        if (StoreInvalidations.Running.TryGetValue(context, out ChangeSet? ofStore))
+        {
+            if (isStatement)
+                ofStore?.AddStatement(context.Model, command.CommandText);
+            return null;
+        }
+
         if (source == CommandSource.SaveChanges)
             return _contexts.GetOrCreateValue(context).Save ??= Collect();
-        bool isBulk = source is CommandSource.ExecuteUpdate or CommandSource.ExecuteDelete;
-        return isBulk || (IsRaw(source) && SqlText.CanWrite(command.CommandText)) ? Collect() : null;
+        return isStatement ? Collect() : null;
 
         ChangeSet Collect()
         {
-            ChangeSet changes = new(tables, stores, CacheKeys.OfDatabase(command.Connection!));
+            ChangeSet changes = new(tables, stores.Keyspaces, CacheKeys.OfDatabase(command.Connection!));
             if (source == CommandSource.SaveChanges)
                 changes.AddEntries(context);
             else
                 changes.AddStatement(context.Model, command.CommandText);
-            if (StoreEvictions.OwnWriters.TryGetValue(context, out _))
-                changes.Evictions.Clear();
             return changes;
         }
     }
