@@ -4,7 +4,7 @@ using Grid.Profiler;
 
 if (args is not [string build, string recordings, string profile])
 {
-    Console.Error.WriteLine("Usage: Grid.Profiler BUILD-FOLDER RECORDINGS-FOLDER PROFILE");
+    Console.Error.WriteLine("Usage: Grid.Profiler BUILD-FOLDER RECORDINGS-FOLDER ASSEMBLY-NAME.mibc");
     return 2;
 }
 
@@ -14,7 +14,7 @@ MethodBase[] methods =
     .. Directory.GetFiles(recordings).SelectMany(File.ReadLines).Where(IsProductCode).Distinct().Order(StringComparer.Ordinal)
         .Select(MethodLine.Parse),
 ];
-MibcFile.Write(profile, owner: "grid", methods);
+MibcFile.Write(profile, owner: Path.GetFileNameWithoutExtension(profile), methods);
 Console.WriteLine($"Wrote {methods.Length} methods to {profile}.");
 return 0;
 
