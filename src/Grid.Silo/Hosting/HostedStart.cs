@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using Grid.Client;
 using Grid.Silo.Keyspaces;
@@ -79,7 +80,7 @@ internal sealed partial class HostedStart(
 
     private async Task WaitUntilServedAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        Task ready = grid.WaitUntilReadyAsync(timeout, cancellation);
+        Task ready = WaitForShardsAsync(timeout, cancellation);
         while (await Task.WhenAny(ready, Task.Delay(RejectionLogPeriod, cancellation)) != ready)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -99,6 +100,18 @@ internal sealed partial class HostedStart(
             string why = await WhyNotYetAsync() ?? "shards have no primary";
             LogLate(missing.Message, why);
         }
+    }
+
+    /// <summary>Calls the shards only once they exist. Each earlier attempt would read the metadata store and slow the bootstrap.</summary>
+    private async Task WaitForShardsAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        long began = Stopwatch.GetTimestamp();
+        await bootstrap.WhenKnown.WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+        TimeSpan left = timeout - Stopwatch.GetElapsedTime(began);
+        if (bootstrap.Known is null || left.TotalMilliseconds < 1)
+            throw new GridUnavailableException($"The cluster was not bootstrapped within {timeout.TotalSeconds:0.#} s.");
+        await grid.WaitUntilReadyAsync(left, cancellation);
     }
 
     /// <summary>The reason is only logged, so a failure to read it must not end the startup.</summary>

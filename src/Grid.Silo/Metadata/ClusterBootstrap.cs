@@ -37,6 +37,8 @@ internal sealed partial class ClusterBootstrap(
     ILogger<ClusterBootstrap> logger,
     TimeProvider time)
 {
+    private const int MaxConcurrentRecords = 16;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
 
@@ -44,6 +46,7 @@ internal sealed partial class ClusterBootstrap(
         services, settings.Current.RecordStorage, new SiloFormat(settings.Current.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "copies")));
     private readonly ClusterOwner _owner = new(services);
     private readonly ClusterMark _mark = new(settings.Current, SiloAddress.FromParsableString(membership.Local));
+    private readonly TaskCompletionSource _whenKnown = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _refusal;
     private ClusterState? _known;
     private long _knownSinceMs;
@@ -85,8 +88,13 @@ internal sealed partial class ClusterBootstrap(
             if (Known is null)
                 Volatile.Write(ref _knownSinceMs, time.NowMs);
             Volatile.Write(ref _known, value);
+            if (value is not null)
+                _whenKnown.TrySetResult();
         }
     }
+
+    /// <summary>Completes when this silo first sees a bootstrapped state.</summary>
+    public Task WhenKnown => _whenKnown.Task;
 
     /// <summary>How long this silo has known the cluster; zero until it does.</summary>
     public TimeSpan KnownFor => Known is null ? TimeSpan.Zero : TimeSpan.FromMilliseconds(time.NowMs - Volatile.Read(ref _knownSinceMs));
@@ -230,14 +238,32 @@ internal sealed partial class ClusterBootstrap(
 
         if (routing is not null && !await routing.TryApplyAsync(state))
             return false;
-        for (int shard = 0; shard < settings.Current.ShardCount; shard++)
-            await records.CreateAsync(ShardRecord.Fresh(shard, Guid.NewGuid(), Guid.NewGuid()));
+        await CreateRecordsAsync();
         ClusterState made = _owner.Sign(new ClusterState { ShardCount = state.State.ShardCount, Bootstrapped = true, Founding = Guid.NewGuid().ToString("N") });
         await _store.WriteAsync(state, made);
         Known = made;
         LogBootstrapped(settings.Current.ShardCount);
         events.Add(EventKind.ClusterCreated, EventSeverity.Info, $"bootstrapped a new cluster with {settings.Current.ShardCount} shards");
         return true;
+    }
+
+    /// <summary>
+    /// Creates the missing shard records. Silos usually do this at the same time, so each begins at a different shard and skips the records
+    /// of the others. Writes of the same record would preempt each other.
+    /// </summary>
+    private async Task CreateRecordsAsync()
+    {
+        int count = settings.Current.ShardCount;
+        IReadOnlyList<string> active = membership.Current.Active;
+        int first = count * active.TakeWhile(silo => silo != membership.Local).Count() / Math.Max(active.Count, 1);
+        foreach (int[] shards in Enumerable.Range(first, count).Select(shard => shard % count).Chunk(MaxConcurrentRecords))
+            await Task.WhenAll(shards.Select(CreateAsync));
+
+        async Task CreateAsync(int shard)
+        {
+            if (await records.ReadAsync(shard) is null)
+                await records.CreateAsync(ShardRecord.Fresh(shard, Guid.NewGuid(), Guid.NewGuid()));
+        }
     }
 
     /// <summary>Recreates the metadata from this silo's copies, if the options allow it and nothing points to other silos.</summary>
