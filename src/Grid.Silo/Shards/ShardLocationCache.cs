@@ -2,10 +2,8 @@ using Grid.Node.Time;
 using Grid.Silo.Membership;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 using Orleans.Runtime.GrainDirectory;
 
 namespace Grid.Silo.Shards;
@@ -23,17 +21,9 @@ internal sealed class ShardLocationCache(
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
-    /// <summary>Registers the cache that Orleans would otherwise create privately. A cache that the application registers is used instead.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        services.TryAddSingleton(static provider =>
-        {
-            GrainDirectoryOptions configured = provider.GetRequiredService<IOptions<GrainDirectoryOptions>>().Value;
-#pragma warning disable CS0618 // Orleans still applies this lifetime to its cache.
-            GrainDirectoryOptions builtIn = new() { CacheSize = configured.CacheSize, MaximumCacheTTL = configured.MaximumCacheTTL };
-#pragma warning restore CS0618
-            return GrainDirectoryCacheFactory.CreateGrainDirectoryCache(provider, builtIn);
-        });
+        GrainLocationCache.AddTo(services);
         services.AddSingleton<PrimaryHints>();
         services.AddLoop<ShardLocationCache>();
     }
