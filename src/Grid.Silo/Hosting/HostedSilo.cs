@@ -48,6 +48,7 @@ internal static class HostedSilo
             services.AddSingleton<SetupWarnings>();
             services.AddSingleton<CallReadiness>();
             services.AddSingleton<MetadataScope>();
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinWarmUp>();
             StartProgress.AddTo(services);
             ApplicationCallFilters.AddTo(services);
         }
