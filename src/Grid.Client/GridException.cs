@@ -184,8 +184,8 @@ public sealed class GridCommandException : GridException
 
     /// <summary>
     /// The error code: <c>LIMIT</c> if the call exceeded a size limit, <c>NOGROUP</c> if a consumer group does not exist, <c>READONLY</c>
-    /// for a write to a keyspace that follows another system, <c>LOADING</c> for a read of one that is being copied, or <c>ERR</c> for most
-    /// other errors.
+    /// for a write to a keyspace that follows another system, <c>LOADING</c> for a read of one that is being copied and for any use of one
+    /// that is being restored, or <c>ERR</c> for most other errors.
     /// </summary>
     [Id(0)]
     public string Code { get; }

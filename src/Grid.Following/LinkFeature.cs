@@ -30,6 +30,7 @@ internal sealed class LinkFeature
         Encryption = new LinkEncryption(host, time, loggers.CreateLogger($"{LogCategory}.LinkEncryption"));
         Links = new FollowLinks(host, Encryption, time);
         Setup = new FollowSetup(Links, sources, time);
+        Restores = new RestoreLinks(Links, shards);
         ILogger runLogger = loggers.CreateLogger($"{LogCategory}.FollowRunners");
         Runners = new LinkRunners(Links, sources, shards, host.LocalSilo, time, runLogger, stopping);
     }
@@ -39,6 +40,8 @@ internal sealed class LinkFeature
     public FollowLinks Links { get; }
 
     public FollowSetup Setup { get; }
+
+    public RestoreLinks Restores { get; }
 
     public LinkRunners Runners { get; }
 

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Contracts;
 using Grid.Silo;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -49,6 +50,7 @@ public static class GridProvidersExtensions
             IPostConfigureOptions<GridGrainStorageOptions>, DefaultStorageProviderSerializerOptionsConfigurator<GridGrainStorageOptions>>());
         services.TryAddSingleton<IAttributeToFactoryMapper<OutboxStateAttribute>, OutboxStateMapper>();
         services.AddGrainStorage(name, CreateStorage);
+        services.AddSingleton(silo => new GrainKeyspace(KeyspaceOf(OptionsOf(silo, name), name)));
         return builder;
     }
 
@@ -65,6 +67,8 @@ public static class GridProvidersExtensions
         ArgumentNullException.ThrowIfNull(builder);
         AddShutdownMonitor(builder.Services);
         builder.Services.AddSingleton<IReminderTable, GridReminderTable>();
+        builder.Services.AddSingleton(static silo =>
+            new GrainKeyspace(GridReminderTable.Keyspace, isRestoring => ReminderSchedule.SetRestoringAsync(silo, isRestoring)));
         return builder.AddReminders();
     }
 
@@ -101,13 +105,18 @@ public static class GridProvidersExtensions
             static services => services.GetRequiredService<ShutdownMonitor>()));
     }
 
+    private static GridGrainStorageOptions OptionsOf(IServiceProvider services, string name) =>
+        services.GetRequiredService<IOptionsMonitor<GridGrainStorageOptions>>().Get(name);
+
+    private static string KeyspaceOf(GridGrainStorageOptions options, string name) => options.Keyspace ?? $"orleans:{name}";
+
     private static GridGrainStorage CreateStorage(IServiceProvider services, string name)
     {
         // Validate the options first. Resolving the grid would recurse if this were the storage for its metadata.
-        GridGrainStorageOptions options = services.GetRequiredService<IOptionsMonitor<GridGrainStorageOptions>>().Get(name);
+        GridGrainStorageOptions options = OptionsOf(services, name);
         IGrid grid = services.GetRequiredService<IGrid>();
         IKeyspace<byte[], byte[]> states = grid.GetKeyspace<byte[], byte[]>(
-            options.Keyspace ?? $"orleans:{name}",
+            KeyspaceOf(options, name),
             new KeyspaceOptions { Durability = options.Durability, ReadMode = ReadMode.Linearizable });
         return new GridGrainStorage(grid, states, options.GrainStorageSerializer, services.GetRequiredService<IActivatorProvider>());
     }

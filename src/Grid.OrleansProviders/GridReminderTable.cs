@@ -11,7 +11,7 @@ namespace Grid.OrleansProviders;
 /// </remarks>
 internal sealed class GridReminderTable(IGrid grid, ShutdownMonitor shutdown) : IReminderTable
 {
-    private const string Keyspace = "orleans-reminders";
+    internal const string Keyspace = "orleans-reminders";
 
     /// <summary>A range that covers an eighth of all hashes or more is read with one scan of all shards.</summary>
     private const uint LargeRange = 1u << 29;
@@ -21,6 +21,9 @@ internal sealed class GridReminderTable(IGrid grid, ShutdownMonitor shutdown) : 
 
     private readonly IKeyspace<string, string> _rows =
         grid.GetKeyspace<string, string>(Keyspace, new KeyspaceOptions { ReadMode = ReadMode.Linearizable });
+
+    /// <summary>Whether the reminders are being restored, so that the silo must schedule none.</summary>
+    public bool IsRestoring { get; set; }
 
     public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) => ReadRow(grainId, reminderName, CancellationToken.None);
 
@@ -45,7 +48,7 @@ internal sealed class GridReminderTable(IGrid grid, ShutdownMonitor shutdown) : 
     /// </remarks>
     public async Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken)
     {
-        if (shutdown.SiloStopping.IsCancellationRequested)
+        if (shutdown.SiloStopping.IsCancellationRequested || IsRestoring)
             return new ReminderTableData();
         IRingRange range = RangeFactory.CreateRange(begin, end);
         using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, shutdown.SiloStopping);

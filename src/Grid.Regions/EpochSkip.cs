@@ -12,6 +12,11 @@ internal static class EpochSkip
     /// <summary>Leaves an eighth of all epochs for failovers.</summary>
     private const long MaxEpoch = EntryVersion.EpochMax / 8 * 7;
 
+    /// <summary>Moves every shard to at least an epoch, unless that would leave it too few.</summary>
+    /// <remarks>A restore into a new cluster is the remedy for one that has used nearly all epochs, so it must then start low.</remarks>
+    public static Task RaiseAsync(IFollowTarget target, RegionCluster local, long epoch, CancellationToken cancellation) =>
+        RunAsync(target, local, static _ => default, (own, _) => own.Epoch < epoch && epoch <= MaxEpoch ? epoch : 0, cancellation);
+
     /// <summary>Restarts the terms of the shards that need it, and describes the cluster afterward. Clients retry across the restart.</summary>
     /// <param name="target">The link's run.</param>
     /// <param name="local">This cluster.</param>

@@ -32,6 +32,8 @@ internal static class DestructiveCalls
             nameof(IFollowGrain.PromoteLinkAsync) =>
                 $"promote link '{Argument(0)}'{(Argument(1) is PromoteRequest { Force: true } ? " by force" : "")}",
             nameof(IFollowGrain.StopLinkAsync) => $"stop link '{Argument(0)}'",
+            nameof(IRestoreGrain.BeginRestoreAsync) when Argument(0) is RestoreRequest { Mode: RestoreMode.Exact } =>
+                "replace keyspaces with a backup",
             nameof(IRegionGrain.FenceAsync) => "hand over keyspaces to another cluster",
             nameof(IBulkWriteGrain.AnnounceBulkWriteAsync) => DescribeAnnounced(Argument(0)),
             _ => null,

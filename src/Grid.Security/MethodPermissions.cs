@@ -48,6 +48,8 @@ internal static class MethodPermissions
         nameof(IBulkWriteGrain.AnnounceBulkWriteAsync) => GridPermissions.None,
         _ when IsRegionRead(call) => GridPermissions.Export,
         nameof(IRegionGrain.FreezeAsync) or nameof(IRegionGrain.ThawAsync) or nameof(IRegionGrain.FenceAsync) => GridPermissions.Administer,
+        _ when call.Request.GetInterfaceType() == typeof(IRestoreGrain) =>
+            GridPermissions.Administer | GridPermissions.Write | GridPermissions.Delete,
         nameof(IFollowGrain.GetLinksAsync) => GridPermissions.View,
         nameof(IFollowGrain.FollowAsync) or nameof(IFollowGrain.VerifyLinkAsync) or nameof(IFollowGrain.PromoteLinkAsync)
             or nameof(IFollowGrain.StopLinkAsync) => GridPermissions.Administer,

@@ -63,7 +63,8 @@ internal sealed class TargetRules
         .SelectMany(static constructor => constructor.GetParameters())
         .Any(static parameter => parameter.ParameterType == typeof(CallGate));
 
-    private bool IsOfApplication(string type)
+    /// <summary>Returns whether a grain type is neither Grid's nor Orleans'.</summary>
+    public bool IsOfApplication(string type)
     {
         // Objects of other clients are allowed: their IDs are long and random, so the sender must have been given the ID.
         if (type.StartsWith(GrainTypePrefix.ClientPrefix, StringComparison.Ordinal))

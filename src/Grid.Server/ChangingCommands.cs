@@ -18,7 +18,7 @@ internal static class ChangingCommands
         ["incr"] = "Check with 'grid get' before you repeat it",
         ["del"] = "Check with 'grid get'",
         ["import"] = "Check with 'grid keyspace list'",
-        ["restore"] = "Run it again with --overwrite",
+        ["restore"] = "Check with 'grid follow status'",
         ["index create"] = "Check with 'grid index list'",
         ["index drop"] = "Check with 'grid index list'",
         ["keyspace set"] = "Check with 'grid keyspace list'",

@@ -9,7 +9,7 @@ using Grid.Formats.Operations;
 namespace Grid.Commands.Following;
 
 /// <summary>The commands with which a link changes followed keyspaces. See src/docs/internals/following.md.</summary>
-/// <remarks>They need no permission, because they need the link's token, which only silos know.</remarks>
+/// <remarks>They need no permission, because they need the link's token, which only the link's runner knows.</remarks>
 internal static class FollowCommands
 {
     private const int ArgumentsPerPosition = 3;

@@ -13,7 +13,7 @@ internal static class PieceCommands
     public static CommandSpec[] All =>
     [
         new("GRID.PIECE", 3, KeyAccess.Read, Read),
-        new("GRID.LOAD", 3, KeyAccess.Write, Load),
+        new("GRID.LOAD", -3, KeyAccess.Write, Load),
         new("GRID.UNLOAD", 3, KeyAccess.Write, Unload),
     ];
 
@@ -39,12 +39,30 @@ internal static class PieceCommands
     /// <c>GRID.LOAD key piece</c> adds a piece from a <see cref="PieceBuilder"/>. The pieces are collected in a staged entry, with which the
     /// last one replaces the key's entry. Repeating the latest piece changes nothing.
     /// </summary>
+    /// <remarks>
+    /// With <c>NX</c>, the piece can be a whole string, an existing entry is kept, and no default time to live applies. The reply is then
+    /// null if the last piece has found an entry.
+    /// </remarks>
     private static void Load(CommandContext context, CommandArguments arguments)
     {
-        CollectionPiece piece = CollectionPiece.Read(arguments[2]);
+        bool keepsExisting = arguments.Count > 3;
+        if (keepsExisting && (arguments.Count > 4 || !arguments[3].SequenceEqual("NX"u8)))
+            throw CommandException.Syntax();
+        CollectionPiece piece = CollectionPiece.ReadMoved(arguments[2]);
+        if (!keepsExisting || piece is not { Type: EntryType.String, IsFirst: true, IsLast: true })
+            piece = CollectionPiece.Read(arguments[2]);
         Entry entry = context.Transaction.OpenLocal(context.Keyspace, arguments[1]);
-        context.Reply.Ok();
         Entry? staged = FindStaged(context, entry, piece);
+
+        // A link sees expired entries as present.
+        if (keepsExisting && piece.IsLast && entry.Exists && (entry.ExpiresAtMs == 0 || entry.ExpiresAtMs > context.NowMs))
+        {
+            staged?.Delete();
+            context.Reply.Null();
+            return;
+        }
+
+        context.Reply.Ok();
 
         // A string in place of the staged collection records that the load is complete.
         if (piece.IsLast && staged?.Type == EntryType.String)
@@ -56,6 +74,8 @@ internal static class PieceCommands
                 "or were changed during an upgrade. Load it again");
         }
 
+        if (keepsExisting && piece.IsLast)
+            entry.SetExpiry(piece.ExpiryUnixMs);
         if (!piece.IsLast || staged is null)
             return;
         staged.SetString([]);

@@ -17,7 +17,7 @@ internal static class Outages
         null => false,
         GridUnavailableException or GridTimeoutException or GridIndeterminateException or GridNotEnoughReplicasException => true,
         GridOverloadedException or SiloUnavailableException or ConnectionFailedException or GatewayTooBusyException => true,
-        OrleansMessageRejectionException { InnerException: null } => true,
+        OrleansMessageRejectionException { InnerException: null } or GridCommandException { Code: "LOADING" } => true,
         AggregateException all => all.InnerExceptions.Count > 0 && all.InnerExceptions.All(FailedHandler),
         _ => FailedHandler(error.InnerException),
     };

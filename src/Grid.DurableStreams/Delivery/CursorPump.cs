@@ -41,6 +41,7 @@ internal sealed class CursorPump(
                 if (work.Generation != _generation)
                     _link.StartNewDelivery();
                 _generation = work.Generation;
+                await partition.Claim.ConfirmAsync().ConfigureAwait(false);
                 await StepAsync(work).ConfigureAwait(false);
             }
         }
@@ -96,6 +97,9 @@ internal sealed class CursorPump(
     {
         if (await LoadAsync(work).ConfigureAwait(false) is not { } entries)
             return;
+
+        // The read is retried for as long as a restore lasts.
+        await partition.Claim.ConfirmAsync().ConfigureAwait(false);
         bool runsAlone = work.Failures.MustRunAlone && work.Call is null;
         (DeliveryResult result, DeliveredEvent[] events) =
             await (runsAlone ? SendAloneAsync(work, entries) : SendAsync(work, entries)).ConfigureAwait(false);

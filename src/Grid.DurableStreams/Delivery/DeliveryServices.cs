@@ -12,4 +12,5 @@ internal sealed record DeliveryServices(
 }
 
 /// <summary>The state that the pumps of one partition share under one claim.</summary>
-internal sealed record OwnedPartition(PartitionStore Store, CursorTable Table, LogScanner Scanner, CheckpointWriter Checkpoints);
+internal sealed record OwnedPartition(
+    PartitionStore Store, CursorTable Table, LogScanner Scanner, CheckpointWriter Checkpoints, ClaimCheck Claim);

@@ -26,14 +26,15 @@ internal sealed class PartitionOwner(DeliveryServices services, PartitionStore p
         CheckpointWriter checkpoints = new(Context, partition, claim, table, checkpoint);
 
         using var running = CancellationTokenSource.CreateLinkedTokenSource(token);
-        OwnedPartition owned = new(partition, table, new LogScanner(Context, partition, running.Token), checkpoints);
-        using ITimer retention = Context.Time.CreateTimer(_ => CheckRetention(owned), null, RetentionInterval, RetentionInterval);
+        ClaimCheck check = new(Context, partition.Owner, claim, running.Token);
+        OwnedPartition owned = new(partition, table, new LogScanner(Context, partition, running.Token), checkpoints, check);
+        using ITimer retention = Context.Time.CreateTimer(_ => CheckPeriodically(owned), null, RetentionInterval, RetentionInterval);
         Task reading = ReadAsync(owned, running.Token);
         Task saving = checkpoints.RunAsync(running.Token);
-        Task first = await Task.WhenAny(reading, saving, _pumpFailure.Task).ConfigureAwait(false);
+        Task first = await Task.WhenAny(reading, saving, check.Lost, _pumpFailure.Task).ConfigureAwait(false);
         await running.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(reading, saving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (saving.IsCompletedSuccessfully)
+        if (saving.IsCompletedSuccessfully || check.Lost.IsCompleted)
             Context.Logger.PartitionLost(partition.Index, Context.Name);
         else if (!token.IsCancellationRequested)
             await first.ConfigureAwait(false);
@@ -51,8 +52,10 @@ internal sealed class PartitionOwner(DeliveryServices services, PartitionStore p
         return checkpoint with { Details = details with { SuspectThrough = await partition.ReadLastIdAsync(token).ConfigureAwait(false) } };
     }
 
-    private void CheckRetention(OwnedPartition owned)
+    private void CheckPeriodically(OwnedPartition owned)
     {
+        // An idle owner would not notice that a restore has brought back undelivered events.
+        _ = owned.Claim.ConfirmAsync();
         if (owned.Table.Segments.GetExpired(Context.Time.GetUtcNow()).Count > 0)
             owned.Checkpoints.Request();
     }
@@ -82,8 +85,10 @@ internal sealed class PartitionOwner(DeliveryServices services, PartitionStore p
     private async Task<int> ReadPageAsync(OwnedPartition owned, CancellationToken token)
     {
         CursorTable table = owned.Table;
+        await owned.Claim.ConfirmAsync().ConfigureAwait(false);
         GridStreamEntry<byte[]>[] page =
             await partition.WaitAndReadAsync(table.ReadThrough, Context.Options.Durability, token).ConfigureAwait(false);
+        await owned.Claim.ConfirmAsync().ConfigureAwait(false);
         await services.GrainTypes.CatchUpAsync(token).ConfigureAwait(false);
         foreach ((int index, GridStreamEntry<byte[]> stored) in page.Index())
         {

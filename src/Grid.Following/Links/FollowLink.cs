@@ -7,7 +7,7 @@ internal sealed record FollowLink
 {
     public string Name { get; init; } = "";
 
-    /// <summary>A random ID that distinguishes the link from earlier ones with its name. It never leaves the silos.</summary>
+    /// <summary>A random ID that distinguishes the link from earlier ones with its name. Only its runners know it.</summary>
     public string Token { get; init; } = "";
 
     /// <summary>The source's URL, without credentials.</summary>

@@ -64,11 +64,16 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
     public async Task ResetAsync(CancellationToken cancellation)
     {
         await RejectReadsAsync(keepsEntries: false, cancellation).ConfigureAwait(false);
+        await ClearAsync(Link.Keyspaces, cancellation).ConfigureAwait(false);
+    }
 
+    /// <summary>Fences earlier runs, and removes all positions and the entries of some keyspaces. Reads must already be rejected.</summary>
+    public async Task ClearAsync(IReadOnlyList<string> keyspaces, CancellationToken cancellation)
+    {
         // The positions go first, so that no failure leaves a shard with a position but without its entries.
         await Task.WhenAll(AllShards(shard => FenceAsync(shard, resetsPositions: true, Durability.Replicated, cancellation))).ConfigureAwait(false);
         await Task.WhenAll(AllShards(shard => ApplyAsync(
-            Link.Keyspaces.Aggregate(new FollowBatch().Advance(shard, [], []), static (batch, keyspace) => batch.Clear(keyspace)),
+            keyspaces.Aggregate(new FollowBatch().Advance(shard, [], []), static (batch, keyspace) => batch.Clear(keyspace)),
             cancellation))).ConfigureAwait(false);
     }
 
@@ -110,6 +115,18 @@ internal sealed class FollowTarget(FollowLink started, IRunLinks links, IShardCa
         string[] notes = await source.PreparePromotionAsync(this, cancellation).ConfigureAwait(false);
         await ChangeAsync(static link => link with { Phase = FollowPhase.Promoted }).ConfigureAwait(false);
         return isOnDisk || !Link.IsForced ? notes : [.. notes, "A silo's disk is behind or has failed, so a restart of all silos can lose more."];
+    }
+
+    /// <summary>Removes the link of a restore when all its batches are on disk.</summary>
+    /// <exception cref="GridException">A shard is not at its expected position, or its disk has failed.</exception>
+    public async Task CompleteRestoreAsync(byte[][] positions, CancellationToken cancellation)
+    {
+        if (!await FlushAsync(MaxFlushAttempts, cancellation).ConfigureAwait(false))
+            throw new GridException("A silo has not written the restored entries to its disk. See 'grid doctor'.");
+        FollowRecord[] records = await ReadPositionsAsync(cancellation).ConfigureAwait(false);
+        if (AllShards(shard => records[shard].PositionOf("").AsSpan().SequenceEqual(positions[shard])).Contains(false))
+            throw new GridException("A shard has restarted and lost restored entries.");
+        await links.ChangeInRunAsync(Link, static _ => null).ConfigureAwait(false);
     }
 
     /// <summary>Removes the link. If its keyspaces are not writable yet, it fences earlier runs first.</summary>

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
 
 namespace Grid.Following.Links;
 
@@ -47,6 +48,7 @@ internal sealed class LinkProgress(TimeProvider time)
         State = link.Phase switch
         {
             FollowPhase.Following => FollowState.Connecting,
+            FollowPhase.Failed when RestoreLinkName.Matches(link.Name) => FollowState.Syncing,
             FollowPhase.Promoting or FollowPhase.Stopping => FollowState.Promoting,
             FollowPhase.Promoted => FollowState.Promoted,
             _ => FollowState.Failed,

@@ -8,7 +8,7 @@ namespace Grid.Formats.Following;
 
 /// <summary>Identifies the runner of a link to the shards.</summary>
 /// <param name="Link">The link's name.</param>
-/// <param name="Token">The link's random ID. Only silos know it, so no client can act as a runner.</param>
+/// <param name="Token">The link's random ID. Only silos know it, and the administrator who runs a restore.</param>
 /// <param name="Run">The runner's number. A shard that has seen a higher one rejects the runner.</param>
 internal readonly record struct FollowFence(string Link, string Token, long Run);
 

@@ -38,6 +38,9 @@ internal sealed class FollowRecord(string token, long run)
         ? BinaryPrimitives.ReadInt32LittleEndian(key[KeyPrefix.Length..])
         : -1;
 
+    /// <summary>Returns the link's name in a record's key, or an empty span for any other key.</summary>
+    public static ReadOnlySpan<byte> LinkOf(ReadOnlySpan<byte> key) => ShardOf(key) < 0 ? [] : key[(KeyPrefix.Length + sizeof(int))..];
+
     /// <exception cref="MalformedException">The record is corrupt or has an unknown version.</exception>
     public static FollowRecord Read(ReadOnlySpan<byte> bytes)
     {

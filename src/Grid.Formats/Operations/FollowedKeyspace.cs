@@ -9,12 +9,16 @@ internal sealed record FollowedKeyspace(string Link, string Token, bool IsComple
     /// <summary>The error code of a write.</summary>
     public const string ReadOnlyCode = "READONLY";
 
-    /// <summary>The error code of a read during a sync.</summary>
+    /// <summary>The error code of a read during a sync, and of any access during a restore.</summary>
     public const string LoadingCode = "LOADING";
+
+    /// <summary>Whether the link's source is a backup.</summary>
+    public bool IsRestoring => RestoreLinkName.Matches(Link);
 
     /// <summary>Returns the error for a client's access, starting with its code, or null if the access is allowed.</summary>
     public string? Reject(string keyspace, bool reads, bool writes) =>
-        writes ? $"{ReadOnlyCode} Keyspace '{keyspace}' follows another system through link '{Link}'. Write there, or run 'grid follow promote'"
+        (reads || writes) && IsRestoring ? $"{LoadingCode} Keyspace '{keyspace}' is being restored from a backup. See 'grid follow status'"
+        : writes ? $"{ReadOnlyCode} Keyspace '{keyspace}' follows another system through link '{Link}'. Write there, or run 'grid follow promote'"
         : reads && !IsComplete ? $"{LoadingCode} Keyspace '{keyspace}' is incomplete while link '{Link}' copies it. See 'grid follow status'"
         : null;
 }

@@ -84,6 +84,9 @@ internal sealed class KeyspaceRouting
     /// <summary>The keyspaces with backing stores, or null if there are none. Each silo has its own view of them.</summary>
     public FrozenDictionary<string, BackedKeyspace>? Backed { get; init; }
 
+    /// <summary>Whether a backup is being restored into any keyspace.</summary>
+    public bool IsRestoring => Followed is { } followed && followed.Values.Any(static keyspace => keyspace.IsRestoring);
+
     /// <summary>The keyspaces that are kept in one shard.</summary>
     public IEnumerable<string> SingleShardKeyspaces =>
         _routes.Where(static route => route.Value.Shard != KeyspaceRoute.ByKey).Select(static route => route.Key);

@@ -73,6 +73,10 @@ internal sealed class ChangePoll
     /// <summary>The result of <see cref="ShardKeyCheck.Check"/>.</summary>
     public OperationStatus Routed { get; init; }
 
+    /// <summary>Returns whether the poll must wait for the end of a restore. A cache only discards entries, so it need not.</summary>
+    public bool AwaitsRestore(KeyspaceRouting routing) =>
+        routing.FindFollowed(_keyspace) is { IsRestoring: true } && !IsForCache && _position != 0;
+
     /// <summary>Adds a proof to the result, unless the keyspace removes idle entries and so must see a cache's reads.</summary>
     public void OfferProof(FreshnessProof proof, PrimaryOptions options)
     {
@@ -161,11 +165,18 @@ internal sealed class ChangePoll
             if (page is null || (page.Count > 0 && (page.Count >= _entriesMax || page.Length + mutation.Length > _bytesMax)))
                 return true;
 
-            // Keys that moved to or from this shard count as missed. A page reports that first, so it has no earlier changes.
+            // Keys that were moved or restored count as missed. A page reports that first, so it has no earlier changes.
             bool isMove = mutation.Kind == MutationKind.Compound && RelocationMarker.IsIn(mutation, copy.Store);
-            if (isMove && page.Count > 0)
+            bool isRestore = mutation.Kind == MutationKind.Compound && RestoreMarker.IsIn(mutation, copy.Store);
+            if ((isMove || isRestore) && page.Count > 0)
                 return true;
-            _hasMissed |= isMove;
+            _hasMissed |= isMove || isRestore;
+            if (isRestore)
+            {
+                _position = copy.PositionAt(committed).Version;
+                return true;
+            }
+
             if (!isMove)
                 Add(page, copy.Store, mutation, keyspace, cursor.Version, now);
         }

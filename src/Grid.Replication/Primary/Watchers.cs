@@ -126,9 +126,10 @@ internal sealed class Watchers(PrimaryTerm term)
             return true;
         if (!term.HoldsLease(now) || watcher.Proof?.IsReady(term) == false)
             return false;
+        KeyspaceRouting routing = term.Routing();
         bool has = false;
         foreach (ChangePoll poll in watcher.Polls)
-            has |= poll.SkipsWait || poll.HasAnswer(term.Copy, term.Committed, term.InSync.Record);
+            has |= poll.SkipsWait || (!poll.AwaitsRestore(routing) && poll.HasAnswer(term.Copy, term.Committed, term.InSync.Record));
         return has;
     }
 
@@ -151,7 +152,7 @@ internal sealed class Watchers(PrimaryTerm term)
                 BatchRun.AnswerRefused(reply);
             else if (poll.Routed != OperationStatus.Ok)
                 new OperationResult { Status = poll.Routed }.Write(reply);
-            else if (!hasPages || reply.Length > AnswersBytesMax)
+            else if (!hasPages || reply.Length > AnswersBytesMax || poll.AwaitsRestore(term.Routing()))
                 poll.AnswerNothing(reply);
             else
                 poll.Answer(term.Copy, term.Committed, term.InSync.Record, now, reply);

@@ -16,6 +16,8 @@ internal abstract class LinkLoop(ClusterKeyspaces keyspaces, ILogger logger) : S
 
     protected bool HasStarted => _hasStarted;
 
+    protected ClusterKeyspaces Keyspaces => keyspaces;
+
     protected sealed override ILogger Logger => logger;
 
     protected sealed override async Task RunAsync(CancellationToken stopping)

@@ -45,6 +45,7 @@ internal static class OptionalFeatures
         services.AddGrainService<RespPeerService>();
         services.AddLoop<FollowRunners>();
         services.AddLoop<LinkKeysLoop>();
+        services.AddLoop<RestoreNotifier>();
 
         // Orleans logs every start, stop and ring change under the name of a grain service.
         services.Configure<LoggerFilterOptions>(static log =>

@@ -48,6 +48,7 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
 
     private async Task<BackupLogReply> ReadAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps, SnapshotCodec codec)
     {
+        bool wasRestoring = settings.Current.Routing.IsRestoring;
         IEnumerable<LogHead?> found = gaps?.Select(gap => LogHead.Find(host.Find(gap.Shard), gap.BacklogStart!)) ?? host.All.Select(HeadOf);
         LogHead[] heads = [.. found.OfType<LogHead>().Where(head => head.Copy.Shard < cursors.Length)];
         await _archive.UntilLoadedAsync(() => FindLoading(heads, cursors), MaxLoadWaitMs);
@@ -61,7 +62,8 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
             Files = reply.Files?.HandOver(),
             WallAheadMs = time.Now.WallAheadMs,
             Conversions = routing.Conversions,
-            IsConverting = routing.Relocation is not null,
+            IsConverting = routing.Relocation is not null || wasRestoring || routing.IsRestoring,
+            UnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
         };
     }
 

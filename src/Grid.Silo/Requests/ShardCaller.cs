@@ -1,13 +1,9 @@
-using System.Globalization;
-using System.Text;
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
-using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Client.Routing;
-using Grid.Formats.Operations;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Requests;
@@ -16,8 +12,7 @@ namespace Grid.Silo.Requests;
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ShardCaller(IServiceProvider services, GridSettings settings, TimeProvider time) : IShardCaller, IAsyncDisposable
 {
-    /// <summary>Only routes the calls, and never has entries.</summary>
-    private const string RoutingKeyspace = "grid-follow";
+    private const string RoutingKeyspace = NumberedShards.RoutingKeyspace;
 
     /// <summary>Longer than a failover, and than a wait for a lock.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
@@ -32,22 +27,14 @@ internal sealed class ShardCaller(IServiceProvider services, GridSettings settin
 
     public bool HasDisks => !string.IsNullOrEmpty(settings.Current.DataDirectory);
 
-    /// <summary>A key of each shard.</summary>
-    private byte[][] Keys => field ??= FindKeys(ShardCount);
+    private NumberedShards Commands => field ??= new NumberedShards(_calls.Value, ShardCount);
 
     public Task PauseAsync(CancellationToken cancellation) => Task.Delay(TimeSpan.FromSeconds(1), time, cancellation);
 
     public int ShardOf(string keyspace, ReadOnlySpan<byte> key) => settings.Current.Routing.ShardOf(keyspace, key, ShardCount);
 
     public Task<byte[]> CallAsync(int shard, ReadOnlySpan<byte> command, Durability durability, CancellationToken cancellation) =>
-        _calls.Value.Command(
-            Keys[shard],
-            new Operation { Kind = OperationKind.WriteCommand, Value = command },
-            static (PendingOperation _, in OperationResult result) => result.Value.ToArray(),
-            state: null,
-            new CallOptions { Durability = durability },
-            cancellation,
-            FormatLevels.Extended).AsTask();
+        Commands.CallAsync(shard, command, durability, cancellation);
 
     public async ValueTask DisposeAsync()
     {
@@ -55,19 +42,5 @@ internal sealed class ShardCaller(IServiceProvider services, GridSettings settin
             return;
         await _calls.Value.Dispatcher.DisposeAsync().ConfigureAwait(false);
         _calls.Value.Feeds.Close();
-    }
-
-    private static byte[][] FindKeys(int shardCount)
-    {
-        byte[][] keys = new byte[shardCount][];
-        for (int number = 0, missing = shardCount; missing > 0; number++)
-        {
-            byte[] key = Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
-            ref byte[] slot = ref keys[ShardHash.Shard(key, shardCount)];
-            missing -= slot is null ? 1 : 0;
-            slot = key;
-        }
-
-        return keys;
     }
 }

@@ -91,7 +91,8 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
     }
 
     private static bool IsBackPressure(Exception? error) =>
-        error is GridOverloadedException || (error is not (null or JobRejectedException) && IsBackPressure(error.InnerException));
+        error is GridOverloadedException or GridCommandException { Code: "LOADING" }
+        || (error is not (null or JobRejectedException) && IsBackPressure(error.InnerException));
 
     private bool AwaitsDeployment(StoredJob job, Exception error) =>
         error is UnreadableJobException && context.Time.GetUtcNow() - job.EnqueuedAt < context.Options.UnreadableJobTimeout;

@@ -76,9 +76,9 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
                 if (!await TryExchangeAsync(stopping, ended).ConfigureAwait(false))
                     await _wake.WaitAsync(lease.RenewedAt, context.RenewalInterval).ConfigureAwait(false);
             }
-            catch (GridCommandException error) when (error.Code == "NOGROUP")
+            catch (GridCommandException error) when (error.Code is "NOGROUP" or "LOADING")
             {
-                // The queue was deleted. The next lease creates it again.
+                // The queue was deleted or is being restored, so the held jobs are void. The next lease creates a missing queue.
                 lease.MarkLost();
             }
             catch (Exception error)

@@ -59,7 +59,7 @@ public sealed class RandomRestoreTests(ITestOutputHelper output)
         Dictionary<string, string> names = new() { ["balances"] = $"balances{suffix}", ["ledger"] = $"ledger{suffix}" };
         RestoreRun run = new(data, new RestoreSettings { Names = names }, TimeProvider.System);
         await run.CheckAsync(static _ => { }, Token);
-        await run.WriteAsync(() => new GridTarget(cluster.Grid, null, new DefinitionRestorer(cluster.Grid)), static _ => { }, Token);
+        await run.WriteAsync(names.Values.ToHashSet(), () => new GridTarget(cluster.Grid, null), static _ => { }, Token);
     }
 
     private async Task RunAsync(string scheme)

@@ -69,6 +69,9 @@ internal sealed record BackupLogReply
     /// <summary>The number of conversions that had begun when the read ended.</summary>
     [Id(4)] public long Conversions { get; init; }
 
-    /// <summary>Whether the last of those was still moving entries between shards.</summary>
+    /// <summary>Whether the last of those was still moving entries between shards, or a restore was incomplete.</summary>
     [Id(5)] public bool IsConverting { get; init; }
+
+    /// <summary>The silo's wall-clock time when the read ended, or 0 from version 0.5.0.</summary>
+    [Id(6)] public long UnixMs { get; init; }
 }

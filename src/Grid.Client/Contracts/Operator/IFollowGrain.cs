@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Contracts.Operator;
 
@@ -187,4 +188,7 @@ public sealed record FollowStatus
 
     /// <summary>Gets the ID of the request that started or last updated the link, or null if that is unknown.</summary>
     [Id(12)] internal string? RequestId { get; init; }
+
+    /// <summary>Gets whether the link belongs to a restore that is running or was interrupted.</summary>
+    internal bool IsRestore => RestoreLinkName.Matches(Name);
 }

@@ -16,8 +16,8 @@ internal static class RestoreCommand
     public static Command Create()
     {
         Command restore = new("restore",
-            "Restore a backup into a cluster with any number of shards and silos. Absolute expiry times are preserved and expired entries " +
-            "are skipped. To repeat an interrupted restore, add --overwrite.");
+            "Restore a backup into a cluster with any number of shards and silos. Its keyspaces reject all callers until they are " +
+            "complete. Absolute expiry times are preserved and expired entries are skipped. To resume a restore, run it again.");
         RestoreOptions options = new();
         options.AddTo(restore);
         restore.SetAction(async (parsed, cancellation) =>
@@ -53,10 +53,9 @@ internal static class RestoreCommand
         RestoreSettings settings = options.SettingsOf(parsed);
         RestoreRun run = new(data, settings, TimeProvider.System);
         bool isCheck = parsed.GetValue(options.Check);
-        bool overwrites = parsed.GetValue(options.Overwrite);
         await using ClusterConnection? cluster = isCheck ? null : await options.Connect.OpenAsync(parsed, cancellation);
         IReadOnlyDictionary<string, long> entries = await CheckAsync(run, report, time, isCheck ? ExitCode.No : ExitCode.Failed, cancellation);
-        ReportMissingKeyspaces(run, report, settings, overwrites);
+        ReportMissingKeyspaces(run, report, settings);
         IReadOnlyList<UserRecord>? users = parsed.GetValue(options.Users) ? UsersOf(data) : null;
         if (cluster is null)
         {
@@ -66,21 +65,58 @@ internal static class RestoreCommand
 
         if (entries.Count == 0 && users is null)
             throw new CommandException(ExitCode.No, "the backup has no entries in the selected keyspaces; nothing was written.");
-        if (!overwrites)
-            RefuseBackingStores(await cluster.Operator.AskStatusAsync(cancellation), entries.Keys);
-        await EnsureKeyspacesEmptyAsync(cluster.Grid, entries, overwrites, cancellation);
+        RestorePlan plan = await PlanAsync(cluster, settings, entries.Keys, cancellation);
+        HashSet<string> changed = [.. plan.All.Select(static one => one.Name)];
+        if (parsed.GetValue(options.DryRun))
+        {
+            RestorePreview preview = new(cluster.Grid, plan, settings.Mode, cancellation);
+            await run.ReadAsync(changed, preview, preview.DrainAsync, static _ => { }, cancellation);
+            report.PrintPreview(await preview.CompleteAsync(), run.Report.Expired);
+            return;
+        }
+
         UserRecord[]? added = users is null ? null : await BackupUsers.FindMissingAsync(cluster, users, cancellation);
         DefinitionRestorer definitions = new(cluster.Grid);
-        foreach (KeyspaceDefinition one in SelectDefinitions(data.Metadata, settings, entries.Keys, options.Writing.IsEntriesOnly(parsed)))
+        foreach (KeyspaceDefinition one in SelectDefinitions(data.Metadata, settings, changed, options.Writing.IsEntriesOnly(parsed)))
             await definitions.PrepareAsync(one, cancellation);
+        RestoreRequest request = new(
+            location,
+            [.. plan.Closed.Select(static one => one.Name)],
+            settings.Mode,
+            points.FindUnusedEpoch(backup, TimeProvider.System.GetUtcNow()),
+            [.. backup.Shards.Select(static shard => shard.Lineage)],
+            options.CommandOf(parsed, location, data));
+        RestoreSession session = new(cluster, run, settings, definitions);
         long began = Stopwatch.GetTimestamp();
-        Durability? durability = options.Writing.Durability(parsed);
-        await WriteAsync(run, report, () => new GridTarget(cluster.Grid, durability, definitions), cancellation);
-        TimeSpan took = Stopwatch.GetElapsedTime(began);
+        await WriteAsync(session, request, [.. changed.Except(request.Keyspaces)], run.TotalBytes, cancellation);
         await definitions.CompleteAsync(cancellation);
+        TimeSpan took = Stopwatch.GetElapsedTime(began);
         if (added is { Length: > 0 })
             await BackupUsers.AddAsync(cluster, added, cancellation);
-        report.Announce(run.Report, definitions, added?.Select(static user => user.Name).ToArray(), took);
+        report.Announce(run.Report, session.Kept, definitions, added?.Select(static user => user.Name).ToArray(), took);
+        if (session.Conflicts > 0)
+            throw new CommandException(ExitCode.No, $"a unique index refused {Amounts.Count(session.Conflicts)} of the missing entries.");
+        if (definitions.HasLostUniqueness)
+            throw new CommandException(ExitCode.No, "all entries were restored, but an index is not unique, because they have duplicates.");
+    }
+
+    /// <summary>Plans the restore, and prints its warnings. A restore that earlier releases allowed runs online if it must.</summary>
+    private static async Task<RestorePlan> PlanAsync(
+        ClusterConnection cluster, RestoreSettings settings, IEnumerable<string> written, CancellationToken cancellation)
+    {
+        RestoreSurvey survey = new(cluster, settings);
+        IReadOnlyList<TargetKeyspace> keyspaces = await survey.ReadAsync(written, cancellation);
+        if (survey.Obstacle is not null && settings.Mode is RestoreMode.Exact or RestoreMode.Missing)
+            throw new CommandException(ExitCode.Failed, $"nothing was written, because --exact and --missing need {survey.Obstacle}.");
+        RestorePlan plan = new(settings with { IsOnline = settings.IsOnline || survey.Obstacle is not null }, keyspaces);
+        if (survey.Obstacle is not null || settings.IsOnline)
+        {
+            plan.Warnings.Add("callers and consumers can act on partly restored data, and a new cluster can reuse versions and fencing " +
+                $"tokens. To prevent that, {(survey.Obstacle is null ? "omit --online" : $"a restore needs {survey.Obstacle}")}");
+        }
+
+        plan.Warnings.ForEach(static warning => Terminal.Note($"warning: {warning}."));
+        return plan;
     }
 
     private static IReadOnlyList<UserRecord> UsersOf(RestoreData data) => data.Metadata.Users
@@ -136,7 +172,7 @@ internal static class RestoreCommand
     /// Reports named keyspaces that are not in the backup. Such a keyspace was either empty or mistyped. With a mistyped --map and
     /// --overwrite, the real keyspace would overwrite live data.
     /// </summary>
-    private static void ReportMissingKeyspaces(RestoreRun run, RestoreReport report, RestoreSettings settings, bool overwrites)
+    private static void ReportMissingKeyspaces(RestoreRun run, RestoreReport report, RestoreSettings settings)
     {
         foreach (string name in report.Data.Metadata.Incomplete.Where(name => settings.NameOf(name) is not null))
             Terminal.Note($"warning: keyspace '{name}' may be incomplete, because a link was still copying it at that time.");
@@ -145,80 +181,39 @@ internal static class RestoreCommand
             string missing =
                 $"backup {report.Name} has no entries in keyspace '{name}'; its keyspaces are: " +
                 $"{(run.Keyspaces.Count == 0 ? "none" : string.Join(", ", run.Keyspaces))}.";
-            if (overwrites && settings.Names.ContainsKey(name))
+            if (settings.Mode != RestoreMode.IntoEmpty && settings.Names.ContainsKey(name))
                 throw new CommandException(ExitCode.No,
-                    $"{missing} Nothing was written: if the name in --map is mistyped, --overwrite would replace live data.");
+                    $"{missing} Nothing was written: if the name in --map is mistyped, the restore would change live data.");
             Terminal.Note($"warning: {missing}");
         }
     }
 
-    /// <summary>A keyspace with a backing store can look empty, but the restored entries would replace its rows.</summary>
-    private static void RefuseBackingStores(ClusterStatus status, IEnumerable<string> keyspaces)
+    private static async Task WriteAsync(
+        RestoreSession session, RestoreRequest request, HashSet<string> online, long bytes, CancellationToken cancellation)
     {
-        if (status.BackingStores?.FirstOrDefault(store => keyspaces.Contains(store.Keyspace)) is { } backed)
-            throw new CommandException(ExitCode.No,
-                $"keyspace '{backed.Keyspace}' has a backing store; nothing was written. Use --overwrite to replace its rows with the " +
-                "backup's entries, --keyspace to select other keyspaces, or --map NAME=NAME to restore into another keyspace.");
-    }
-
-    /// <summary>Guards against accidentally restoring into the wrong cluster or over newer data.</summary>
-    private static async Task EnsureKeyspacesEmptyAsync(IGrid grid, IReadOnlyDictionary<string, long> entries, bool overwrite, CancellationToken cancellation)
-    {
-        List<string> taken = [];
         try
         {
-            foreach (string name in entries.Keys)
+            await Terminal.ProgressAsync($"restore {request.Source}", bytes, bytes: true, async progress =>
             {
-                if ((await grid.GetKeyspace(name).GetStatisticsAsync(cancellationToken: cancellation)).Entries is > 0 and var there)
-                    taken.Add($"{Amounts.Count(there)} in '{name}'");
-            }
-        }
-        catch (ArgumentException outside)
-        {
-            throw CommandException.Usage(outside);
-        }
-        catch (GridException failure)
-        {
-            throw new CommandException(ExitCode.Failed,
-                $"nothing was written, because the cluster's entry counts are unavailable: {failure.Message} Try again when 'grid status' " +
-                $"shows the shards online.", failure);
-        }
-
-        if (taken.Count > 0 && !overwrite)
-            throw new CommandException(ExitCode.No,
-                $"the cluster already has entries ({string.Join(", ", taken)}); nothing was written. Use --overwrite to overwrite them " +
-                $"with the backup's keys, --keyspace to select other keyspaces, or --map NAME=NAME to restore into another keyspace.");
-    }
-
-    private static async Task WriteAsync(RestoreRun run, RestoreReport report, Func<IImportTarget> target, CancellationToken cancellation)
-    {
-        // The newest time and a relative one would select other data in the next run.
-        string sameTime = report.Data.Reached is { } reached ? $" and --at {MomentText.Of(reached)}" : "";
-        string again = $"To finish, run the same command with --overwrite{sameTime}; rewriting the restored entries is harmless.";
-        string Stopped() => $"the restore of {report.Folder} stopped after writing {Amounts.Count(run.Report.Written)} entries";
-        try
-        {
-            await Terminal.ProgressAsync($"restore {report.Folder}", run.TotalBytes, bytes: true, async progress =>
-            {
-                await run.WriteAsync(target, progress, cancellation);
+                if (request.Keyspaces.Length > 0)
+                    await session.WriteClosedAsync(request, progress, cancellation);
+                if (online.Count > 0)
+                    await session.WriteOnlineAsync(online, progress, cancellation);
                 return true;
             });
         }
-        catch (BackupException changed)
+        catch (Exception failure) when (failure is BackupException or GridException || RestoreRetry.IsTransient(failure))
         {
-            throw new CommandException(ExitCode.Failed, $"{Stopped()}: {changed.Message}.", changed);
-        }
-        catch (GridDuplicateException duplicate)
-        {
-            throw new CommandException(ExitCode.Failed, $"{Stopped()}: {duplicate.Message} Drop the index first. {again}", duplicate);
-        }
-        catch (GridException failure)
-        {
-            throw new CommandException(ExitCode.Failed, $"{Stopped()}: a write failed: {failure.Message} Wait until 'grid status' shows the shards online. {again}", failure);
+            string remedy = failure is GridDuplicateException ? " Use --exact, or drop the index first." : "";
+            throw new CommandException(ExitCode.Failed, $"the restore stopped: {failure.Message.TrimEnd('.')}.{remedy} {Resume()}", failure);
         }
         catch (OperationCanceledException)
         {
-            throw new CommandException(ExitCode.Interrupted, $"interrupted after writing {Amounts.Count(run.Report.Written)} entries. {again}");
+            throw new CommandException(ExitCode.Interrupted, $"interrupted. {Resume()}");
         }
+
+        string Resume() => session.IsClosed
+            ? $"The keyspaces that 'grid follow status' lists stay closed. To resume, run: {request.Command}"
+            : $"To finish, run: {request.Command}{(request.Mode == RestoreMode.IntoEmpty ? " --overwrite" : "")}";
     }
 }

@@ -1,17 +1,15 @@
-using Grid.Node.Disks;
 using Grid.Server.Commands.Backups.Continuous;
 using Grid.Server.Commands.Backups.Stores;
 
 namespace Grid.Server.Commands.Backups;
 
 /// <summary>The data of one restore on this machine: a backup, and optionally its log up to a time.</summary>
-/// <remarks>A restore reads all data several times, so files from object storage are downloaded once, to a temporary directory.</remarks>
+/// <remarks>A restore reads all data several times, so files from object storage are downloaded once, to temporary files.</remarks>
 internal sealed class RestoreData(BackupDirectory source, BackupManifest backup) : IDisposable
 {
     private const int FilesAtATime = 8;
 
     private readonly List<ShardLog> _logs = [];
-    private DirectoryInfo? _temporary;
     private BackupDirectory? _downloaded;
 
     public BackupManifest Backup => backup;
@@ -24,8 +22,6 @@ internal sealed class RestoreData(BackupDirectory source, BackupManifest backup)
     /// <summary>The time up to which the log is applied, or null if it is not.</summary>
     public DateTimeOffset? Reached { get; private set; }
 
-    private string TemporaryPath => (_temporary ??= System.IO.Directory.CreateTempSubdirectory("grid-restore-")).FullName;
-
     public ShardLog? LogOf(int shard) => _logs.ElementAtOrDefault(shard);
 
     /// <summary>Downloads the backup if necessary, and reads its log up to a time, if one is given.</summary>
@@ -37,7 +33,7 @@ internal sealed class RestoreData(BackupDirectory source, BackupManifest backup)
     public async Task LoadAsync(DateTimeOffset? time, Action<double> progress, CancellationToken cancellation)
     {
         if (!source.Store.IsLocal)
-            _downloaded = new BackupDirectory(new FolderStore(FileFolder.Open(TemporaryPath)));
+            _downloaded = new BackupDirectory(new ScratchStore());
         var staging = new StagingState[backup.Shards.Count];
         ShardBackupReader reader = new(new BackupFileReader(Directory, static _ => { }));
         ParallelOptions options = new() { MaxDegreeOfParallelism = FilesAtATime, CancellationToken = cancellation };
@@ -54,7 +50,7 @@ internal sealed class RestoreData(BackupDirectory source, BackupManifest backup)
             return;
 
         foreach (ShardBackup shard in backup.Shards)
-            _logs.Add(new ShardLog(shard, staging[shard.Shard].Keyspace, Path.Combine(TemporaryPath, $"{shard.Shard}.log")));
+            _logs.Add(new ShardLog(shard, staging[shard.Shard].Keyspace));
         LogCut cut = new(backup.Shards.Select(shard => (shard.Offset, staging[shard.Shard])));
         (Reached, Metadata) = await new LogReplay(source, backup, _logs, cut).RunAsync(time.Value, cancellation);
     }
@@ -63,6 +59,5 @@ internal sealed class RestoreData(BackupDirectory source, BackupManifest backup)
     {
         _logs.ForEach(static log => log.Dispose());
         _downloaded?.Store.Dispose();
-        _temporary?.Delete(recursive: true);
     }
 }

@@ -1,8 +1,11 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Commands.Entries;
 using Grid.Server.Commands.Transfer;
+using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -55,10 +58,31 @@ internal sealed class RestoreOptions
         HelpName = "NAME=NAME",
     };
 
+    public Option<bool> Exact { get; } = new("--exact")
+    {
+        Description = "Return the keyspaces to the backup's state, and delete everything that was written since. Without --keyspace, " +
+            "this also empties the keyspaces that the backup lacks.",
+    };
+
+    public Option<bool> Missing { get; } = new("--missing") { Description = "Add only the absent keys, and keep all present entries." };
+
     public Option<bool> Overwrite { get; } = new("--overwrite")
     {
-        Description = "Allow restoring into non-empty keyspaces. Keys in the backup are overwritten and other keys are kept. Required " +
-            "to resume an interrupted restore.",
+        Description = "Overwrite the keys that are in the backup, and keep other keys. The result mixes two times.",
+    };
+
+    public Option<TimeSpan?> Revive { get; } = new("--revive")
+    {
+        Description = "Also restore the entries that have expired since, and let no restored entry expire within this time, such as 30d.",
+        HelpName = "DURATION",
+        CustomParser = TimeText.Parse,
+    };
+
+    public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Only count the entries that would change." };
+
+    public Option<bool> Online { get; } = new("--online")
+    {
+        Description = "Keep the keyspaces available and their limits in force, as for a cache. Callers then see partly restored data.",
     };
 
     public Option<bool> Json { get; } = new("--json") { Description = "Print the result as JSON." };
@@ -70,13 +94,17 @@ internal sealed class RestoreOptions
     public void AddTo(Command command)
     {
         command.Add(Location);
-        Option[] all = [List, At, Number, Check, Keyspace, Map, Overwrite, Users, Json];
+        Option[] all = [List, At, Number, Check, Keyspace, Map, Exact, Missing, Overwrite, Revive, DryRun, Online, Users, Json];
         Array.ForEach(all, command.Add);
         Writing.AddTo(command);
         Connect.AddTo(command);
         Map.Validators.Add(ValidateMap);
         command.Validators.Add(result =>
         {
+            (Option<bool>, Option<bool>)[] conflicts =
+                [(Exact, Missing), (Exact, Overwrite), (Missing, Overwrite), (Exact, Online), (Check, DryRun)];
+            foreach ((Option one, Option other) in conflicts.Where(pair => result.GetValue(pair.Item1) && result.GetValue(pair.Item2)))
+                result.AddError($"{one.Name} cannot be combined with {other.Name}.");
             if (result.GetResult(List) is not { Implicit: false })
                 return;
             foreach (Option other in all.Except([List, Json]).Where(option => result.GetResult(option) is { Implicit: false }))
@@ -89,8 +117,29 @@ internal sealed class RestoreOptions
         Keyspaces = (parsed.GetValue(Keyspace) ?? []).ToHashSet(StringComparer.Ordinal),
         Names = (parsed.GetValue(Map) ?? []).Select(static text => text.Split('='))
             .ToDictionary(static pair => pair[0], static pair => pair[1], StringComparer.Ordinal),
+        Mode = parsed.GetValue(Exact) ? RestoreMode.Exact
+            : parsed.GetValue(Missing) ? RestoreMode.Missing
+            : parsed.GetValue(Overwrite) ? RestoreMode.Overwrite
+            : RestoreMode.IntoEmpty,
+        IsOnline = parsed.GetValue(Online),
+        Revive = parsed.GetValue(Revive),
+        Durability = Writing.Durability(parsed),
         Concurrency = Writing.Concurrency(parsed),
     };
+
+    /// <summary>Returns a command that restores the same data again. It omits the connection, which can have a password.</summary>
+    public string CommandOf(ParseResult parsed, string location, RestoreData data)
+    {
+        List<string> words = ["grid", "restore", location, Number.Name, $"{data.Backup.Number}"];
+        if (data.Reached is { } reached)
+            words.AddRange(At.Name, MomentText.Of(reached));
+        foreach (Option option in (Option[])[Keyspace, Map, Revive])
+            words.AddRange(parsed.GetResult(option)?.Tokens.SelectMany(token => new[] { option.Name, token.Value }) ?? []);
+        words.AddRange(new[] { Exact, Missing, Overwrite, Online, Users }.Where(parsed.GetValue).Select(static flag => flag.Name));
+        if (Writing.IsEntriesOnly(parsed))
+            words.Add("--entries-only");
+        return string.Join(' ', words.Select(ToolName.Quote));
+    }
 
     private static void ValidateMap(OptionResult result)
     {

@@ -35,9 +35,30 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
                 $"{Moment}{List(keyspaces)}, {Backup.Shards.Count} shards in {Amounts.Bytes(Backup.Bytes())}.");
     }
 
-    public void Announce(ImportReport report, DefinitionRestorer definitions, string[]? addedUsers, TimeSpan took)
+    public void PrintPreview(KeyspaceChanges[] changes, long expired)
+    {
+        if (Json)
+        {
+            Terminal.WriteJson(new { Directory = Folder, Backup.Number, At = Data.Reached, Changes = changes, Expired = expired });
+            return;
+        }
+
+        Console.WriteLine($"Nothing was written. Restoring backup {Name} of {Moment} would have this result:");
+        foreach (KeyspaceChanges one in changes)
+        {
+            Console.WriteLine($"  '{one.Keyspace}': {Amounts.Count(one.Added)} added, {Amounts.Count(one.Replaced)} replaced, " +
+                $"{Amounts.Count(one.Deleted)} deleted, {Amounts.Count(one.Unchanged)} unchanged");
+        }
+
+        if (expired > 0)
+            Console.WriteLine($"{Amounts.Count(expired)} entries have expired. To restore them, add --revive.");
+    }
+
+    public void Announce(ImportReport report, long kept, DefinitionRestorer definitions, string[]? addedUsers, TimeSpan took)
     {
         WarnIfNoDefinitions();
+        foreach (string keyspace in report.ByKeyspace.Keys.Where(SystemKeyspaces.NeedsRestart))
+            Terminal.Note($"warning: restart the application's instances one at a time, because they keep '{keyspace}' in memory.");
         if (Json)
         {
             Terminal.WriteJson(new
@@ -48,6 +69,7 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
                 Backup.Began,
                 At = Data.Reached,
                 report.Written,
+                Kept = kept,
                 report.Expired,
                 report.Repeated,
                 report.Bytes,
@@ -64,7 +86,9 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
 
         Console.WriteLine($"{Amounts.Count(report.Written)} entries restored{List(report.ByKeyspace)} from backup {Name} of {Moment}, {Amounts.Bytes(report.Bytes)} in {Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, {Amounts.ByteRate(report.Bytes, took)}.");
         if (report.Expired > 0)
-            Console.WriteLine($"{Amounts.Count(report.Expired)} entries had already expired and were skipped.");
+            Console.WriteLine($"{Amounts.Count(report.Expired)} entries had already expired and were skipped. To restore them, add --revive.");
+        if (kept > 0)
+            Console.WriteLine($"{Amounts.Count(kept)} keys of the backup already existed and were not changed.");
         if (report.Repeated > 0)
             Terminal.Note($"{Amounts.Count(report.Repeated)} writes were retried because the cluster was changing.");
         definitions.Print(Console.Out);

@@ -1,3 +1,5 @@
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Formats.Collections;
 using Grid.Server.Commands.Transfer;
 
@@ -13,6 +15,17 @@ internal sealed record RestoreSettings
 
     /// <summary>Maps keyspace names in the backup to target names.</summary>
     public IReadOnlyDictionary<string, string> Names { get; init; } = new Dictionary<string, string>();
+
+    public RestoreMode Mode { get; init; }
+
+    /// <summary>Whether all keyspaces stay available.</summary>
+    public bool IsOnline { get; init; }
+
+    /// <summary>The least time to live of the entries that had not expired at the restored time, or null to keep all expiries.</summary>
+    public TimeSpan? Revive { get; init; }
+
+    /// <summary>The durability of ordinary writes, or null for the client's default.</summary>
+    public Durability? Durability { get; init; }
 
     /// <summary>The maximum number of writes in flight.</summary>
     public int Concurrency { get; init; } = 4096;
@@ -79,18 +92,35 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
         return wanted;
     }
 
-    /// <summary>Writes the entries. The backup must have been checked first.</summary>
+    /// <summary>Passes the entries of some target keyspaces to a thread-safe handler. The backup must have been checked first.</summary>
     /// <exception cref="BackupException">A file has changed since the check.</exception>
-    /// <exception cref="Client.GridException">A write failed permanently. Other writes may have succeeded.</exception>
-    public Task WriteAsync(Func<IImportTarget> target, Action<double> progress, CancellationToken cancellation) => EachAsync(async (shard, reader, token) =>
+    public Task ReadAsync(
+        IReadOnlySet<string> keyspaces, IBackupHandler handler, Func<ValueTask> between, Action<double> progress, CancellationToken cancellation) =>
+        EachAsync(async (shard, reader, token) =>
+        {
+            RestoreFilter filter = new(handler, keyspaces, settings, data.Reached ?? shard.At, time) { OmitsClaims = true };
+            await reader.ReadAsync(shard, filter, between, token);
+            lock (Report)
+                Report.Add(filter.Report);
+        }, progress, cancellation);
+
+    /// <summary>Writes the entries of some target keyspaces with ordinary calls. The backup must have been checked first.</summary>
+    /// <exception cref="BackupException">A file has changed since the check.</exception>
+    /// <exception cref="GridException">A write failed permanently. Other writes may have succeeded.</exception>
+    public Task WriteAsync(
+        IReadOnlySet<string> keyspaces, Func<IImportTarget> target, Action<double> progress, CancellationToken cancellation) =>
+        EachAsync((shard, reader, token) => WriteShardAsync(shard, reader, keyspaces, target(), token), progress, cancellation);
+
+    private async Task WriteShardAsync(
+        ShardBackup shard, ShardBackupReader reader, IReadOnlySet<string> keyspaces, IImportTarget target, CancellationToken token)
     {
         ImportReport report = new();
-        using EntryWriter writer = new(target(), settings.Split(ShardsAtATime), report);
+        using EntryWriter writer = new(target, settings.Split(ShardsAtATime), report);
         using CancellationTokenRegistration stopping = token.Register(writer.Stop);
+        RestoreFilter filter = new(new WritingHandler(writer), keyspaces, settings, data.Reached ?? shard.At, time);
         try
         {
-            Restorer restorer = new(writer, report, settings, time);
-            await reader.ReadAsync(shard, restorer, writer.DrainAsync, token);
+            await reader.ReadAsync(shard, filter, writer.DrainAsync, token);
             await writer.FlushAsync();
         }
         catch
@@ -100,10 +130,11 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
         }
         finally
         {
+            report.Add(filter.Report with { Written = 0, Bytes = 0 });
             lock (Report)
                 Report.Add(report);
         }
-    }, progress, cancellation);
+    }
 
     private Task EachAsync(Func<ShardBackup, ShardBackupReader, CancellationToken, Task> work, Action<double> progress, CancellationToken cancellation)
     {
@@ -114,38 +145,11 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
             new ValueTask(work(shard, new ShardBackupReader(files, data.LogOf(shard.Shard)), token)));
     }
 
-    /// <summary>Writes the selected entries that have not expired.</summary>
-    private sealed class Restorer(EntryWriter writer, ImportReport report, RestoreSettings settings, TimeProvider time) : IBackupHandler
+    private sealed class WritingHandler(EntryWriter writer) : IBackupHandler
     {
-        private string? _collectionTarget;
+        public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) =>
+            writer.Set(keyspace, key, value, expiryUnixMs == 0 ? null : expiryUnixMs);
 
-        public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
-        {
-            if (Route(keyspace, expiryUnixMs) is { } target)
-                writer.Set(target, key, value, expiryUnixMs == 0 ? null : expiryUnixMs);
-        }
-
-        public void OnPiece(string keyspace, in CollectionPiece piece)
-        {
-            if (piece.IsFirst)
-                _collectionTarget = Route(keyspace, piece.ExpiryUnixMs);
-            if (_collectionTarget is not null)
-                writer.Load(_collectionTarget, piece);
-        }
-
-        /// <summary>Counts an entry, and returns its target keyspace or null if it is not restored.</summary>
-        private string? Route(string keyspace, long expiryUnixMs)
-        {
-            if (settings.NameOf(keyspace) is not { } target)
-                return null;
-            if (expiryUnixMs != 0 && expiryUnixMs <= time.GetUtcNow().ToUnixTimeMilliseconds())
-            {
-                report.Expired++;
-                return null;
-            }
-
-            report.CountEntry(target);
-            return target;
-        }
+        public void OnPiece(string keyspace, in CollectionPiece piece) => writer.Load(keyspace, piece);
     }
 }

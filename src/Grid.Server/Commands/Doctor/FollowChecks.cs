@@ -17,6 +17,10 @@ internal static class FollowChecks
             string reason = link.Error is { } error ? $": {FollowCalls.Plain(error)}" : ".";
             switch (link)
             {
+                case { IsRestore: true }:
+                    findings.Warn("restore.unfinished", $"A restore keeps {FollowCalls.NamesOf(link.Keyspaces)} closed{reason}",
+                        $"To accept partly restored data instead, run 'grid follow stop {link.Name} --force'.");
+                    break;
                 case { State: FollowState.Failed }:
                     findings.Error("follow.failed", $"Link '{link.Name}' has stopped{reason}",
                         "Remove the cause and repeat 'grid follow', or end the link with 'grid follow stop'.");

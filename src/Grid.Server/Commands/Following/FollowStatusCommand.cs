@@ -44,7 +44,7 @@ internal static class FollowStatusCommand
             ("State", $"{link.State.ToString().ToLowerInvariant()}{(link.Silo is { } silo ? $" on {nameOfSilo(silo)}" : "")}"),
             ("Progress", link.Detail),
             ("Lag", link.LagBytes is { } bytes ? $"{lag}, {Amounts.Bytes(bytes)}" : lag),
-            ("Error", link.Error),
+            (link.IsRestore ? "Note" : "Error", link.Error),
         ];
         return string.Join('\n', rows.Where(static row => row.Text is { Length: > 0 }).Select(static row => $"{row.Name,-10} {FollowCalls.Plain(row.Text!)}"));
     }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Grid.Client.Queries;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
@@ -17,6 +18,12 @@ internal sealed class DefinitionRestorer(IGrid grid)
 {
     private readonly List<KeyspaceDefinition> _prepared = [];
     private readonly ConcurrentDictionary<string, bool> _hasDefaultTimeToLive = new(StringComparer.Ordinal);
+
+    /// <summary>The unique indexes that only the target has. Closing their keyspaces has revoked their verification.</summary>
+    private readonly Dictionary<string, IndexDefinition[]> _ownUnique = [];
+
+    /// <summary>Whether an index of a closed keyspace is not unique, because the restored entries have duplicates.</summary>
+    public bool HasLostUniqueness { get; private set; }
 
     /// <summary>Descriptions of the settings and indexes that are now in effect.</summary>
     public List<string> Restored { get; } = [];
@@ -53,6 +60,35 @@ internal sealed class DefinitionRestorer(IGrid grid)
         }
     }
 
+    /// <summary>
+    /// Stores the missing limits and indexes of keyspaces that are closed for a restore. They then apply from the moment that the keyspaces
+    /// open, and the indexes grow with the entries. <see cref="CompleteAsync"/> verifies the unique ones, and reports any refusal.
+    /// </summary>
+    public async Task DefineAsync(IReadOnlyCollection<string> closed, CancellationToken cancellation)
+    {
+        foreach (KeyspaceDefinition definition in _prepared.Where(one => closed.Contains(one.Name)))
+        {
+            string name = definition.Name;
+            IIndexStore store = Keyspace.Of(grid.GetKeyspace(name)).Indexes!;
+            IndexDefinition[] present = await store.GetIndexesAsync(name, cancellation);
+            IndexDefinition[] saved = [.. definition.Indexes.Select(TryDecode).OfType<IndexDefinition>()];
+            _ownUnique[name] = [.. present.Where(IsUnique).Except(saved.Where(IsUnique))];
+            try
+            {
+                foreach (IndexDefinition index in saved.Where(one => !present.Any(own => own.Name == one.Name && !own.Equals(one))))
+                    await store.SetIndexAsync(name, index.Name, index, cancellation);
+                if (definition.Limits is { } limits)
+                    await RestoreLimitsAsync(name, limits, cancellation);
+            }
+            catch (GridException refused) when (refused.GetType() == typeof(GridException))
+            {
+                // The entries matter more, and the step is repeated after them.
+            }
+        }
+
+        static bool IsUnique(IndexDefinition index) => index.Unique is not null;
+    }
+
     /// <summary>Applies the limits and builds the indexes of the prepared keyspaces, after all entries are written.</summary>
     /// <exception cref="CommandException">The cluster failed, and repeating the command can succeed.</exception>
     public async Task CompleteAsync(CancellationToken cancellation)
@@ -62,9 +98,9 @@ internal sealed class DefinitionRestorer(IGrid grid)
             string name = definition.Name;
             if (definition.Limits is { } limits)
                 await TryAsync($"the limits of '{name}' ({KeyspaceCommand.Describe(limits)})", () => RestoreLimitsAsync(name, limits, cancellation));
-            foreach (byte[] encoded in definition.Indexes)
+            foreach (IndexDefinition? decoded in definition.Indexes.Select(TryDecode).Concat(_ownUnique.GetValueOrDefault(name, [])))
             {
-                if (TryDecode(encoded) is { } index)
+                if (decoded is { } index)
                     await TryAsync($"index '{index.Name}' of '{name}'", () => RestoreIndexAsync(name, index, cancellation));
                 else
                     NotRestored.Add($"an index of '{name}': it needs a newer version of grid");
@@ -160,12 +196,13 @@ internal sealed class DefinitionRestorer(IGrid grid)
             || refused.GetType() == typeof(GridException))
         {
             reason = refused.Message.TrimEnd('.');
+            HasLostUniqueness |= refused is GridDuplicateException { Keyspace: { } name } && _ownUnique.ContainsKey(name);
         }
         catch (GridException failure)
         {
             throw new CommandException(ExitCode.Failed,
-                $"all entries were written, but restoring {subject} failed: {failure.Message} To finish, run the command again; " +
-                "'grid restore' then needs --overwrite.", failure);
+                $"all entries were written, but restoring {subject} failed: {failure.Message} To finish, use 'grid index create' " +
+                "and 'grid keyspace set', or run the command again if the entries have not changed since.", failure);
         }
 
         if (reason is null)

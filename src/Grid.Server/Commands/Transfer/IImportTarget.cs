@@ -38,22 +38,24 @@ internal interface IImportTarget
 /// <param name="grid">The cluster.</param>
 /// <param name="durability">The durability of the writes, or null for the client's default.</param>
 /// <param name="definitions">Knows the keyspaces whose default time to live must be removed from entries that had no expiry.</param>
-internal sealed class GridTarget(IGrid grid, Durability? durability, DefinitionRestorer? definitions = null) : IImportTarget
+internal class GridTarget(IGrid grid, Durability? durability, DefinitionRestorer? definitions = null) : IImportTarget
 {
     private readonly Dictionary<string, IKeyspace> _keyspaces = new(StringComparer.Ordinal);
-    private readonly CallOptions _options = new() { Durability = durability };
 
-    public ValueTask SetAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, CancellationToken cancellation)
+    protected CallOptions Options { get; } = new() { Durability = durability };
+
+    public virtual ValueTask SetAsync(
+        string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, CancellationToken cancellation)
     {
         IKeyspace target = Keyspace(keyspace);
-        ValueTask write = Done(target.SetAsync(key, value, expiry is { } at ? SetOptions.ExpireAt(at) : default, _options, cancellation));
+        ValueTask write = Done(target.SetAsync(key, value, expiry is { } at ? SetOptions.ExpireAt(at) : default, Options, cancellation));
         return expiry is null && HasDefaultTimeToLive(keyspace) ? PersistAfterAsync(write, target, key.ToArray(), cancellation) : write;
     }
 
-    public ValueTask LoadAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> piece, CancellationToken cancellation)
+    public virtual ValueTask LoadAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> piece, CancellationToken cancellation)
     {
         IKeyspace target = Keyspace(keyspace);
-        ValueTask write = Done(target.LoadPieceAsync(key, piece, _options, cancellation));
+        ValueTask write = Done(target.LoadPieceAsync(key, piece, Options, cancellation));
         return HasDefaultTimeToLive(keyspace) && CollectionPiece.Read(piece) is { IsLast: true, ExpiryUnixMs: 0 }
             ? PersistAfterAsync(write, target, key.ToArray(), cancellation)
             : write;
@@ -66,7 +68,7 @@ internal sealed class GridTarget(IGrid grid, Durability? durability, DefinitionR
         Keyspace(keyspace).ReadPieceAsync(key, rank, cancellation);
 
     public ValueTask DeleteAsync(string keyspace, ReadOnlySpan<byte> key, CancellationToken cancellation) =>
-        Done(Keyspace(keyspace).DeleteAsync(key, _options, cancellation));
+        Done(Keyspace(keyspace).DeleteAsync(key, Options, cancellation));
 
     public ValueTask<GridEntry<byte[]>> GetAsync(string keyspace, ReadOnlySpan<byte> key, CancellationToken cancellation) =>
         Keyspace(keyspace).GetEntryAsync(key, cancellationToken: cancellation);
@@ -84,10 +86,10 @@ internal sealed class GridTarget(IGrid grid, Durability? durability, DefinitionR
     private async ValueTask PersistAfterAsync(ValueTask write, IKeyspace keyspace, byte[] key, CancellationToken cancellation)
     {
         await write;
-        await keyspace.PersistAsync(key, _options, cancellation);
+        await keyspace.PersistAsync(key, Options, cancellation);
     }
 
-    private IKeyspace Keyspace(string name)
+    protected IKeyspace Keyspace(string name)
     {
         if (!_keyspaces.TryGetValue(name, out IKeyspace? keyspace))
             _keyspaces.Add(name, keyspace = grid.GetKeyspace(name));

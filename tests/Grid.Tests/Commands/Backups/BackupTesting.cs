@@ -60,7 +60,7 @@ internal static class BackupTesting
         RestoreRun run = new(data, settings ?? new RestoreSettings(), TimeProvider.System);
         IReadOnlyDictionary<string, long> found = await run.CheckAsync(static _ => { }, TestContext.Current.CancellationToken);
         MemoryTarget target = new() { Refused = refused };
-        await run.WriteAsync(() => target, static _ => { }, TestContext.Current.CancellationToken);
+        await run.WriteAsync(found.Keys.ToHashSet(), () => target, static _ => { }, TestContext.Current.CancellationToken);
         Assert.Equal(found, run.Report.ByKeyspace);
         Assert.Equal(found.Values.Sum(), run.Report.Written);
         return target;

@@ -57,7 +57,9 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
                 _users = (version, await BackupUsers.ReadAsync(cluster, cancellation));
         }
 
-        IEnumerable<FollowStatus> syncing = links.Where(static link => link is { IsReadable: false, State: not FollowState.Promoted });
+        // No time during a restore is restorable, so its keyspaces need no warning.
+        IEnumerable<FollowStatus> syncing =
+            links.Where(static link => link is { IsReadable: false, IsRestore: false, State: not FollowState.Promoted });
         return new BackupMetadata(
             await KeyspaceDefinition.ReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation),
             _users?.Records,

@@ -21,6 +21,9 @@ internal sealed class LogCatalog
     /// <summary>Whether missing or corrupt segments keep a restore from reaching changes after <see cref="Newest"/>.</summary>
     public bool IsBroken { get; private set; }
 
+    /// <summary>The highest epoch at the end of any chain.</summary>
+    public long MaxEpoch { get; private set; }
+
     public static async Task<LogCatalog> ReadAsync(BackupDirectory directory, BackupList backups, CancellationToken cancellation)
     {
         LogCatalog catalog = new();
@@ -76,6 +79,7 @@ internal sealed class LogCatalog
                     current.Ranges.AddRange(header.Timeline.Ranges);
                     current.Clears.AddRange(header.Timeline.Clears);
                     describedFrom = header.TimelineFrom;
+                    MaxEpoch = Math.Max(MaxEpoch, header.Cursors.Max(static cursor => cursor?.Epoch) ?? 0);
                 }
 
                 current.First = number;

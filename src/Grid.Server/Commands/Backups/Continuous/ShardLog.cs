@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
-using Grid.Node.Files;
+using Grid.Server.Commands.Transfer.Rows;
 
 namespace Grid.Server.Commands.Backups.Continuous;
 
@@ -11,11 +11,11 @@ namespace Grid.Server.Commands.Backups.Continuous;
 /// collected in a temporary file.
 /// </summary>
 /// <remarks>Not thread-safe.</remarks>
-internal sealed class ShardLog(ShardBackup backup, int? staging, string path) : IDisposable
+internal sealed class ShardLog(ShardBackup backup, int? staging) : IDisposable
 {
     private const int PieceBytes = 64 << 10;
 
-    private readonly FileStream _spool = PrivateFiles.Open(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None);
+    private readonly FileStream _spool = ScratchFile.CreateUnbuffered();
 
     /// <summary>The ID of the staging keyspace in the backup, or null if it has none.</summary>
     public int? Staging => staging;

@@ -1,0 +1,95 @@
+using Grid.Client.Contracts.Operator;
+using Grid.Server.Terminals;
+
+namespace Grid.Server.Commands.Backups;
+
+/// <summary>A keyspace of the cluster that a restore would change.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Entries">The number of entries that it has now.</param>
+internal sealed record TargetKeyspace(string Name, long Entries)
+{
+    public bool HasBackingStore { get; init; }
+
+    public bool HasUniqueIndex { get; init; }
+
+    /// <summary>Whether an unfinished restore keeps it closed.</summary>
+    public bool IsUnfinished { get; init; }
+}
+
+/// <summary>Decides how a restore writes each keyspace. It uses no I/O.</summary>
+internal sealed class RestorePlan
+{
+    /// <exception cref="CommandException">The restore would change data for which the operator has stated no intent.</exception>
+    public RestorePlan(RestoreSettings settings, IReadOnlyList<TargetKeyspace> keyspaces)
+    {
+        foreach (TargetKeyspace keyspace in keyspaces)
+            Place(settings, keyspace);
+        string used = string.Join(", ", All.Where(static one => one is { Entries: > 0, IsUnfinished: false })
+            .Select(static one => $"{Amounts.Count(one.Entries)} in '{one.Name}'"));
+        if (used.Length > 0 && settings.Mode == RestoreMode.IntoEmpty)
+        {
+            throw new CommandException(ExitCode.No,
+                $"the cluster already has entries ({used}); nothing was written. Add --exact to replace them with the backup, --missing " +
+                "to add only the keys that are absent, or --map NAME=NAME to restore alongside. --overwrite mixes both states, and " +
+                "--dry-run counts what would change.");
+        }
+
+        if (used.Length > 0 && settings.Mode == RestoreMode.Overwrite)
+        {
+            Warnings.Add($"--overwrite mixes two times, and so can split transactions: of the present entries ({used}), it keeps " +
+                "those that the backup lacks. To return to the backup's state, use --exact");
+        }
+    }
+
+    /// <summary>The keyspaces that reject all callers until they are complete.</summary>
+    public List<TargetKeyspace> Closed { get; } = [];
+
+    /// <summary>The keyspaces that stay available, and receive ordinary writes.</summary>
+    public List<TargetKeyspace> Online { get; } = [];
+
+    public IEnumerable<TargetKeyspace> All => Closed.Concat(Online);
+
+    public List<string> Warnings { get; } = [];
+
+    private void Place(RestoreSettings settings, TargetKeyspace keyspace)
+    {
+        string name = keyspace.Name;
+        bool merges = keyspace.Entries > 0 && settings.Mode is RestoreMode.Missing or RestoreMode.Overwrite;
+        if (keyspace.IsUnfinished)
+            Closed.Add(keyspace);
+        else if (SystemKeyspaces.DescribesPresent(name) && !settings.Keyspaces.Contains(name))
+            return;
+        else if (keyspace.HasBackingStore)
+            PlaceBacked(settings.Mode, keyspace);
+        else if (merges && settings.Mode == RestoreMode.Missing && SystemKeyspaces.IsIndivisible(name))
+            Warnings.Add($"keyspace '{name}' is skipped, because its missing keys would repeat finished work. Restore it with --exact");
+        else if (settings.IsOnline)
+            Online.Add(keyspace);
+        else if (merges && keyspace.HasUniqueIndex)
+            AddOnline(keyspace, "its unique index must check each entry against the present ones");
+        else
+            Closed.Add(keyspace);
+    }
+
+    /// <summary>A keyspace with a backing store can look empty, but the restored entries would replace its rows.</summary>
+    private void PlaceBacked(RestoreMode mode, TargetKeyspace keyspace)
+    {
+        if (mode == RestoreMode.IntoEmpty)
+        {
+            throw new CommandException(ExitCode.No,
+                $"keyspace '{keyspace.Name}' has a backing store; nothing was written. Use --exact to restore the other keyspaces, " +
+                "--overwrite to replace its rows with the backup's entries, or --map NAME=NAME to restore into another keyspace.");
+        }
+
+        if (mode == RestoreMode.Overwrite)
+            AddOnline(keyspace, "its entries are written to its backing store");
+        else
+            Warnings.Add($"keyspace '{keyspace.Name}' is skipped, because it has a backing store. Restore that database instead");
+    }
+
+    private void AddOnline(TargetKeyspace keyspace, string reason)
+    {
+        Online.Add(keyspace);
+        Warnings.Add($"callers can see keyspace '{keyspace.Name}' while it is partly restored, because {reason}");
+    }
+}

@@ -1,0 +1,99 @@
+using Grid.Client;
+using Grid.Client.Commands;
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Keyspaces;
+using Grid.Formats.Following;
+using Grid.Server.Clusters;
+using Grid.Server.Commands.Transfer;
+using Grid.Server.Terminals;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Grid.Server.Commands.Backups;
+
+/// <summary>Carries out a <see cref="RestorePlan"/> with verified data. Every step is safe to repeat.</summary>
+/// <remarks>See src/docs/internals/backup.md.</remarks>
+internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, RestoreSettings settings, DefinitionRestorer definitions)
+{
+    private const int MaxShownConflicts = 10;
+
+    /// <summary>Whether keyspaces may be closed now.</summary>
+    public bool IsClosed { get; private set; }
+
+    /// <summary>The number of entries that were not added because their keys exist.</summary>
+    public long Kept { get; private set; }
+
+    /// <summary>The number of entries that were not added because a unique index refused them.</summary>
+    public long Conflicts { get; private set; }
+
+    public static IRestoreGrain GrainOf(ClusterConnection cluster) =>
+        cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IRestoreGrain>(0);
+
+    /// <summary>Closes keyspaces, writes their entries and definitions, and opens them.</summary>
+    public async Task WriteClosedAsync(RestoreRequest request, Action<double> progress, CancellationToken cancellation)
+    {
+        IRestoreGrain grain = GrainOf(cluster);
+        IsClosed = true;
+        RestoreRunInfo link = await RestoreRetry.RunAsync(_ => grain.BeginRestoreAsync(request), cancellation);
+        await RestoreRetry.RunAsync(() => definitions.DefineAsync(request.Keyspaces, cancellation), cancellation);
+        string[] merged = settings.Mode == RestoreMode.Missing ? [.. request.Keyspaces.Except(link.Empty)] : [];
+        long[] before = await CountAsync(merged, cancellation);
+
+        RestoreLoader loader = await RestoreRetry.RunAsync(_ => CreateLoaderAsync(link, cancellation), cancellation);
+        await run.ReadAsync(request.Keyspaces.ToHashSet(), loader, loader.DrainAsync, progress, cancellation);
+        byte[][] positions = await loader.FlushAsync();
+        run.Report.Add(loader.Retries);
+        foreach ((string keyspace, long earlier, long now) in merged.Zip(before, await CountAsync(merged, cancellation)))
+            Kept += Uncount(keyspace, run.Report.ByKeyspace.GetValueOrDefault(keyspace) - (now - earlier));
+
+        // If the link is gone when the call is repeated, the earlier attempt has removed it.
+        if (!await RestoreRetry.RunAsync(async isRepeated => await grain.CompleteRestoreAsync(link, positions) || isRepeated, cancellation))
+            throw new GridException("Another command has taken over or stopped this restore.");
+        IsClosed = false;
+    }
+
+    /// <summary>Writes the entries of keyspaces that stay available.</summary>
+    public Task WriteOnlineAsync(IReadOnlySet<string> keyspaces, Action<double> progress, CancellationToken cancellation) =>
+        run.WriteAsync(keyspaces, CreateTarget, progress, cancellation);
+
+    private GridTarget CreateTarget() => settings.Mode == RestoreMode.Missing
+        ? new MissingEntryTarget(cluster.Grid, settings.Durability, OnSkipped)
+        : new GridTarget(cluster.Grid, settings.Durability, definitions);
+
+    private void OnSkipped(string keyspace, GridException? conflict)
+    {
+        lock (run.Report)
+        {
+            Uncount(keyspace, 1);
+            if (conflict is null)
+                Kept++;
+            else if (++Conflicts <= MaxShownConflicts)
+                Terminal.Note($"warning: {conflict.Message}");
+        }
+    }
+
+    private long Uncount(string keyspace, long entries)
+    {
+        run.Report.Written -= entries;
+        run.Report.ByKeyspace[keyspace] = run.Report.ByKeyspace.GetValueOrDefault(keyspace) - entries;
+        return entries;
+    }
+
+    private Task<long[]> CountAsync(string[] keyspaces, CancellationToken cancellation) => Task.WhenAll(keyspaces.Select(name =>
+        RestoreRetry.RunAsync(async _ => (await cluster.Grid.GetKeyspace(name).GetStatisticsAsync(default, cancellation)).Entries, cancellation)));
+
+    /// <summary>The routing of a closed keyspace cannot change, so it is read once.</summary>
+    private async Task<RestoreLoader> CreateLoaderAsync(RestoreRunInfo link, CancellationToken cancellation)
+    {
+        KeyspaceCalls calls = Keyspace.Of(cluster.Grid.GetKeyspace(NumberedShards.RoutingKeyspace)).Calls;
+        await calls.Dispatcher.Rerouting.RefreshAsync(cancellation);
+        NumberedShards shards = new(calls, calls.Dispatcher.ShardCount);
+        FollowFence fence = new(link.Link, link.Token, link.Run);
+        return new RestoreLoader(fence, calls.Dispatcher.Routing, calls.Dispatcher.ShardCount, Call, cancellation)
+        {
+            Empty = link.Empty.Where(target => run.Keyspaces.Count(source => settings.NameOf(source) == target) == 1).ToHashSet(),
+            KeepsExisting = settings.Mode == RestoreMode.Missing,
+        };
+
+        Task<byte[]> Call(int shard, ReadOnlySpan<byte> command) => shards.CallAsync(shard, command, Durability.Replicated, cancellation);
+    }
+}

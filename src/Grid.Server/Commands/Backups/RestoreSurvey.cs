@@ -1,0 +1,99 @@
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Client.Keyspaces;
+using Grid.Server.Clusters;
+using Grid.Server.Commands.Following;
+using Grid.Silo.Features;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Grid.Server.Commands.Backups;
+
+/// <summary>Reads the state of the cluster that a <see cref="RestorePlan"/> depends on. It changes nothing.</summary>
+internal sealed class RestoreSurvey(ClusterConnection cluster, RestoreSettings settings)
+{
+    /// <summary>Why the keyspaces cannot be closed, or null. Available after <see cref="ReadAsync"/>.</summary>
+    public string? Obstacle { get; private set; }
+
+    /// <summary>Describes the keyspaces that the restore would change.</summary>
+    /// <param name="written">The target keyspaces for which the backup has entries.</param>
+    /// <param name="cancellation">Cancels the calls.</param>
+    public async Task<IReadOnlyList<TargetKeyspace>> ReadAsync(IEnumerable<string> written, CancellationToken cancellation)
+    {
+        try
+        {
+            ClusterStatus? status = await TryReadStatusAsync(cancellation);
+            Obstacle = await FindObstacleAsync(status, cancellation);
+            FollowStatus[] links = status is null ? [] : await FollowCalls.GetLinksAsync(cluster, status, cancellation);
+            string[] unfinished = [.. links.Where(static link => link.IsRestore).SelectMany(static link => link.Keyspaces)];
+            IEnumerable<string> emptied = settings.Mode == RestoreMode.Exact ? unfinished.Concat(await ListAsync(cancellation)) : [];
+            List<TargetKeyspace> found = [];
+            foreach (string name in written.Union(emptied.Select(settings.NameOf).OfType<string>()))
+            {
+                Keyspace keyspace = Keyspace.Of(cluster.Grid.GetKeyspace(name));
+                found.Add(new TargetKeyspace(name, (await keyspace.GetStatisticsAsync(default, cancellation)).Entries)
+                {
+                    HasBackingStore = status?.BackingStores?.Any(store => store.Keyspace == name) is true,
+                    HasUniqueIndex = Obstacle is null
+                        && (await keyspace.Indexes!.GetIndexesAsync(name, cancellation)).Any(static index => index.Unique is not null),
+                    IsUnfinished = unfinished.Contains(name),
+                });
+            }
+
+            return found;
+        }
+        catch (ArgumentException outside)
+        {
+            throw CommandException.Usage(outside);
+        }
+        catch (GridException failure) when (failure is not GridAccessDeniedException)
+        {
+            throw new CommandException(ExitCode.Failed,
+                $"nothing was written, because the cluster's entry counts are unavailable: {failure.Message} Try again when " +
+                "'grid status' shows the shards online.", failure);
+        }
+    }
+
+    /// <summary>A user who may only write some keyspaces can still overwrite them.</summary>
+    private async Task<ClusterStatus?> TryReadStatusAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await cluster.Operator.AskStatusAsync(cancellation);
+        }
+        catch (GridAccessDeniedException) when (settings.Mode == RestoreMode.Overwrite)
+        {
+            return null;
+        }
+    }
+
+    private async Task<string?> FindObstacleAsync(ClusterStatus? status, CancellationToken cancellation)
+    {
+        const string Denied = "the permissions *=administer,write,delete";
+        if (status is null)
+            return Denied;
+        IClusterManifestProvider manifests = cluster.Services.GetRequiredService<IClusterManifestProvider>();
+        if (status.Silos.Any(silo => silo.State != "Dead" && ClusterSource.Lacks(manifests, silo.Address, RestoreGrain.Type)))
+            return "version 0.6.0 on all silos";
+        try
+        {
+            await RestoreSession.GrainOf(cluster).AuthorizeRestoreAsync().WaitAsync(cancellation);
+            return null;
+        }
+        catch (GridAccessDeniedException)
+        {
+            return Denied;
+        }
+    }
+
+    /// <summary>Lists the keyspaces that may have been filled since the backup, by their names before any mapping.</summary>
+    private async Task<IEnumerable<string>> ListAsync(CancellationToken cancellation)
+    {
+        if (settings.Keyspaces.Count > 0)
+            return settings.Keyspaces;
+        KeyspacePage page = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
+        ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
+        return page.Silent.Count > 0 || status.Shards.Any(static shard => shard.Primary is null)
+            ? throw new GridUnavailableException("A silo or a shard did not list its keyspaces.")
+            : page.Keyspaces.Select(static keyspace => keyspace.Name);
+    }
+}

@@ -1,0 +1,57 @@
+using Grid.Client.Contracts;
+using Grid.Client.Contracts.Operator;
+using Grid.Following.Links;
+using Grid.Regions;
+using Grid.Security;
+using Grid.Silo.Contracts;
+using Grid.Silo.Membership;
+using Orleans.Concurrency;
+
+namespace Grid.Silo.Features;
+
+/// <inheritdoc cref="IRestoreGrain"/>
+[StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType(Type)]
+internal sealed class RestoreGrain(
+    IServiceProvider silo, SiloMembership membership, GridSettings settings, IGrainFactory grains, CallGate gate, TimeProvider time)
+    : Grain, IRestoreGrain, IIncomingGrainCallFilter
+{
+    /// <summary>The grain type in the silo manifest.</summary>
+    public const string Type = "grid-restore";
+
+    /// <summary>Longer than the owner of a stream partition relies on its claim without reading it.</summary>
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(1.5);
+
+    public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IRestoreGrain));
+
+    public Task AuthorizeRestoreAsync() => Task.CompletedTask;
+
+    public Task<RestoreRunInfo> BeginRestoreAsync(RestoreRequest request) => Task.Run(async () =>
+    {
+        (FollowTarget target, string[] empty) = await OptionalFeatures.Links(silo).Restores.BeginAsync(request, CancellationToken.None);
+        if (await DeactivateGrainsAsync(request.Keyspaces))
+            await Task.Delay(SettleTime);
+        await using RegionCluster local = new(grains, settings, time);
+        RegionDescription own = await local.DescribeAsync(target.Link, CancellationToken.None);
+        if (!own.Heads.Select(static head => head.Lineage).SequenceEqual(request.Lineages))
+            await EpochSkip.RaiseAsync(target, local, request.MinEpoch, CancellationToken.None);
+        return new RestoreRunInfo(target.Link.Name, target.Link.Token, target.Link.Run, empty);
+    });
+
+    public Task<bool> CompleteRestoreAsync(RestoreRunInfo run, byte[][] positions) => Task.Run(async () =>
+    {
+        if (await OptionalFeatures.Links(silo).Restores.FindAsync(run) is not { } target)
+            return false;
+
+        // The calls and events that were in flight at the start can have activated grains again.
+        await DeactivateGrainsAsync([.. target.Link.Keyspaces]);
+        await target.CompleteRestoreAsync(positions, CancellationToken.None);
+        return true;
+    });
+
+    private async Task<bool> DeactivateGrainsAsync(string[] keyspaces)
+    {
+        IEnumerable<Task<bool>> calls = membership.Current.Active
+            .Select(member => grains.GetGrain<IRestoreSiloGrain>(SiloBoundKey.For("restore", member)).DeactivateGrainsAsync(keyspaces));
+        return (await Task.WhenAll(calls)).Contains(true);
+    }
+}
