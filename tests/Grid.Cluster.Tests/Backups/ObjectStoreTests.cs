@@ -46,6 +46,7 @@ public sealed class ObjectStoreTests
         await Parallel.ForAsync(0, count, Token, async (i, token) => await store.TryCreateAsync($"many-{i}", [1], token));
         Assert.Equal(count, (await store.ListAsync("many-", Token)).Count);
 
+        ((ObjectStore)store).MaxOutage = TimeSpan.Zero;
         server.Relay.IsDown = true;
         await Assert.ThrowsAsync<StoreRequestException>(() => store.ReadAsync("large", 0, read, Token));
     }

@@ -58,6 +58,8 @@ internal static class BackupCommand
         {
             using IHost? metrics = parsed.GetValue(options.Metrics) is { } address ? await BackupMetricsHost.StartAsync(address, stop) : null;
             using IBackupStore store = await monitor.RetryAsync($"open {location}", () => Task.FromResult(location.OpenToWrite()), stop);
+            BackupDirectory directory = new(store) { Warn = limitation => monitor.Note($"warning: {limitation}.") };
+            await monitor.RetryAsync($"check {location}", () => StoreCheck.RunAsync(directory, stop), stop);
             await using ClusterConnection cluster = await monitor.RetryAsync("connect", () => options.Connect.OpenAsync(parsed, stop), stop);
             ClusterStatus status = await monitor.RetryAsync("read the status", () => cluster.Operator.AskStatusAsync(stop), stop);
             ContinuousSettings settings = new(options.SettingsOf(parsed, cluster));
@@ -67,7 +69,7 @@ internal static class BackupCommand
                 IncludesUsers = parsed.GetValue(options.Users),
                 AllowsIncomplete = parsed.GetValue(options.AllowIncomplete),
             };
-            await new ContinuousBackup(new BackupDirectory(store), source, settings, monitor, TimeProvider.System).RunAsync(stop);
+            await new ContinuousBackup(directory, source, settings, monitor, TimeProvider.System).RunAsync(stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -82,7 +84,9 @@ internal static class BackupCommand
         try
         {
             using IBackupStore store = location.OpenToWrite();
-            BackupRun run = new(new BackupDirectory(store), source, settings, TimeProvider.System);
+            BackupDirectory directory = new(store) { Warn = static limitation => Terminal.Note($"warning: {limitation}.") };
+            await StoreCheck.RunAsync(directory, cancellation);
+            BackupRun run = new(directory, source, settings, TimeProvider.System);
             return await Terminal.ProgressAsync(
                 $"backup {location}", source.Shards, bytes: false, progress => run.RunAsync(progress, cancellation));
         }

@@ -23,8 +23,12 @@ internal sealed class BackupDirectory(IBackupStore store)
     /// <summary>The manifests that have been read. A continuous backup applies its retention to thousands, again and again.</summary>
     private readonly ConcurrentDictionary<int, BackupManifest> _manifests = new();
     private int _claimed;
+    private bool _hasReportedRefusal;
 
     public IBackupStore Store => store;
+
+    /// <summary>Receives a clause about each limitation of the store that does not prevent backups.</summary>
+    public Action<string> Warn { get; init; } = static _ => { };
 
     /// <summary>Returns the numbers of the backups that have a manifest, newest first.</summary>
     public async Task<IReadOnlyList<int>> NumbersAsync(CancellationToken cancellation) =>
@@ -154,7 +158,7 @@ internal sealed class BackupDirectory(IBackupStore store)
     /// <returns>The remaining backups.</returns>
     public async Task<BackupList> DeleteAsync(IEnumerable<int> numbers, CancellationToken cancellation)
     {
-        await store.DeleteAsync([.. numbers.Select(BackupNames.Manifest)], cancellation);
+        await TryDeleteAsync([.. numbers.Select(BackupNames.Manifest)], cancellation);
         BackupList left = await ReadAllAsync(cancellation);
 
         // An unreadable manifest may come from a newer release, and the files that it needs are unknown.
@@ -163,8 +167,23 @@ internal sealed class BackupDirectory(IBackupStore store)
         int settled = store.IsLocal ? int.MaxValue : left.Numbers.Append(_claimed).Max();
         string[] names = [.. await ListManifestsAsync(cancellation), .. await store.ListAsync(BackupNames.DataPrefix, cancellation)];
         IEnumerable<string> garbage = BackupPlan.Unneeded(names, left.Readable).Where(name => BackupNames.WriterOf(name) <= settled);
-        await store.DeleteAsync([.. garbage, .. names.Where(name => BackupNames.ClaimOf(name) < settled)], cancellation);
+        await TryDeleteAsync([.. garbage, .. names.Where(name => BackupNames.ClaimOf(name) < settled)], cancellation);
         return left;
+    }
+
+    /// <summary>Deletes unneeded files, unless the store protects them. New backups do not depend on that.</summary>
+    public async Task TryDeleteAsync(IReadOnlyCollection<string> names, CancellationToken cancellation)
+    {
+        try
+        {
+            await store.DeleteAsync(names, cancellation);
+        }
+        catch (StoreRequestException refused) when (refused.IsRefusal)
+        {
+            if (!_hasReportedRefusal)
+                Warn($"the store refuses to delete files ({refused.Message.TrimEnd('.')}), so backups outlive their retention");
+            _hasReportedRefusal = true;
+        }
     }
 
     private static BackupException Overtaken() => new("another backup has started there in the meantime");

@@ -93,7 +93,7 @@ internal sealed class BackupSchedule(
         IEnumerable<int> outdated = BackupPlan.Outdated(left, settings.Backup, time.GetUtcNow());
         long? needed = left.Readable.ExceptBy(outdated, static backup => backup.Number).Min(static backup => backup.Log?.FirstSegment);
         IEnumerable<long> expired = (await LogSegment.ListAsync(directory, cancellation)).Where(number => number < needed);
-        await directory.Store.DeleteAsync([.. expired.Select(BackupNames.Segment)], cancellation);
+        await directory.TryDeleteAsync([.. expired.Select(BackupNames.Segment)], cancellation);
     }
 
     /// <summary>

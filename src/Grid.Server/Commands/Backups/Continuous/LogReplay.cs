@@ -13,6 +13,9 @@ internal sealed class LogReplay(BackupDirectory directory, BackupManifest backup
 {
     private const int SegmentsAtATime = 8;
 
+    /// <summary>Fewer idle segments than this are not worth a search.</summary>
+    private const int MinSkipped = 16;
+
     private BackupMetadata _latest = new(backup.Keyspaces, backup.Users, []);
 
     /// <summary>Replays the log up to a time that the <see cref="LogCatalog"/> has for the backup.</summary>
@@ -23,7 +26,7 @@ internal sealed class LogReplay(BackupDirectory directory, BackupManifest backup
         (DateTimeOffset Reached, BackupMetadata Metadata) result = default;
         try
         {
-            await foreach ((string name, LogRound round, ReadOnlyMemory<byte> files) in ReadRoundsAsync(cancellation))
+            await foreach ((string name, LogRound round, ReadOnlyMemory<byte> files) in ReadRoundsAsync(time, cancellation))
             {
                 if (round.IsComplete && round.Ended > time)
                     break;
@@ -70,9 +73,30 @@ internal sealed class LogReplay(BackupDirectory directory, BackupManifest backup
         }
     }
 
+    /// <summary>Returns a number of segments after one that have no changes and end by a time. It reads few of their headers.</summary>
+    private async Task<long> CountIdleAsync(long after, DateTimeOffset time, CancellationToken cancellation)
+    {
+        long idle = 0;
+        try
+        {
+            for (long count = MinSkipped; ; count *= 2)
+            {
+                SegmentHeader header = await LogSegment.ReadHeaderAsync(directory, after + count, cancellation);
+                if (header.IdleSegments <= count || !(header.LastComplete?.To <= time))
+                    return idle;
+                idle = count;
+            }
+        }
+        catch (BackupException)
+        {
+            // The log ends before that segment. If it is needed after all, its read reports the error.
+            return idle;
+        }
+    }
+
     /// <summary>Reads ahead, and ignores the failures of segments that are not needed.</summary>
     private async IAsyncEnumerable<(string Name, LogRound Round, ReadOnlyMemory<byte> Files)> ReadRoundsAsync(
-        [EnumeratorCancellation] CancellationToken cancellation)
+        DateTimeOffset time, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         Queue<Task<LogSegment>> reads = [];
@@ -91,6 +115,15 @@ internal sealed class LogReplay(BackupDirectory directory, BackupManifest backup
                 {
                     yield return (name, round, files);
                     files = files[round.Files.Sum(static file => file.Bytes)..];
+                }
+
+                if (segment.Header.IdleSegments >= MinSkipped && await CountIdleAsync(number, time, stop.Token) is > 0 and long idle)
+                {
+                    await ((Task)Task.WhenAll(reads)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    reads.Clear();
+
+                    // The last of them is read, because it can have the last round before the time.
+                    number += idle - 1;
                 }
             }
         }

@@ -103,7 +103,14 @@ internal sealed class SegmentBuilder
     /// <summary>Ends the segment and begins the next.</summary>
     public LogSegment Seal()
     {
-        SegmentHeader header = _header with { ChainBytes = _header.ChainBytes + Bytes, Cursors = CopyCursors(), Rounds = [.. _rounds] };
+        bool isIdle = _rounds.TrueForAll(static round => round is { Files.Count: 0, Metadata: null });
+        SegmentHeader header = _header with
+        {
+            ChainBytes = _header.ChainBytes + Bytes,
+            Cursors = CopyCursors(),
+            Rounds = [.. _rounds],
+            IdleSegments = isIdle ? _header.IdleSegments + 1 : 0,
+        };
         LogSegment segment = LogSegment.Create(header, _files.WrittenSpan);
         _header = Follow(header);
         _files.ResetWrittenCount();

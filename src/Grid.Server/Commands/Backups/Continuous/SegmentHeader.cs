@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Commands.Transfer;
 
@@ -29,6 +30,10 @@ internal sealed record SegmentHeader
     public required long TimelineFrom { get; init; }
 
     public Timeline Timeline { get; init; } = Timeline.Empty;
+
+    /// <summary>The number of consecutive segments up to this one without mutations and metadata. Version 0.5.0 writes none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long IdleSegments { get; init; }
 }
 
 /// <summary>One read of all primaries. Mutations have no time, so they get that of their round.</summary>

@@ -102,5 +102,7 @@ internal sealed class AzureBlobStore(BlobContainerClient client, string root) : 
     protected override Task DeleteAsync(string name, CancellationToken cancellation) =>
         SendAsync(token => BlobOf(name).DeleteIfExistsAsync(cancellationToken: token), cancellation);
 
+    protected override HttpStatusCode StatusOf(Exception failure) => (HttpStatusCode)((failure as RequestFailedException)?.Status ?? 0);
+
     private BlockBlobClient BlobOf(string name) => client.GetBlockBlobClient(root + name);
 }

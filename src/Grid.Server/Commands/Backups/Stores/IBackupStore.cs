@@ -31,4 +31,8 @@ internal interface IBackupStore : IDisposable
 }
 
 /// <summary>A request to object storage failed. Unlike a disk error, that says nothing about the state of the file.</summary>
-internal sealed class StoreRequestException(string message, Exception cause) : IOException(message, cause);
+internal sealed class StoreRequestException(string message, Exception cause) : IOException(message, cause)
+{
+    /// <summary>Whether the store has rejected the request, as for a missing permission, so that a retry would not help.</summary>
+    public bool IsRefusal { get; init; }
+}

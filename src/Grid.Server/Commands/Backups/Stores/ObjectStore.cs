@@ -1,6 +1,10 @@
+using System.Diagnostics;
+using System.Net;
+using Grid.Formats;
+
 namespace Grid.Server.Commands.Backups.Stores;
 
-/// <summary>The timeouts and error handling that all kinds of object storage share. The vendors' SDKs retry each request.</summary>
+/// <summary>The timeouts, retries and error handling that all kinds of object storage share.</summary>
 internal abstract class ObjectStore : IBackupStore
 {
     protected const int MaxRetries = 3;
@@ -10,7 +14,15 @@ internal abstract class ObjectStore : IBackupStore
     /// <summary>The limit on a request with its retries. A store that cannot transfer a part in this time counts as unavailable.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(2);
 
+    private static readonly Backoff RetryDelay = Backoff.FromMilliseconds(200, 5000);
+
+    /// <summary>Until the store has responded, a failed connection more likely means a wrong address than an outage.</summary>
+    private volatile bool _hasResponded;
+
     public bool IsLocal => false;
+
+    /// <summary>How long a request is retried. The SDKs stop after seconds, and never retry a response that breaks off.</summary>
+    public TimeSpan MaxOutage { get; set; } = TimeSpan.FromMinutes(1);
 
     public abstract Task<IReadOnlyList<string>> ListAsync(string prefix, CancellationToken cancellation);
 
@@ -34,7 +46,35 @@ internal abstract class ObjectStore : IBackupStore
 
     /// <summary>Runs a request with a timeout. The SDKs report network and credential errors with many types of exceptions.</summary>
     /// <exception cref="StoreRequestException">The request failed.</exception>
-    protected static async Task<T> SendAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
+    protected async Task<T> SendAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
+    {
+        long? failedAt = null;
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                T result = await SendOnceAsync(request, cancellation);
+                _hasResponded = true;
+                return result;
+            }
+            catch (StoreRequestException failure)
+                when (!failure.IsRefusal && _hasResponded && Stopwatch.GetElapsedTime(failedAt ??= Stopwatch.GetTimestamp()) < MaxOutage)
+            {
+                await Task.Delay(RetryDelay.GetDelay(attempt, Random.Shared.NextDouble()), cancellation);
+            }
+        }
+    }
+
+    /// <summary>Returns the status of the response that an exception of the SDK reports, or 0 if there was none.</summary>
+    protected abstract HttpStatusCode StatusOf(Exception failure);
+
+    protected abstract Task DeleteAsync(string name, CancellationToken cancellation);
+
+    private static bool IsRefusal(HttpStatusCode status) => status is HttpStatusCode.NotImplemented
+        or (>= HttpStatusCode.MultipleChoices and < HttpStatusCode.InternalServerError
+            and not (HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests));
+
+    private async Task<T> SendOnceAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
     {
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(RequestTimeout);
@@ -50,9 +90,8 @@ internal abstract class ObjectStore : IBackupStore
             string reason = deadline.IsCancellationRequested
                 ? $"the store did not respond within {RequestTimeout.TotalSeconds} s"
                 : (failure is AggregateException { InnerException: { } first } ? first : failure).Message.Split('\n')[0].TrimEnd();
-            throw new StoreRequestException(reason, failure);
+            _hasResponded |= StatusOf(failure) != 0;
+            throw new StoreRequestException(reason, failure) { IsRefusal = IsRefusal(StatusOf(failure)) };
         }
     }
-
-    protected abstract Task DeleteAsync(string name, CancellationToken cancellation);
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -110,6 +111,12 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
     protected override Task DeleteAsync(string name, CancellationToken cancellation) =>
         SendAsync(token => client.DeleteObjectAsync(bucket, root + name, token), cancellation);
 
+    protected override HttpStatusCode StatusOf(Exception failure) => (failure as AmazonServiceException)?.StatusCode ?? 0;
+
+    /// <summary>A bucket with Object Lock requires a checksum of each upload, and this is the one that all servers accept.</summary>
+    private static string DigestOf(ArraySegment<byte> content) =>
+        Convert.ToBase64String(CryptographicOperations.HashData(HashAlgorithmName.MD5, content));
+
     private static AmazonS3Config Configure(Func<string, string?> variable)
     {
         string region = variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION")
@@ -129,23 +136,24 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
     }
 
     private PutObjectRequest PutRequest(string name, ArraySegment<byte> content) =>
-        new() { BucketName = bucket, Key = root + name, InputStream = StreamOf(content), UseChunkEncoding = false };
+        new() { BucketName = bucket, Key = root + name, InputStream = StreamOf(content), MD5Digest = DigestOf(content), UseChunkEncoding = false };
 
     private async Task UploadPartsAsync(string key, string upload, IAsyncEnumerator<ArraySegment<byte>> part, CancellationToken cancellation)
     {
         List<PartETag> tags = [];
         do
         {
-            UploadPartRequest request = new()
+            UploadPartRequest Request() => new()
             {
                 BucketName = bucket,
                 Key = key,
                 UploadId = upload,
                 PartNumber = tags.Count + 1,
                 InputStream = StreamOf(part.Current),
+                MD5Digest = DigestOf(part.Current),
                 UseChunkEncoding = false,
             };
-            UploadPartResponse response = await SendAsync(token => client.UploadPartAsync(request, token), cancellation);
+            UploadPartResponse response = await SendAsync(token => client.UploadPartAsync(Request(), token), cancellation);
             tags.Add(new PartETag(tags.Count + 1, response.ETag));
         }
         while (await part.MoveNextAsync());
