@@ -11,6 +11,9 @@ internal sealed class BacklogReaders
     private long _firstUnpersisted = long.MaxValue;
     private long _oldestRead = long.MaxValue;
 
+    /// <summary>The next offset that a continuous backup needs, or 0 if none has read the log.</summary>
+    public long NextBackedUp { get; set; }
+
     /// <summary>Records that a reader may come back for the mutations after <paramref name="offset"/>, or after an earlier one.</summary>
     public void NotePosition(long offset) => _newestPosition = Math.Max(_newestPosition, offset);
 

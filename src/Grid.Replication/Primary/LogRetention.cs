@@ -56,7 +56,15 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
         if (!links.IsEmpty)
             log.Readers.NotePosition(log.EndOffset);
         long needed = OldestNeeded(committed);
-        log.DropBefore(needed, Options.BacklogBudget.AllowanceOf(log, Options.BacklogBytesMax));
+        long allowance = Options.BacklogBudget.AllowanceOf(log, Options.BacklogBytesMax);
+        if (log.Bytes > allowance && log.Holds(log.Readers.NextBackedUp))
+        {
+            // One large value must not displace what a continuous backup is about to read.
+            log.DropBefore(Math.Min(needed, log.Readers.NextBackedUp), allowance);
+            allowance += log.Bytes > allowance ? LargestChunkFrom(log.Readers.NextBackedUp) : 0;
+        }
+
+        log.DropBefore(needed, allowance);
         log.DropBefore(Math.Min(needed, log.Readers.OldestWanted(log.FirstOffset)), UnreadBacklogBytes);
     }
 
@@ -127,6 +135,19 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     {
         _budgets.Remove(silo);
         _laggards.Remove(silo);
+    }
+
+    private long LargestChunkFrom(long offset)
+    {
+        long largest = 0;
+        while (log.Holds(offset))
+        {
+            LogChunk chunk = log.Find(offset);
+            largest = Math.Max(largest, chunk.Used);
+            offset = chunk.LastOffset + 1;
+        }
+
+        return largest;
     }
 
     private long OldestNeeded(long committed)

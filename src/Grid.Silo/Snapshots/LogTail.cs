@@ -80,6 +80,7 @@ internal sealed class LogTail(SnapshotCodec codec) : IDisposable
     private BackupLogRun ReadRun(LogHead head, BackupCursor after, long maxLogBytes)
     {
         int shard = head.Copy.Shard;
+        head.Hosted.Use(copy => copy.Log.Readers.NextBackedUp = after.Offset + 1);
         if (after == head.Committed)
             return new BackupLogRun(shard, after) { IsCurrent = true };
         if (head.Hosted.Use(copy => IsUnchanged(head, copy) && !CanResume(head, after)))

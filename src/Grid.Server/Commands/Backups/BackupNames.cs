@@ -14,6 +14,9 @@ internal static partial class BackupNames
     public const string DataPrefix = "shard-";
     public const string SegmentPrefix = "log-";
 
+    /// <summary>Precedes the name of a corrupt file in the name of the file that records this.</summary>
+    public const string CorruptPrefix = "corrupt-";
+
     public static string Claim(int number) => string.Create(CultureInfo.InvariantCulture, $"backup-{number:D6}.claim");
 
     public static string Segment(long number) => string.Create(CultureInfo.InvariantCulture, $"log-{number:D12}.segment");

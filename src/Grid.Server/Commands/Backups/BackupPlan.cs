@@ -29,6 +29,16 @@ internal static class BackupPlan
         return isLong ? null : new BackupPoint(last.Lineage, last.Epoch, last.Offset);
     }
 
+    /// <summary>Returns whether a backup that is retained by age may reuse a checkpoint, which still has what was deleted since.</summary>
+    public static bool IsCheckpointRecent(ShardBackup last, BackupList all, BackupSettings settings, DateTimeOffset now)
+    {
+        if (settings.Retain is not { } retention)
+            return true;
+        int? writer = BackupNames.WriterOf(last.Files[0].Name);
+        TimeSpan maxAge = settings.IsContinuous ? TimeSpan.FromDays(Math.Min(1, retention.TotalDays)) : retention;
+        return all.Readable.Any(backup => backup.Number == writer && now - backup.Began < maxAge);
+    }
+
     /// <summary>Builds the shard's manifest entry after its new file, if any, has been written.</summary>
     /// <param name="last">The shard in the last backup.</param>
     /// <param name="start">The silo's response to the backup request.</param>

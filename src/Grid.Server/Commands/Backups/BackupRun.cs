@@ -123,7 +123,8 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
         await Parallel.ForAsync(0, source.Shards, Concurrency(cancellation), async (shard, token) =>
         {
             ShardBackup? earlier = last?.Shards.ElementAtOrDefault(shard);
-            if (BackupPlan.Since(earlier) is { } since && await AreIntactAsync(earlier!.Files, token))
+            bool isRecent = earlier is not null && BackupPlan.IsCheckpointRecent(earlier, existing, settings, began);
+            if (isRecent && BackupPlan.Since(earlier) is { } since && await AreIntactAsync(earlier!.Files, token))
                 _plans[shard].Since = since;
         });
         CutSettings limits = new() { Attempts = settings.Attempts, RetryDelay = settings.Pause, ShardsAtATime = settings.ShardsAtATime };

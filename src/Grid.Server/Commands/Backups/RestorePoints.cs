@@ -31,7 +31,7 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
             if (log.IsBroken)
                 throw new CommandException(ExitCode.No,
                     $"the newest data in {location} cannot be restored, and nothing was written: a part of its log is missing or corrupt. " +
-                    $"To restore the data before that part, add {OptionFor(backups.Newest!)}.");
+                    $"To restore the data before that part, add {OptionFor(log.Intact[0])}.");
         }
         else if (time is null && log.EndOf(Find(number!.Value)) is { } end)
         {
@@ -84,7 +84,7 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
     {
         WarnAboutFiles();
         WarnAboutLosses();
-        BackupManifest[] oldestFirst = [.. backups.Readable.Reverse()];
+        BackupManifest[] oldestFirst = [.. log.Intact.Reverse()];
         if (json)
         {
             Terminal.WriteJson(new

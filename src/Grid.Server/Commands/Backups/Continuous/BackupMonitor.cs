@@ -11,6 +11,7 @@ internal sealed class BackupMonitor : IDisposable
     private static readonly KeyValuePair<string, object?> OfStore = new("source", "store");
     private static readonly KeyValuePair<string, object?> OfCluster = new("source", "cluster");
     private static readonly TimeSpan RepeatPeriod = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(1);
     private static readonly Backoff RetryDelay = Backoff.FromMilliseconds(250, 5000);
 
     private readonly Meter _meter = new(MeterName);
@@ -26,6 +27,7 @@ internal sealed class BackupMonitor : IDisposable
     private long _storeFailures;
     private long _clusterFailures;
     private long _gaps;
+    private double _clockSkewSeconds;
 
     public BackupMonitor(Action<string> write, TimeProvider time)
     {
@@ -34,8 +36,9 @@ internal sealed class BackupMonitor : IDisposable
         _meter.CreateObservableGauge(
             "grid.backup.restorable.timestamp", () => _restorableUnixMs / 1000.0, "s", "The newest restorable time, or 0.");
         _meter.CreateObservableGauge("grid.backup.buffered", () => _bufferedBytes, "By", "The size of the segments that await upload.");
+        _meter.CreateObservableGauge("grid.backup.clock.skew", () => _clockSkewSeconds, "s", "How far a silo's clock is ahead of this one.");
         _meter.CreateObservableCounter("grid.backup.written", () => _writtenBytes, "By", "The size of the stored segments and backups.");
-        _meter.CreateObservableCounter("grid.backup.gaps", () => _gaps, description: "Breaks of the log, which need a full backup.");
+        _meter.CreateObservableCounter("grid.backup.gaps", () => _gaps, description: "Breaks of the log, and corrupt files.");
         _meter.CreateObservableCounter<long>(
             "grid.backup.failures", () => [new(_storeFailures, OfStore), new(_clusterFailures, OfCluster)], description: "Failed attempts.");
     }
@@ -59,6 +62,26 @@ internal sealed class BackupMonitor : IDisposable
     {
         Interlocked.Increment(ref _gaps);
         Note($"warning: the log has a gap, because {reason}. Times from now until the next full backup cannot be restored.");
+    }
+
+    public void NoteCorrupt(string problem)
+    {
+        Interlocked.Increment(ref _gaps);
+        Note($"warning: {problem}. The times that need this file cannot be restored.");
+    }
+
+    /// <summary>Compares the times that the silos reported during a round with this machine's.</summary>
+    public void NoteClocks(TimeRange round, IEnumerable<DateTimeOffset> silos)
+    {
+        TimeSpan skew = silos.Select(silo => round.Contains(silo) ? TimeSpan.Zero : silo - (silo > round.To ? round.To : round.From))
+            .DefaultIfEmpty()
+            .MaxBy(static difference => difference.Duration());
+        _clockSkewSeconds = skew.TotalSeconds;
+        if (skew.Duration() > MaxClockSkew && IsFirstInPeriod("compare the clocks"))
+        {
+            Note($"warning: this machine's clock is {skew.Duration().TotalSeconds:0} s {(skew > TimeSpan.Zero ? "behind" : "ahead of")} " +
+                "a silo's, so the times for 'grid restore --at' differ from the cluster's by that much. Synchronize the clocks.");
+        }
     }
 
     /// <summary>Runs an action and reports its failure, because the backup must outlast any outage. Only a usage error is thrown.</summary>

@@ -22,6 +22,10 @@ internal sealed class BackupSchedule(
     private long? _checkedAt;
     private long _attemptedAt;
     private int _attempts;
+    private bool _isCheckRequested;
+
+    /// <summary>Has the store's contents checked now. Thread-safe.</summary>
+    public void RequestCheck() => Volatile.Write(ref _isCheckRequested, true);
 
     /// <summary>Runs until it is canceled.</summary>
     public async Task RunAsync(CancellationToken cancellation)
@@ -30,7 +34,8 @@ internal sealed class BackupSchedule(
         while (true)
         {
             // This does not wait for an upload, because it may be what frees a full store.
-            if (_checkedAt is not { } checkedAt || time.GetElapsedTime(checkedAt) >= settings.CheckPeriod)
+            bool isRequested = Interlocked.Exchange(ref _isCheckRequested, false);
+            if (isRequested || _checkedAt is not { } checkedAt || time.GetElapsedTime(checkedAt) >= settings.CheckPeriod)
             {
                 _checkedAt = time.GetTimestamp();
                 await monitor.TryAsync("check the backups", () => FindStartAsync(cancellation), cancellation);
@@ -63,7 +68,7 @@ internal sealed class BackupSchedule(
     {
         BackupManifest? found = await ReadStartAsync(cancellation);
         if (found is null && _start is { } lost)
-            monitor.NoteGap($"files of backup {lost.Number} or of its log were deleted");
+            monitor.NoteGap($"files of backup {lost.Number} or of its log were deleted or are corrupt");
         _start = found;
     }
 
@@ -73,10 +78,10 @@ internal sealed class BackupSchedule(
         BackupList backups = await directory.ReadAllAsync(cancellation);
         if (backups.Readable.FirstOrDefault(static backup => backup.Log is not null) is not { Log.FirstSegment: var first } start)
             return null;
-        HashSet<string> files = [.. await directory.Store.ListAsync(BackupNames.DataPrefix, cancellation)];
-        long[] segments = [.. (await LogSegment.ListAsync(directory, cancellation)).Where(number => number >= first)];
+        StoredFiles files = await StoredFiles.ReadAsync(directory, cancellation);
+        long[] segments = [.. files.Segments.Where(number => number >= first)];
         bool hasLog = segments is [.., long last] && last >= written && last - first + 1 == segments.Length;
-        return hasLog && start.Files().All(file => files.Contains(file.Name)) ? start : null;
+        return hasLog && !Array.Exists(segments, files.IsCorrupt) && files.FindProblem(start) is null ? start : null;
     }
 
     private async Task DeleteExpiredAsync(CancellationToken cancellation)

@@ -105,6 +105,7 @@ internal sealed class ContinuousBackup(
             recorder.UploadAsync(uploading.Token),
             schedule.ReportAsync(reading.Token),
             schedule.RunAsync(reading.Token),
+            new BackupVerifier(directory.Store, settings, monitor, time).RunAsync(schedule.RequestCheck, reading.Token),
         ];
         await Task.WhenAny(loops);
         await reading.CancelAsync();

@@ -12,7 +12,10 @@ internal sealed class LogCatalog
     /// <summary>The restorable times, and the clears that a restore can undo.</summary>
     public Timeline Timeline { get; private set; } = Timeline.Empty;
 
-    /// <summary>Descriptions of the segments that were found to be missing or corrupt.</summary>
+    /// <summary>The backups of which no file is missing or known to be corrupt, newest first.</summary>
+    public BackupManifest[] Intact { get; private set; } = [];
+
+    /// <summary>Descriptions of the files that were found to be missing or corrupt.</summary>
     public List<string> Problems { get; } = [];
 
     /// <summary>The end of the newest log, or null if no time is restorable.</summary>
@@ -28,12 +31,15 @@ internal sealed class LogCatalog
     {
         LogCatalog catalog = new();
         List<KeyspaceClear> clears = [];
-        List<Series> found = await catalog.FindSeriesAsync(directory, cancellation);
+        StoredFiles files = await StoredFiles.ReadAsync(directory, cancellation);
+        catalog.Problems.AddRange(backups.Readable.Select(files.FindProblem).OfType<string>());
+        catalog.Intact = [.. backups.Readable.Where(backup => files.FindProblem(backup) is null)];
+        List<Series> found = await catalog.FindSeriesAsync(directory, files, cancellation);
         foreach (Series series in found)
         {
             Timeline covered = Timeline.Of(series.Ranges, series.Clears);
             clears.AddRange(covered.Clears);
-            foreach (BackupManifest backup in backups.Readable.Where(series.Continues))
+            foreach (BackupManifest backup in catalog.Intact.Where(series.Continues))
             {
                 TimeRange after = new(backup.Log!.From, DateTimeOffset.MaxValue);
                 if (covered.Ranges.Select(after.Intersect).OfType<TimeRange>().ToArray() is { Length: > 0 } ranges)
@@ -43,7 +49,7 @@ internal sealed class LogCatalog
 
         catalog.Timeline = Timeline.Of(
             catalog._starts.SelectMany(static start => start.Ranges), clears.Where(clear => catalog.StartsFor(clear.Before).Any()));
-        catalog.IsBroken = backups.Newest is { Log: { } log } newest
+        catalog.IsBroken = catalog.Intact is [{ Log: { } log } newest, ..]
             && (catalog._lastUnusable >= log.FirstSegment || catalog.EndOf(newest) is null);
         return catalog;
     }
@@ -56,12 +62,12 @@ internal sealed class LogCatalog
         _starts.Where(start => Array.Exists(start.Ranges, range => range.Contains(time))).Select(static start => start.Backup);
 
     /// <summary>Walks back from the newest segment, and skips those that a later header describes.</summary>
-    private async Task<List<Series>> FindSeriesAsync(BackupDirectory directory, CancellationToken cancellation)
+    private async Task<List<Series>> FindSeriesAsync(BackupDirectory directory, StoredFiles files, CancellationToken cancellation)
     {
         List<Series> found = [];
         Series? current = null;
         long describedFrom = long.MaxValue;
-        foreach (long number in (await LogSegment.ListAsync(directory, cancellation)).OrderDescending())
+        foreach (long number in files.Segments.OrderDescending())
         {
             if (current is not null && current.First != number + 1)
             {
@@ -71,6 +77,8 @@ internal sealed class LogCatalog
 
             try
             {
+                if (files.IsCorrupt(number))
+                    throw new BackupException($"{BackupNames.Segment(number)} is corrupt");
                 if (current is null || number < describedFrom)
                 {
                     SegmentHeader header = await LogSegment.ReadHeaderAsync(directory, number, cancellation);

@@ -122,6 +122,8 @@ internal sealed class LogRecorder(
         BackupMetadata metadata,
         TaskCompletionSource<LogPoint>? flush)
     {
+        IEnumerable<long> clocks = replies.Select(static reply => reply.UnixMs).Where(static unixMs => unixMs != 0);
+        monitor.NoteClocks(round, clocks.Select(DateTimeOffset.FromUnixTimeMilliseconds));
         if (builder.FindBreak(round, replies, source.Shards) is { } reason)
         {
             monitor.NoteGap(reason);
