@@ -116,7 +116,8 @@ backup:
   # An existing service account for those pods, with a workload identity that can access the location.
   serviceAccount: ""
   # Includes the users. The backup's own user then needs the administer permission.
-  users: false
+  # If null, they are included unless users.jobSecret names another secret than the administrator's.
+  users: null
   # Lets old backups expire even if they have data that the cluster has lost since.
   acceptShrink: false
   # Enables scheduled backups to the claim, unless the location is "volume".

@@ -26,26 +26,19 @@ internal sealed class CertificateDirectory(string location, TimeProvider time)
     /// <summary>The directory.</summary>
     public string Location => location;
 
-    /// <summary>Creates the CA and the certificates <c>silo</c> and <c>client</c>.</summary>
+    /// <summary>Creates the certificates <c>silo</c> and <c>client</c>, with a new CA or that of another directory.</summary>
     /// <exception cref="CommandException">An argument is not valid, or a file exists.</exception>
-    public void Initialize(string[] hosts, int days)
+    public void Initialize(string[] hosts, int days, CertificateDirectory? existing = null)
     {
         CheckDays(days);
         CheckHosts(hosts);
         foreach (string name in new[] { Authority, "silo", "client" })
             CheckIsNew(name, "Use another directory, or add certificates with 'grid certificate issue'.");
         Directory.CreateDirectory(location);
-
-        // The random part distinguishes CAs in messages, and while one replaces another.
-        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        CertificateRequest request = new($"CN=Grid CA {RandomNumberGenerator.GetHexString(8)}", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        DateTimeOffset now = time.GetUtcNow();
-        using X509Certificate2 authority = request.CreateSelfSigned(now - ClockSkew, now.AddDays(MaxDays));
-        Write(KeyOf(Authority), key.ExportPkcs8PrivateKeyPem(), isSecret: true);
-        Write(CertificateOf(Authority), authority.ExportCertificatePem());
+        if (existing is null)
+            CreateAuthority();
+        else
+            CopyAuthority(existing);
         Issue("silo", isSilo: true, hosts, days);
         Issue("client", isSilo: false, [], days);
     }
@@ -158,6 +151,37 @@ internal sealed class CertificateDirectory(string location, TimeProvider time)
         {
             File.Delete(temporary);
         }
+    }
+
+    private void CreateAuthority()
+    {
+        // The random part distinguishes CAs in messages, and while one replaces another.
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        CertificateRequest request = new($"CN=Grid CA {RandomNumberGenerator.GetHexString(8)}", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        DateTimeOffset now = time.GetUtcNow();
+        using X509Certificate2 authority = request.CreateSelfSigned(now - ClockSkew, now.AddDays(MaxDays));
+        Write(KeyOf(Authority), key.ExportPkcs8PrivateKeyPem(), isSecret: true);
+        Write(CertificateOf(Authority), authority.ExportCertificatePem());
+    }
+
+    private void CopyAuthority(CertificateDirectory source)
+    {
+        string certificate = source.CertificateOf(Authority);
+        string key = source.KeyOf(Authority);
+        try
+        {
+            X509Certificate2.CreateFromPemFile(certificate, key).Dispose();
+        }
+        catch (Exception invalid) when (invalid is IOException or CryptographicException or ArgumentException)
+        {
+            throw new CommandException(ExitCode.Usage, $"{source.Location} needs a matching ca.crt and ca.key: {invalid.Message}", invalid);
+        }
+
+        Write(KeyOf(Authority), File.ReadAllText(key).TrimEnd(), isSecret: true);
+        Write(CertificateOf(Authority), File.ReadAllText(certificate).TrimEnd());
     }
 
     private string Sign(CertificateRequest request, int days)

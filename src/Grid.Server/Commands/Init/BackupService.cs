@@ -19,10 +19,13 @@ internal sealed record BackupSettings(string Location, int MetricsPort)
     /// <summary>The value of <c>--retain</c>.</summary>
     public string Retain { get; init; } = "7d";
 
+    /// <summary>Whether the users are included. A service of version 0.5.0 lacks the permission until it is set up again.</summary>
+    public bool Users { get; init; }
+
     internal bool IsDirectory => !Location.Contains("://", StringComparison.Ordinal);
 }
 
-/// <summary>Generates the files that run the continuous backup with the cluster's runner, as a user that can only export.</summary>
+/// <summary>Generates the files that run the continuous backup with the cluster's runner, as a user of its own.</summary>
 internal static class BackupService
 {
     /// <summary>The name of the user, its certificate, its directory and its Compose service.</summary>
@@ -49,7 +52,7 @@ internal static class BackupService
     /// <exception cref="CommandException">An argument is not valid.</exception>
     public static BackupSettings Validate(string location, int metricsPort, SiloRunner runner)
     {
-        BackupSettings backup = new(location, metricsPort);
+        BackupSettings backup = new(location, metricsPort) { Users = true };
         if (runner == SiloRunner.Application)
             throw Invalid("does not apply to --embedded. Deploy 'grid backup --continuous' with your application");
         BackupLocation parsed = BackupLocation.Parse(location);
@@ -99,12 +102,13 @@ internal static class BackupService
             SiloRunner.Compose => RestartContainer(),
             _ => RestartProcess(backup),
         };
+        string grant = backup.Users ? "*=export,administer" : "*=export";
         string script = $$"""
             {{StartScripts.Header("Starts or restarts the continuous backup of the running cluster.")}}
             cd ..
             {{StartScripts.ToolOf(cluster)}}
 
-            grid user grant {{Name}} '*=export' --add >/dev/null 2>&1 || grid user add {{Name}} '*=export' --certificate
+            grid user grant {{Name}} '{{grant}}' --add >/dev/null 2>&1 || grid user add {{Name}} '{{grant}}' --certificate
             {{restart}}
             echo {{ToolName.Quote($"Started the backup to {backup.Location}. Check it with 'grid restore --list'.")}}
             """;
@@ -134,7 +138,7 @@ internal static class BackupService
 
     private static string Arguments(BackupSettings backup, string location, string address) =>
         $"backup {ToolName.Quote(location)} --continuous --retain {ToolName.Quote(backup.Retain)} " +
-        $"--metrics {new HostPort(address, backup.MetricsPort)}";
+        $"--metrics {new HostPort(address, backup.MetricsPort)}{(backup.Users ? " --users" : "")}";
 
     /// <summary>The process retries every failure, so only its log shows whether the location and the credentials work.</summary>
     private static string WaitUntilRecording(string printLog, string isRunning) => $$"""

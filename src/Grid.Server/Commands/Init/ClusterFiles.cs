@@ -44,9 +44,10 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
     /// <summary>Writes all files or none.</summary>
     /// <param name="plan">The cluster.</param>
     /// <param name="output">The full path of the cluster's directory, or of the application's.</param>
+    /// <param name="authority">The directory of the CA to keep, or null to create one.</param>
     /// <returns>The cluster's directory.</returns>
     /// <exception cref="CommandException">A file exists or cannot be written.</exception>
-    public static string Write(ClusterPlan plan, string output)
+    public static string Write(ClusterPlan plan, string output, string? authority = null)
     {
         output = Path.TrimEndingDirectorySeparator(output);
         bool isApplication = plan.Runner == SiloRunner.Application;
@@ -58,7 +59,7 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
             if (Path.Exists(root) && (!Directory.Exists(root) || Directory.EnumerateFileSystemEntries(root).Any()))
                 throw Exists(root, "It may hold the keys and data of a cluster. Choose another directory with --output.");
             using NewFiles files = new();
-            new ClusterFiles(plan, root, files).WriteAll();
+            new ClusterFiles(plan, root, files).WriteAll(authority is null ? null : new CertificateDirectory(authority, TimeProvider.System));
             files.Commit();
             return root;
         }
@@ -74,12 +75,12 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
     private static JsonObject SecurityWith(string certificate) =>
         new() { ["Certificate"] = certificate, ["Name"] = CertificateDirectory.SiloName };
 
-    private void WriteAll()
+    private void WriteAll(CertificateDirectory? existing)
     {
         // This comes first, so that a concurrent command fails before it has written anything else.
         files.Write(root, ".gitignore", "# This directory holds private keys.\n*", NewFiles.Public);
         CertificateDirectory authority = new(files.CreateDirectory(Authority), TimeProvider.System);
-        authority.Initialize([.. plan.Hosts], CertificateDays);
+        authority.Initialize([.. plan.Hosts], CertificateDays, existing);
         authority.Issue(Administrator, isSilo: false, [], CertificateDays);
 
         string administrator = Path.Combine(root, Administrator);

@@ -38,9 +38,14 @@ internal static class InitCommand
         Option<string?> zones = new("--zones") { Description = "The zone of each host, in their order, such as a,b,c.", HelpName = "LIST" };
         Option<string?> backup = new("--backup") { Description = $"Back up continuously to {BackupLocation.Forms}.", HelpName = "URL" };
         Option<int> backupPort = Port("--backup-port", "The port for the backup's metrics.", BackupService.DefaultMetricsPort);
+        Option<string?> authority = new("--ca")
+        {
+            Description = "Keep the CA in the certificates directory of an earlier cluster, so that its clients need no new certificates.",
+            HelpName = "DIRECTORY",
+        };
         Command init = new("init", "Create the settings, certificates, administrator and start script of a production cluster.")
         {
-            hosts, output, systemd, compose, embedded, siloPort, gatewayPort, httpPort, respPort, shards, zones, backup, backupPort,
+            hosts, output, systemd, compose, embedded, siloPort, gatewayPort, httpPort, respPort, shards, zones, backup, backupPort, authority,
         };
         init.Validators.Add(result =>
         {
@@ -62,7 +67,7 @@ internal static class InitCommand
                 parsed.GetValue(backup) is { } location ? BackupService.Validate(location, parsed.GetValue(backupPort), plan.Runner) : null;
             plan = plan.With(parsed.GetValue(shards), parsed.GetValue(zones), service);
             string directory = parsed.GetValue(output) ?? (runner == SiloRunner.Application ? "." : ClusterFiles.DefaultName);
-            string root = ClusterFiles.Write(plan, GivenPath.Full(directory, "--output"));
+            string root = ClusterFiles.Write(plan, GivenPath.Full(directory, "--output"), parsed.GetValue(authority));
             foreach (string warning in plan.Warnings)
                 Terminal.Note($"warning: {warning}");
             Console.Out.WriteLine(runner == SiloRunner.Application ? DescribeApplication(plan, root) : DescribeServers(plan, root));
