@@ -22,6 +22,9 @@ internal enum CellKind
 
     /// <summary>A date in another notation than ISO 8601.</summary>
     LocalDate,
+
+    /// <summary>A date and a time as SQL writes them.</summary>
+    Timestamp,
 }
 
 /// <summary>Interprets the cells of a CSV file, and protects exported text from spreadsheets.</summary>
@@ -43,7 +46,7 @@ internal static partial class CellText
         if (cell is ['{' or '[', ..] && IsJson(cell))
             return CellKind.Json;
         if (LocalDate().IsMatch(cell))
-            return CellKind.LocalDate;
+            return ToTimestamp(cell) is null ? CellKind.LocalDate : CellKind.Timestamp;
         return FormattedNumber().IsMatch(cell) ? CellKind.FormattedNumber : CellKind.Text;
     }
 
@@ -61,6 +64,22 @@ internal static partial class CellText
             return null;
         string digits = cell.TrimStart('+', '-').TrimStart('0');
         return $"{(cell[0] == '-' ? "-" : "")}{(digits is [>= '1' and <= '9', ..] ? "" : "0")}{digits}";
+    }
+
+    /// <summary>Returns the JSON string in ISO 8601 for a timestamp as SQL writes it, or null. No time zone is added.</summary>
+    public static string? ToTimestamp(string cell)
+    {
+        if (SqlTimestamp().Match(cell.Trim()) is not { Success: true, Groups: var parts })
+            return null;
+        string zone = parts["zone"].Value switch
+        {
+            "UTC" => "Z",
+            { Length: 3 } hours => $"{hours}:00",
+            { Length: 5 } compact => compact.Insert(3, ":"),
+            var other => other,
+        };
+        string text = $"{parts["date"]}T{parts["time"]}{parts["fraction"].Value.TrimEnd('0').TrimEnd('.')}{zone}";
+        return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out _) ? $"\"{text}\"" : null;
     }
 
     public static bool IsJsonNumber(string cell) => JsonNumber().IsMatch(cell);
@@ -130,6 +149,9 @@ internal static partial class CellText
         Month + @" \d\d?, \d{4})(,? \d\d?:\d\d.{0,20})?|\d{4}-\d\d-\d\d \d\d?:\d\d.{0,20})\z",
         Options | RegexOptions.IgnoreCase)]
     private static partial Regex LocalDate();
+
+    [GeneratedRegex(@"^(?<date>\d{4}-\d\d-\d\d) (?<time>\d\d:\d\d:\d\d)(?<fraction>\.\d{1,9})? ?(?<zone>Z|UTC|[-+]\d\d(:?\d\d)?)?\z", Options)]
+    private static partial Regex SqlTimestamp();
 
     /// <summary>Finds a word that cannot be part of a number, a date or a time.</summary>
     [GeneratedRegex(@"(?<!\p{L})(?!(" + Month + @"|[ap]m?|[et])(?!\p{L}))\p{L}", Options | RegexOptions.IgnoreCase)]

@@ -17,8 +17,10 @@ internal sealed class ColumnProfile(string name, DecimalMark? mark, bool isComma
     {
         string remedy = kind switch
         {
-            CellKind.LocalDate => $"State its format, such as --type {ToolName.Quote($"{column}=date:d/M/yyyy")}",
+            CellKind.LocalDate or CellKind.Timestamp => $"State its format, such as --type {ToolName.Quote($"{column}=date:d/M/yyyy")}",
             CellKind.FormattedNumber => "Add --decimal point or --decimal comma if it has only separators, save it as a plain number",
+            CellKind.Text when cell.Length <= 10 && !cell.Any(char.IsControl) =>
+                $"Correct or empty the cell, add --null {ToolName.Quote(cell)} if it stands for a missing value",
             _ => "Correct or empty the cell",
         };
         return new RowException(line, $"{RowException.Show(cell)} in column {RowException.Show(column)} {problem}. {remedy}, or keep " +
@@ -45,8 +47,10 @@ internal sealed class ColumnProfile(string name, DecimalMark? mark, bool isComma
     {
         if (_kinds.Count == 0 || _kinds.ContainsKey(CellKind.Code))
             return ColumnType.Text;
-        if (IsMostly(CellKind.LocalDate))
-            throw Refuse(_kinds[CellKind.LocalDate], "is not an ISO 8601 date");
+        if (IsMostly(CellKind.LocalDate, CellKind.Timestamp))
+            return _kinds.TryGetValue(CellKind.LocalDate, out Sample? local)
+                ? throw Refuse(local, "is not an ISO 8601 date")
+                : Expect(CellKind.Timestamp, ColumnType.Timestamp, "is not a timestamp");
         if (IsMostly(CellKind.Boolean))
             return Expect(CellKind.Boolean, ColumnType.Boolean, "is not true or false");
         if (IsMostly(CellKind.Json))

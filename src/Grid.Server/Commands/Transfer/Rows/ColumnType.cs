@@ -7,12 +7,13 @@ namespace Grid.Server.Commands.Transfer.Rows;
 /// <param name="Name">The name in <c>--type</c>.</param>
 internal sealed record ColumnType(string Name)
 {
-    public const string Names = "text, number, boolean, json, date:FORMAT or skip";
+    public const string Names = "text, number, boolean, json, timestamp, date:FORMAT or skip";
 
     public static readonly ColumnType Text = new("text");
     public static readonly ColumnType Number = new("number");
     public static readonly ColumnType Boolean = new("boolean");
     public static readonly ColumnType Json = new("json");
+    public static readonly ColumnType Timestamp = new("timestamp");
     public static readonly ColumnType Skip = new("skip");
 
     private const string DatePrefix = "date:";
@@ -20,7 +21,7 @@ internal sealed record ColumnType(string Name)
     /// <summary>Returns the type with a name, or null. A date's format needs a year, because the parser would assume the current one.</summary>
     public static ColumnType? Parse(string name) => name.StartsWith(DatePrefix, StringComparison.Ordinal)
         ? name.Contains("yy", StringComparison.Ordinal) && name.Contains('M', StringComparison.Ordinal) ? new ColumnType(name) : null
-        : Array.Find([Text, Number, Boolean, Json, Skip], type => type.Name == name);
+        : Array.Find([Text, Number, Boolean, Json, Timestamp, Skip], type => type.Name == name);
 
     /// <summary>Writes the value of a cell. Returns false if the cell is not of this type.</summary>
     public bool TryWrite(Utf8JsonWriter writer, string cell, DecimalMark? mark)
@@ -36,6 +37,7 @@ internal sealed record ColumnType(string Name)
             "number" => CellText.ToNumber(cell, mark),
             "boolean" => ToBoolean(cell),
             "json" => CellText.IsJson(cell) ? cell : null,
+            "timestamp" => CellText.ToTimestamp(cell),
             _ => ToDate(cell.Trim(), Name[DatePrefix.Length..]),
         };
         if (json is not null)

@@ -16,10 +16,14 @@ internal sealed class CsvSource : IRowSource
     private readonly Column[] _members;
     private readonly Column _key;
 
+    /// <summary>The texts that stand for a missing value in every column.</summary>
+    private readonly HashSet<string> _nulls;
+
     /// <exception cref="RowException">The header is missing, or does not match the settings.</exception>
     public CsvSource(Stream file, RowSettings settings)
     {
         _settings = settings;
+        _nulls = settings.Null is { } stated ? [stated] : [];
         _table = new CsvTable(file, settings);
         Column[] columns = [.. _table.Header.Index().Where(static cell => !string.IsNullOrWhiteSpace(cell.Item)).Select(CreateColumn)];
         string[] names = [.. columns.Select(static column => column.Name)];
@@ -64,7 +68,7 @@ internal sealed class CsvSource : IRowSource
         {
             foreach ((Column column, ColumnProfile profile) in untyped)
             {
-                if (!string.IsNullOrWhiteSpace(cells[column.Index]))
+                if (!string.IsNullOrWhiteSpace(cells[column.Index]) && !IsNull(column, cells[column.Index]))
                     profile.Add(line, cells[column.Index]);
             }
 
@@ -79,6 +83,30 @@ internal sealed class CsvSource : IRowSource
         if (_key.Type is null && last.Line > 0 && last.Cells[_key.Index].TrimEnd(':').ToUpperInvariant() is "TOTAL" or "GRAND TOTAL" or "SUM")
             throw new RowException(last.Line, $"the row seems to hold totals. Remove it, or add --type {ToolName.Quote($"{_key.Name}=text")}.");
         InferTypes(untyped);
+        InferNulls();
+    }
+
+    /// <summary>A marker among numbers or dates shows that the file uses it. In text alone, it could be a value.</summary>
+    private void InferNulls()
+    {
+        _nulls.UnionWith(_members.Where(static column => column.Type != ColumnType.Text).SelectMany(static column => column.Markers));
+        foreach (string marker in _members.SelectMany(static column => column.Markers).Distinct())
+        {
+            _notes.Add(_nulls.Contains(marker)
+                ? $"{marker} stands for a missing value in all columns."
+                : $"{marker} is imported as text. If it stands for a missing value, add --null {ToolName.Quote(marker)}.");
+        }
+    }
+
+    /// <summary>Returns whether a cell stands for a missing value, and records the markers of databases in its column.</summary>
+    private bool IsNull(Column column, string cell)
+    {
+        if (column.Index == _key.Index)
+            return false;
+        bool isMarker = cell is "NULL" or @"\N" && _settings is { Null: null, IsExport: false };
+        if (isMarker)
+            column.Markers.Add(cell);
+        return _nulls.Contains(cell) || (isMarker && column.Type != ColumnType.Text);
     }
 
     /// <summary>Reports all doubtful columns at once, because each attempt reads the whole file.</summary>
@@ -127,7 +155,7 @@ internal sealed class CsvSource : IRowSource
     private void Write(Utf8JsonWriter writer, long line, Column column, string cell)
     {
         bool isEmpty = column.Type == ColumnType.Text ? cell.Length == 0 : string.IsNullOrWhiteSpace(cell);
-        if (isEmpty || (column.Type is null && !_settings.IsExport))
+        if (isEmpty || IsNull(column, cell) || (column.Type is null && !_settings.IsExport))
             return;
         ColumnType type = column.Type ?? TypeOfExported(line, column, cell);
         writer.WritePropertyName(column.Member);
@@ -152,5 +180,7 @@ internal sealed class CsvSource : IRowSource
     private sealed record Column(int Index, string Name, string Member)
     {
         public ColumnType? Type { get; set; }
+
+        public HashSet<string> Markers { get; } = [];
     }
 }

@@ -44,6 +44,12 @@ internal sealed class RowOptions
         Description = "CSV: the decimal mark. With this option, numbers can also have thousands separators.",
         HelpName = "point|comma",
     };
+    private readonly Option<string?> _null = new("--null")
+    {
+        Description = @"CSV: the text that stands for a missing value. Default: NULL or \N, if a column that is not text has it.",
+        HelpName = "TEXT",
+    };
+
     private readonly Option<string?> _separator = new("--separator")
     {
         Description = "CSV: the character between cells, or 'tab'. Default: the comma, semicolon, tab or vertical bar in the header.",
@@ -57,7 +63,7 @@ internal sealed class RowOptions
 
     public Option[] All => [_keyspace, _key, _duplicates, _encoding, .. ForCsv];
 
-    private Option[] ForCsv => [_types, _names, _decimal, _separator, _headerLine];
+    private Option[] ForCsv => [_types, _names, _decimal, _null, _separator, _headerLine];
 
     /// <summary>There is no default for a real import, because keys such as 1 and 2 could replace unrelated entries.</summary>
     public string KeyspaceOf(ParseResult parsed, bool isDryRun)
@@ -93,6 +99,7 @@ internal sealed class RowOptions
             Duplicates = parsed.GetValue(_duplicates),
             Encoding = parsed.GetValue(_encoding) is { } encoding ? EncodingOf(encoding) : null,
             Decimal = parsed.GetValue(_decimal),
+            Null = parsed.GetValue(_null),
             HeaderLine = parsed.GetValue(_headerLine),
             Separator = parsed.GetValue(_separator) switch
             {

@@ -33,6 +33,9 @@ internal sealed record RowSettings
 
     public DecimalMark? Decimal { get; init; }
 
+    /// <summary>The text of a cell without a value, besides the empty one.</summary>
+    public string? Null { get; init; }
+
     public DuplicatePolicy Duplicates { get; init; }
 
     /// <summary>The types of columns, by their names in the file.</summary>
