@@ -12,6 +12,8 @@ if (args is [SessionCost.CommandName])
     SessionCost.Run();
 else if (args is [Lz4Encoders.CommandName])
     Lz4Encoders.Run();
+else if (args is [OrderLines.CommandName, string count])
+    OrderLines.Run(count);
 else if (args is [Checksums.CommandName])
     Checksums.Run();
 else if (args is [PlannerCost.CommandName])

@@ -116,7 +116,7 @@ backup:
   # An existing service account for those pods, with a workload identity that can access the location.
   serviceAccount: ""
   # Includes the users. The backup's own user then needs the administer permission.
-  # If null, they are included unless users.jobSecret names another secret than the administrator's.
+  # If null, they are included if it has that permission, and the backup warns otherwise.
   users: null
   # Lets old backups expire even if they have data that the cluster has lost since.
   acceptShrink: false

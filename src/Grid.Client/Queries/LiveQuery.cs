@@ -21,12 +21,17 @@ internal sealed class LiveQuery(PreparedQuery query)
     private const int MaxPendingChanges = 4096;
     private const int MaxConcurrentChecks = 256;
 
+    private static readonly TimeSpan ClosedRetryDelay = TimeSpan.FromMilliseconds(500);
+
     private static readonly ResultReader<QueryRow?> ReadMatch = static (operation, in result) => CommandErrors.Of(result.Value, operation.Keyspace) is { } error
         ? throw error
         : QuerySlice.Read(new RespReader(result.Value).Read().Text).Rows.FirstOrDefault();
 
     /// <summary>The version of each matching entry, by its key as Latin-1 text.</summary>
     private readonly Dictionary<string, ulong> _matches = [];
+
+    /// <summary>Whether the first run has succeeded. Until then, a closed keyspace fails the query like any other call.</summary>
+    private bool _hasStarted;
 
     /// <summary>Yields the current matches, and then the changes. A null row means that the entry no longer matches.</summary>
     public async IAsyncEnumerable<(QueryChangeKind Kind, byte[] Key, QueryRow? Row)> RunAsync(IKeyspace keyspace, [EnumeratorCancellation] CancellationToken token)
@@ -44,7 +49,7 @@ internal sealed class LiveQuery(PreparedQuery query)
                 HashSet<string?> keys = [];
                 while (keys.Count < MaxConcurrentChecks && changed.Reader.TryRead(out string? key))
                     keys.Add(key);
-                await foreach ((string key, QueryRow? row) in (keys.Contains(null) ? ReadAllAsync(token) : ReadAsync(keys!, token)).ConfigureAwait(false))
+                await foreach ((string key, QueryRow? row) in ReadWhenOpenAsync(keys, token).ConfigureAwait(false))
                 {
                     if (Note(key, row) is { } kind)
                         yield return (kind, Encoding.Latin1.GetBytes(key), row);
@@ -71,6 +76,39 @@ internal sealed class LiveQuery(PreparedQuery query)
         catch (Exception failure)
         {
             changed.Complete(failure);
+        }
+    }
+
+    /// <summary>Starts over while the keyspace is being restored. Its shards open at slightly different moments.</summary>
+    private async IAsyncEnumerable<(string, QueryRow?)> ReadWhenOpenAsync(
+        HashSet<string?> keys, [EnumeratorCancellation] CancellationToken token)
+    {
+        bool isClosed;
+        do
+        {
+            isClosed = false;
+            var rows = (keys.Contains(null) ? ReadAllAsync(token) : ReadAsync(keys!, token)).GetAsyncEnumerator(token);
+            await using (rows.ConfigureAwait(false))
+            {
+                while (await TryMoveNextAsync(rows).ConfigureAwait(false))
+                    yield return rows.Current;
+            }
+        }
+        while (isClosed);
+        _hasStarted = true;
+
+        async ValueTask<bool> TryMoveNextAsync(IAsyncEnumerator<(string, QueryRow?)> rows)
+        {
+            try
+            {
+                return await rows.MoveNextAsync().ConfigureAwait(false);
+            }
+            catch (GridCommandException error) when (error.Code == FollowedKeyspace.LoadingCode && _hasStarted)
+            {
+                isClosed = true;
+                await Task.Delay(ClosedRetryDelay, token).ConfigureAwait(false);
+                return false;
+            }
         }
     }
 

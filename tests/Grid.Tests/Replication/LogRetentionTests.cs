@@ -42,6 +42,21 @@ public sealed class LogRetentionTests : IDisposable
     }
 
     [Fact]
+    public void One_value_beyond_the_backlog_waits_for_the_continuous_backup_but_two_do_not()
+    {
+        LogRetention retention = Keep(new PrimaryOptions { BacklogBytesMax = 4 * Bytes });
+        _log.Readers.NextBackedUp = 20;
+        foreach (bool isKept in (bool[])[true, false])
+        {
+            _log.Readers.NotePosition(_log.EndOffset);
+            foreach (int size in (int[])[10 * Bytes, Bytes])
+                _log.Commit(Mutation.WriteSet(_log.Reserve(1, Mutation.LengthMax(1, size)), 0, "k"u8, new byte[size], 0));
+            retention.Trim(_log.EndOffset);
+            Assert.Equal(isKept, _log.Holds(20));
+        }
+    }
+
+    [Fact]
     public void The_backlog_is_trimmed_by_age()
     {
         LogRetention retention = Keep(new PrimaryOptions { BacklogMsMax = 1000 });

@@ -90,11 +90,11 @@ securityContext:
 
 {{/* The options that scheduled and continuous backups share, as a JSON array. */}}
 {{- define "grid.backupFlags" -}}
-{{- $users := .Values.backup.users -}}
-{{- if kindIs "invalid" $users -}}
-{{- $users = and .Values.users.administratorSecret (has .Values.users.jobSecret (list "" .Values.users.administratorSecret)) -}}
+{{- $users := and .Values.backup.users "--users" -}}
+{{- if kindIs "invalid" .Values.backup.users -}}
+{{- $users = and .Values.users.administratorSecret "--try-users" -}}
 {{- end -}}
-{{- list (and $users "--users") (and .Values.backup.acceptShrink "--accept-shrink") | compact | toJson -}}
+{{- list $users (and .Values.backup.acceptShrink "--accept-shrink") | compact | toJson -}}
 {{- end -}}
 
 {{/*

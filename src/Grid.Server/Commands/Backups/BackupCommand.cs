@@ -43,7 +43,7 @@ internal static class BackupCommand
         BackupSettings settings = options.SettingsOf(parsed, cluster) with
         {
             Keyspaces = await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation),
-            Users = parsed.GetValue(options.Users) ? await BackupUsers.ReadAsync(cluster, cancellation) : null,
+            Users = options.IncludesUsers(parsed) ? await BackupUsers.ReadAsync(cluster, parsed.GetValue(options.Users), cancellation) : null,
             ConfirmAsync = confirm,
         };
         long began = Stopwatch.GetTimestamp();
@@ -66,7 +66,8 @@ internal static class BackupCommand
             ClusterLogSource source = new(cluster, status.Shards.Count, monitor)
             {
                 Codec = settings.Backup.Codec,
-                IncludesUsers = parsed.GetValue(options.Users),
+                IncludesUsers = options.IncludesUsers(parsed),
+                RequiresUsers = parsed.GetValue(options.Users),
                 AllowsIncomplete = parsed.GetValue(options.AllowIncomplete),
             };
             await new ContinuousBackup(directory, source, settings, monitor, TimeProvider.System).RunAsync(stop);

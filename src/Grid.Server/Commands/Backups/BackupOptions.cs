@@ -54,6 +54,8 @@ internal sealed class BackupOptions
         Description = "Include the users, their permissions and their password hashes. Needs the administer permission.",
     };
 
+    public Option<bool> TryUsers { get; } = new("--try-users") { Description = "Like --users, but only warn without that permission." };
+
     public Option<IPEndPoint?> Metrics { get; } = new("--metrics")
     {
         Description = "With --continuous, serve /metrics for Prometheus at this address, for example 0.0.0.0:9464.",
@@ -72,7 +74,8 @@ internal sealed class BackupOptions
     public void AddTo(Command command)
     {
         command.Add(Location);
-        Option[] all = [Continuous, _keep, _retain, _acceptShrink, Users, _compression, Metrics, PerShard, AllowIncomplete, Json];
+        Option[] all =
+            [Continuous, _keep, _retain, _acceptShrink, Users, TryUsers, _compression, Metrics, PerShard, AllowIncomplete, Json];
         Array.ForEach(all, command.Add);
         Connect.AddTo(command);
         command.Validators.Add(ValidateCombination);
@@ -82,6 +85,8 @@ internal sealed class BackupOptions
                 result.AddError($"--keep must be between 1 and {KeepMax}.");
         });
     }
+
+    public bool IncludesUsers(ParseResult parsed) => parsed.GetValue(Users) || parsed.GetValue(TryUsers);
 
     public BackupSettings SettingsOf(ParseResult parsed, ClusterConnection cluster) => new()
     {

@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
+using Grid.Server.Terminals;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Commands.Backups;
@@ -11,8 +12,19 @@ internal static class BackupUsers
     public static Task<long> ReadVersionAsync(ClusterConnection cluster, CancellationToken cancellation) =>
         CallAsync(cluster, "the users cannot be read", static users => users.GetUsersVersionAsync(), cancellation);
 
-    public static Task<UserRecord[]> ReadAsync(ClusterConnection cluster, CancellationToken cancellation) =>
-        CallAsync(cluster, "the users cannot be read", static users => users.ExportUsersAsync(), cancellation);
+    /// <summary>Reads the users. If they are not required and the caller may not read them, it warns and returns null.</summary>
+    public static async Task<UserRecord[]?> ReadAsync(ClusterConnection cluster, bool areRequired, CancellationToken cancellation)
+    {
+        try
+        {
+            return await CallAsync(cluster, "the users cannot be read", static users => users.ExportUsersAsync(), cancellation);
+        }
+        catch (CommandException denied) when (denied.InnerException is GridAccessDeniedException && !areRequired)
+        {
+            Terminal.Note($"warning: a restored cluster will have no users for its applications, because {denied.Message}");
+            return null;
+        }
+    }
 
     /// <summary>Returns the users that the cluster lacks. It also verifies that the caller may manage users.</summary>
     public static async Task<UserRecord[]> FindMissingAsync(

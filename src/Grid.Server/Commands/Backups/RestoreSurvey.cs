@@ -25,7 +25,9 @@ internal sealed class RestoreSurvey(ClusterConnection cluster, RestoreSettings s
             Obstacle = await FindObstacleAsync(status, cancellation);
             FollowStatus[] links = status is null ? [] : await FollowCalls.GetLinksAsync(cluster, status, cancellation);
             string[] unfinished = [.. links.Where(static link => link.IsRestore).SelectMany(static link => link.Keyspaces)];
-            IEnumerable<string> emptied = settings.Mode == RestoreMode.Exact ? unfinished.Concat(await ListAsync(cancellation)) : [];
+            IEnumerable<string> emptied = settings.Mode == RestoreMode.Exact
+                ? unfinished.Concat(await RestoreRetry.RunAsync(_ => ListAsync(cancellation), cancellation))
+                : [];
             List<TargetKeyspace> found = [];
             foreach (string name in written.Union(emptied.Select(settings.NameOf).OfType<string>()))
             {

@@ -111,6 +111,47 @@ public sealed class ContinuousBackupTests : IAsyncDisposable
         await AssertCurrentAsync(writer);
     }
 
+    [Theory]
+    [InlineData(BackupNames.SegmentPrefix)]
+    [InlineData(BackupNames.DataPrefix)]
+    public async Task A_corrupt_file_is_reported_unlisted_and_replaced(string prefix)
+    {
+        Writer first = Start();
+        await AssertCurrentAsync(first);
+        await first.StopAsync();
+        long segment = (await BackupTesting.CatalogAsync(_store)).Intact[0].Log!.FirstSegment;
+        string name = prefix == BackupNames.SegmentPrefix ? BackupNames.Segment(segment) : "shard-0000-000001.vcs";
+        _store.Files[name][^1] ^= 1;
+
+        Writer second = Start();
+        await UntilNotedAsync("backup 2 is complete");
+        await UntilAsync(() => _store.Files.ContainsKey(BackupNames.CorruptPrefix + name));
+        await AssertCurrentAsync(second);
+        Assert.Contains(_notes, note => note.Contains($"{name} is corrupt"));
+        Assert.Empty((await BackupTesting.CatalogAsync(_store)).StartsFor(first.Monitor.Restorable));
+    }
+
+    [Fact]
+    public async Task A_deleted_value_leaves_with_the_retention()
+    {
+        _cluster.Set(0, "kept", "1");
+        BackupSettings settings = _settings.Backup with { Retain = TimeSpan.FromTicks(1) };
+        await _cluster.BackUpAsync(_store, settings: settings);
+        _cluster.Set(0, "kept", "2");
+        await _cluster.BackUpAsync(_store, settings: settings);
+        Assert.DoesNotContain(_store.Files.Keys, static name => BackupNames.WriterOf(name) == 1);
+    }
+
+    [Fact]
+    public void A_clock_is_skewed_only_beyond_the_duration_of_the_round()
+    {
+        using BackupMonitor monitor = new(_notes.Enqueue, TimeProvider.System);
+        TimeRange round = new(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddSeconds(5));
+        monitor.NoteClocks(round, [round.From, round.To]);
+        monitor.NoteClocks(round, [round.From, round.To.AddSeconds(40)]);
+        Assert.Contains("clock is 40 s behind", Assert.Single(_notes));
+    }
+
     [Fact]
     public async Task Expired_backups_and_segments_are_deleted_and_the_rest_is_restorable()
     {

@@ -39,6 +39,29 @@ public sealed class PointInTimeTests : IDisposable
     }
 
     [Fact]
+    public async Task Idle_segments_are_skipped_but_no_change_between_them()
+    {
+        await _rig.BackUpAsync();
+        List<(DateTimeOffset Time, string[] Lines)> expected = [];
+        for (int segment = 0; segment < 2000; segment++)
+        {
+            if (segment is 40 or 1100)
+                _rig.Cluster.Set(0, $"{segment}", "1");
+            expected.Add((_rig.Read(), [.. _rig.Cluster.Lines()]));
+            _rig.Upload();
+        }
+
+        foreach (int index in (int[])[31, 39, 40, 1099, 1100, 1999])
+        {
+            int calls = 0;
+            _rig.Store.BeforeCall = () => Task.FromResult(Interlocked.Increment(ref calls));
+            (DateTimeOffset time, string[] lines) = expected[index];
+            Assert.Equal(lines, await BackupTesting.RestoreAsync(_rig.Store, number: null, time, data => Assert.Equal(time, data.Reached)));
+            Assert.InRange(calls, 1, 250);
+        }
+    }
+
+    [Fact]
     public async Task Each_time_has_its_collections_and_definitions()
     {
         _rig.Cluster.Run(0, ["RPUSH", "list", "a", "b"]);

@@ -39,6 +39,18 @@ public sealed class RowImportTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
+    [InlineData("NULL", "", ".000", "")]
+    [InlineData(@"\N", "", ".25+02", ".25+02:00")]
+    [InlineData("-", "--null -", " UTC", "Z")]
+    public void The_missing_values_and_timestamps_of_a_database_need_no_types(string none, string options, string end, string expected) =>
+        Assert.Equal(
+            [$$"""1={"id":1,"name":"a","total":2.5,"at":"2026-07-16T09:30:00{{expected}}"}""", """2={"id":2}"""],
+            Import($"id,name,total,at\n1,a,2.5,2026-07-16 09:30:00{end}\n2,{none},{none},{none}\n", options));
+
+    [Fact]
+    public void NULL_in_text_alone_is_a_value() => Assert.Equal(["""1={"id":1,"name":"NULL"}"""], Import("id,name\n1,NULL\n"));
+
+    [Theory]
     [MemberData(nameof(SameTable))]
     public void The_layout_does_not_change_the_entries(string file) => Assert.Equal(Expected, Import(file));
 

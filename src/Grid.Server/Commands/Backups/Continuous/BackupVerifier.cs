@@ -66,7 +66,7 @@ internal sealed class BackupVerifier(IBackupStore store, ContinuousSettings sett
             // The file may have just expired. Otherwise, every listing shows that it is missing.
             return false;
         }
-        catch (BackupException corrupt) when (corrupt.InnerException is not IOException or PayloadException)
+        catch (BackupException corrupt) when (corrupt.InnerException is not IOException)
         {
             monitor.NoteCorrupt(corrupt.Message);
             await store.TryCreateAsync(BackupNames.CorruptPrefix + item.Name, Encoding.UTF8.GetBytes(corrupt.Message), cancellation);

@@ -19,13 +19,16 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
     private readonly IGrainFactory _grains = cluster.Services.GetRequiredService<IGrainFactory>();
     private Dictionary<string, SiloReader> _silos = [];
     private bool _hasAllPrimaries;
-    private (long Version, UserRecord[] Records)? _users;
+    private (long Version, UserRecord[]? Records)? _users;
 
     public int Shards { get; private set; } = shards;
 
     public SnapshotCodec Codec { get; init; } = SnapshotCodec.Lz4;
 
     public bool IncludesUsers { get; init; }
+
+    /// <summary>Whether a missing permission to read the users is a failure instead of a warning.</summary>
+    public bool RequiresUsers { get; init; }
 
     /// <summary>Whether a link's sync causes a warning instead of delaying a full backup.</summary>
     public bool AllowsIncomplete { get; init; }
@@ -54,7 +57,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
         {
             long version = await BackupUsers.ReadVersionAsync(cluster, cancellation);
             if (version != _users?.Version)
-                _users = (version, await BackupUsers.ReadAsync(cluster, cancellation));
+                _users = (version, await BackupUsers.ReadAsync(cluster, RequiresUsers, cancellation));
         }
 
         // No time during a restore is restorable, so its keyspaces need no warning.
