@@ -18,7 +18,8 @@ internal sealed record FollowedKeyspace(string Link, string Token, bool IsComple
     /// <summary>Returns the error for a client's access, starting with its code, or null if the access is allowed.</summary>
     public string? Reject(string keyspace, bool reads, bool writes) =>
         (reads || writes) && IsRestoring ? $"{LoadingCode} Keyspace '{keyspace}' is being restored from a backup. See 'grid follow status'"
-        : writes ? $"{ReadOnlyCode} Keyspace '{keyspace}' follows another system through link '{Link}'. Write there, or run 'grid follow promote'"
+        : writes ? $"{ReadOnlyCode} Keyspace '{keyspace}' follows another system through link '{Link}'. " +
+            "Write there, or run 'grid follow promote'"
         : reads && !IsComplete ? $"{LoadingCode} Keyspace '{keyspace}' is incomplete while link '{Link}' copies it. See 'grid follow status'"
         : null;
 }

@@ -103,7 +103,8 @@ internal sealed class DrillBank : IAsyncDisposable
     /// <summary>Waits until all events and jobs are acknowledged, and returns the distinct balances.</summary>
     public async Task<int[]> SettleAsync()
     {
-        await Until.AnswersAsync("all events are handled", async () => (await Grid.GetDurableStreamAdmin(Payments).GetStatusAsync()).Lag == 0);
+        await Until.AnswersAsync(
+            "all events are handled", async () => (await Grid.GetDurableStreamAdmin(Payments).GetStatusAsync()).Lag == 0);
         await Until.AnswersAsync("all jobs are done", async () => await Letters.GetStatusAsync() is { Ready: 0, Running: 0 });
         return [.. (await Task.WhenAll(Enumerable.Range(0, Accounts).Select(i => Account(i).GetBalanceAsync()))).Distinct()];
     }

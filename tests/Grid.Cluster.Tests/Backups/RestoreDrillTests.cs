@@ -84,7 +84,8 @@ public sealed class RestoreDrillTests(ITestOutputHelper output) : IAsyncDisposab
         Assert.Equal(pending, bank.Effects.Jobs);
         Assert.Equal("ada", (await bank.Customers.GetAsync(1, default, Token)).Value!.Email);
         Assert.False(await bank.Customers.ExistsAsync(2, default, Token));
-        await Assert.ThrowsAsync<GridDuplicateException>(async () => await bank.Customers.SetAsync(3, new("ada"), cancellationToken: Token));
+        await Assert.ThrowsAsync<GridDuplicateException>(
+            async () => await bank.Customers.SetAsync(3, new("ada"), cancellationToken: Token));
     }
 
     /// <returns>A fencing token and a version that the cluster issued after its backup had ended.</returns>
@@ -157,7 +158,8 @@ public sealed class RestoreDrillTests(ITestOutputHelper output) : IAsyncDisposab
     {
         int[] ports = Ports.Row(2);
         _application = _home.Sub(name);
-        await RunAsync([.. init, "--embedded", "-o", _application, $"--shards={shards}", $"--silo-port={ports[0]}", $"--gateway-port={ports[1]}"]);
+        await RunAsync(
+            [.. init, "--embedded", "-o", _application, $"--shards={shards}", $"--silo-port={ports[0]}", $"--gateway-port={ports[1]}"]);
         return new DrillBank(_application);
     }
 

@@ -43,7 +43,9 @@ internal static class BackupCommand
         BackupSettings settings = options.SettingsOf(parsed, cluster) with
         {
             Keyspaces = await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation),
-            Users = options.IncludesUsers(parsed) ? await BackupUsers.ReadAsync(cluster, parsed.GetValue(options.Users), cancellation) : null,
+            Users = options.IncludesUsers(parsed)
+                ? await BackupUsers.ReadAsync(cluster, parsed.GetValue(options.Users), cancellation)
+                : null,
             ConfirmAsync = confirm,
         };
         long began = Stopwatch.GetTimestamp();

@@ -25,7 +25,8 @@ internal sealed class MissingEntryTarget(IGrid grid, Durability? durability, Act
         string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, CancellationToken cancellation) =>
         LoadAsync(keyspace, key, PieceOf(key, value, expiry?.ToUnixTimeMilliseconds() ?? 0), cancellation);
 
-    public override ValueTask LoadAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> piece, CancellationToken cancellation) =>
+    public override ValueTask LoadAsync(
+        string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> piece, CancellationToken cancellation) =>
         CountAsync(keyspace, ClusterChannel.Of(Keyspace(keyspace))
             .SendAsync(CommandEffect.Write, key, Command(key, piece), IsKept, state: null, Options, cancellation));
 

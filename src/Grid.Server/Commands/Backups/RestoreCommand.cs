@@ -205,7 +205,8 @@ internal static class RestoreCommand
         catch (Exception failure) when (failure is BackupException or GridException || RestoreRetry.IsTransient(failure))
         {
             string remedy = failure is GridDuplicateException ? " Use --exact, or drop the index first." : "";
-            throw new CommandException(ExitCode.Failed, $"the restore stopped: {failure.Message.TrimEnd('.')}.{remedy} {Resume()}", failure);
+            throw new CommandException(ExitCode.Failed,
+                $"the restore stopped: {failure.Message.TrimEnd('.')}.{remedy} {Resume()}", failure);
         }
         catch (OperationCanceledException)
         {

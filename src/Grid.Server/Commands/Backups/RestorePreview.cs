@@ -52,7 +52,8 @@ internal sealed class RestorePreview(IGrid grid, RestorePlan plan, RestoreMode m
         long present = tally.Target.Entries;
         long replaced = tally.Counts[(int)Match.Different];
         long deleted = mode == RestoreMode.Exact ? Math.Max(0, present - replaced - tally.Counts[(int)Match.Equal]) : 0;
-        return new KeyspaceChanges(tally.Target.Name, tally.Counts[(int)Match.Absent], replaced, deleted, Math.Max(0, present - replaced - deleted));
+        return new KeyspaceChanges(
+            tally.Target.Name, tally.Counts[(int)Match.Absent], replaced, deleted, Math.Max(0, present - replaced - deleted));
     }
 
     private async Task CountAsync(Tally tally, byte[] key, UInt128? digest)

@@ -86,7 +86,7 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
 
         Console.WriteLine($"{Amounts.Count(report.Written)} entries restored{List(report.ByKeyspace)} from backup {Name} of {Moment}, {Amounts.Bytes(report.Bytes)} in {Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, {Amounts.ByteRate(report.Bytes, took)}.");
         if (report.Expired > 0)
-            Console.WriteLine($"{Amounts.Count(report.Expired)} entries had already expired and were skipped. To restore them, add --revive.");
+            Console.WriteLine($"{Amounts.Count(report.Expired)} entries had already expired and were skipped; --revive restores them.");
         if (kept > 0)
             Console.WriteLine($"{Amounts.Count(kept)} keys of the backup already existed and were not changed.");
         if (report.Repeated > 0)

@@ -95,7 +95,8 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
     /// <summary>Passes the entries of some target keyspaces to a thread-safe handler. The backup must have been checked first.</summary>
     /// <exception cref="BackupException">A file has changed since the check.</exception>
     public Task ReadAsync(
-        IReadOnlySet<string> keyspaces, IBackupHandler handler, Func<ValueTask> between, Action<double> progress, CancellationToken cancellation) =>
+        IReadOnlySet<string> keyspaces, IBackupHandler handler, Func<ValueTask> between,
+        Action<double> progress, CancellationToken cancellation) =>
         EachAsync(async (shard, reader, token) =>
         {
             RestoreFilter filter = new(handler, keyspaces, settings, data.Reached ?? shard.At, time) { OmitsClaims = true };

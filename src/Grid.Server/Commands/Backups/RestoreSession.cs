@@ -79,7 +79,8 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
     }
 
     private Task<long[]> CountAsync(string[] keyspaces, CancellationToken cancellation) => Task.WhenAll(keyspaces.Select(name =>
-        RestoreRetry.RunAsync(async _ => (await cluster.Grid.GetKeyspace(name).GetStatisticsAsync(default, cancellation)).Entries, cancellation)));
+        RestoreRetry.RunAsync(
+            async _ => (await cluster.Grid.GetKeyspace(name).GetStatisticsAsync(default, cancellation)).Entries, cancellation)));
 
     /// <summary>The routing of a closed keyspace cannot change, so it is read once.</summary>
     private async Task<RestoreLoader> CreateLoaderAsync(RestoreRunInfo link, CancellationToken cancellation)

@@ -59,7 +59,8 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
             if (Path.Exists(root) && (!Directory.Exists(root) || Directory.EnumerateFileSystemEntries(root).Any()))
                 throw Exists(root, "It may hold the keys and data of a cluster. Choose another directory with --output.");
             using NewFiles files = new();
-            new ClusterFiles(plan, root, files).WriteAll(authority is null ? null : new CertificateDirectory(authority, TimeProvider.System));
+            CertificateDirectory? existing = authority is null ? null : new(authority, TimeProvider.System);
+            new ClusterFiles(plan, root, files).WriteAll(existing);
             files.Commit();
             return root;
         }

@@ -45,7 +45,8 @@ internal static class InitCommand
         };
         Command init = new("init", "Create the settings, certificates, administrator and start script of a production cluster.")
         {
-            hosts, output, systemd, compose, embedded, siloPort, gatewayPort, httpPort, respPort, shards, zones, backup, backupPort, authority,
+            hosts, output, systemd, compose, embedded, siloPort, gatewayPort, httpPort, respPort, shards, zones, backup, backupPort,
+            authority,
         };
         init.Validators.Add(result =>
         {

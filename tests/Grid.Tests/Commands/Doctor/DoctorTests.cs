@@ -99,6 +99,7 @@ public sealed partial class DoctorTests
         ("follow.failed", Severity.Error, all => FollowChecks.Check([new() { State = FollowState.Failed, Error = "It cannot apply BF.ADD." }], all)),
         ("follow.disconnected", Severity.Warning, all => FollowChecks.Check([new() { State = FollowState.Connecting }], all)),
         ("follow.ending", Severity.Warning, all => FollowChecks.Check([new() { State = FollowState.Promoted }], all)),
+        ("restore.unfinished", Severity.Warning, all => FollowChecks.Check([new() { Name = "restore/1" }], all)),
         ("follow.syncing", Severity.Note, all => FollowChecks.Check([new() { State = FollowState.Syncing }], all)),
         ("follow.lag", Severity.Warning, all => FollowChecks.Check([new() { State = FollowState.Streaming, IsReadable = true, LagSeconds = 31 }], all)),
         ("insync.laggards", Severity.Warning, all => ClusterChecks.Check(Status(Shard(0) with { Laggards = ["b"] }), all)),

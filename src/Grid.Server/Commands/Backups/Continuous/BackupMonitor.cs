@@ -36,7 +36,8 @@ internal sealed class BackupMonitor : IDisposable
         _meter.CreateObservableGauge(
             "grid.backup.restorable.timestamp", () => _restorableUnixMs / 1000.0, "s", "The newest restorable time, or 0.");
         _meter.CreateObservableGauge("grid.backup.buffered", () => _bufferedBytes, "By", "The size of the segments that await upload.");
-        _meter.CreateObservableGauge("grid.backup.clock.skew", () => _clockSkewSeconds, "s", "How far a silo's clock is ahead of this one.");
+        _meter.CreateObservableGauge(
+            "grid.backup.clock.skew", () => _clockSkewSeconds, "s", "How far a silo's clock is ahead of this one.");
         _meter.CreateObservableCounter("grid.backup.written", () => _writtenBytes, "By", "The size of the stored segments and backups.");
         _meter.CreateObservableCounter("grid.backup.gaps", () => _gaps, description: "Breaks of the log, and corrupt files.");
         _meter.CreateObservableCounter<long>(

@@ -135,8 +135,14 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
         return config;
     }
 
-    private PutObjectRequest PutRequest(string name, ArraySegment<byte> content) =>
-        new() { BucketName = bucket, Key = root + name, InputStream = StreamOf(content), MD5Digest = DigestOf(content), UseChunkEncoding = false };
+    private PutObjectRequest PutRequest(string name, ArraySegment<byte> content) => new()
+    {
+        BucketName = bucket,
+        Key = root + name,
+        InputStream = StreamOf(content),
+        MD5Digest = DigestOf(content),
+        UseChunkEncoding = false,
+    };
 
     private async Task UploadPartsAsync(string key, string upload, IAsyncEnumerator<ArraySegment<byte>> part, CancellationToken cancellation)
     {

@@ -150,7 +150,8 @@ internal static partial class CellText
         Options | RegexOptions.IgnoreCase)]
     private static partial Regex LocalDate();
 
-    [GeneratedRegex(@"^(?<date>\d{4}-\d\d-\d\d) (?<time>\d\d:\d\d:\d\d)(?<fraction>\.\d{1,9})? ?(?<zone>Z|UTC|[-+]\d\d(:?\d\d)?)?\z", Options)]
+    [GeneratedRegex(
+        @"^(?<date>\d{4}-\d\d-\d\d) (?<time>\d\d:\d\d:\d\d)(?<fraction>\.\d{1,9})? ?(?<zone>Z|UTC|[-+]\d\d(:?\d\d)?)?\z", Options)]
     private static partial Regex SqlTimestamp();
 
     /// <summary>Finds a word that cannot be part of a number, a date or a time.</summary>
