@@ -48,9 +48,10 @@ internal sealed class RestoreGrain(
         return true;
     });
 
+    /// <summary>A suspended silo can return with its grains, so the restore waits until it responds or is dead.</summary>
     private async Task<bool> DeactivateGrainsAsync(string[] keyspaces)
     {
-        IEnumerable<Task<bool>> calls = membership.Current.Active
+        IEnumerable<Task<bool>> calls = membership.Current.Alive
             .Select(member => grains.GetGrain<IRestoreSiloGrain>(SiloBoundKey.For("restore", member)).DeactivateGrainsAsync(keyspaces));
         return (await Task.WhenAll(calls)).Contains(true);
     }

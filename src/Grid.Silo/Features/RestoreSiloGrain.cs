@@ -35,7 +35,8 @@ internal sealed class RestoreSiloGrain(IEnumerable<GrainKeyspace> declared, Targ
         DeactivationReason reason = new(DeactivationReasonCode.ApplicationRequested, "A backup is being restored.");
         Array.ForEach(activations, grain => grain.Deactivate(reason));
         Task[] endings = Array.ConvertAll(activations, static grain => grain.Deactivated);
-        await Task.WhenAll(endings).WaitAsync(DeactivationTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(endings).WaitAsync(DeactivationTimeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (Array.FindIndex(endings, static ending => !ending.IsCompleted) is >= 0 and int stuck)
             throw new GridException($"Grain {activations[stuck].GrainId} has not finished its call within a minute. Restart its silo.");
         return true;

@@ -47,6 +47,8 @@ internal static class RestoreCommand
             return;
         }
 
+        if (parsed.GetValue(options.Exact) && parsed.GetValue(options.Number) is null && parsed.GetValue(options.At) is null)
+            points.DemandOneCluster();
         (BackupManifest backup, DateTimeOffset? time) = points.Select(parsed.GetValue(options.Number), parsed.GetValue(options.At));
         using RestoreData data = new(directory, backup);
         RestoreReport report = new(location, data, parsed.GetValue(options.Json));

@@ -69,7 +69,25 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
             yield return $"{BackupPlan.DescribeLoss(larger, backups.Newest!)}. If the cluster lost data in between, use {option}";
         }
 
-        // The entry counts do not show this loss if the data is only in the log, as it is during a cluster's first week.
+        foreach (string replacement in DescribeReplacements())
+            yield return replacement;
+    }
+
+    /// <summary>Refuses to guess if the newest data may be that of an empty replacement cluster.</summary>
+    /// <exception cref="CommandException">The location has the logs of several clusters.</exception>
+    public void DemandOneCluster()
+    {
+        if (DescribeReplacements().FirstOrDefault() is { } replacement)
+        {
+            throw new CommandException(ExitCode.No,
+                $"nothing was written, because --exact needs a time here: {replacement}. " +
+                $"For the newest, use {OptionFor(backups.Newest!)}.");
+        }
+    }
+
+    /// <summary>The entry counts do not show this loss if the data is only in the log, as it is during a cluster's first week.</summary>
+    private IEnumerable<string> DescribeReplacements()
+    {
         foreach ((BackupManifest newer, BackupManifest older) in backups.Readable.Zip(backups.Readable.Skip(1)))
         {
             if (older.Log is not null && older.Shards.Zip(newer.Shards).Any(static pair => pair.First.Lineage != pair.Second.Lineage))

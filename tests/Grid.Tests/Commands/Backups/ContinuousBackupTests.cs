@@ -79,6 +79,8 @@ public sealed class ContinuousBackupTests : IAsyncDisposable
 
         await AssertCurrentAsync(Start());
         Assert.Equal(backups, Backups);
+        RestorePoints points = await RestorePoints.ReadAsync(new BackupDirectory(_store), "store", TestContext.Current.CancellationToken);
+        Assert.Equal(lost is "shard" or "cluster", Record.Exception(points.DemandOneCluster) is CommandException);
         Assert.Equal(before, await BackupTesting.RestoreAsync(_store, number: null, first.Monitor.Restorable));
     }
 
