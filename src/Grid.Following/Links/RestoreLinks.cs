@@ -52,7 +52,7 @@ internal sealed class RestoreLinks(FollowLinks links, IShardCaller shards)
         await links.RefreshAsync().ConfigureAwait(false);
         if (links.Find(run.Link) is not { } link || link.Token != run.Token)
             return null;
-        return link.Run == run.Run ? TargetOf(link) : throw new GridException("Another command has taken over or stopped this restore.");
+        return link.Run == run.Run ? TargetOf(link) : throw new GridCommandException("FENCED", "The run has ended.");
     }
 
     private static FollowLink NewLink() => new()

@@ -204,6 +204,12 @@ internal static class RestoreCommand
                 return true;
             });
         }
+        catch (GridCommandException displaced) when (displaced.Code == RestoreSession.DisplacedCode)
+        {
+            throw new CommandException(ExitCode.Failed,
+                "another command has taken over or stopped this restore, or a shard has restarted and lost part of it. " +
+                "'grid follow status' shows whether it still needs to be resumed.", displaced);
+        }
         catch (Exception failure) when (failure is BackupException or GridException || RestoreRetry.IsTransient(failure))
         {
             string remedy = failure is GridDuplicateException ? " Use --exact, or drop the index first." : "";

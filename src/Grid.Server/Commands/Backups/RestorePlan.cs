@@ -34,6 +34,8 @@ internal sealed class RestorePlan
                 "--dry-run counts what would change.");
         }
 
+        if (Closed.Exists(static one => one.IsUnfinished))
+            Warnings.Add("this takes over an unfinished restore, whose command fails if it is still running");
         if (used.Length > 0 && settings.Mode == RestoreMode.Overwrite)
         {
             Warnings.Add($"--overwrite mixes two times, and so can split transactions: of the present entries ({used}), it keeps " +

@@ -14,6 +14,9 @@ namespace Grid.Server.Commands.Backups;
 /// <remarks>See src/docs/internals/backup.md.</remarks>
 internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, RestoreSettings settings, DefinitionRestorer definitions)
 {
+    /// <summary>The code of the error for a run that is no longer the latest one of its link.</summary>
+    public const string DisplacedCode = "FENCED";
+
     private const int MaxShownConflicts = 10;
 
     /// <summary>Whether keyspaces may be closed now.</summary>
@@ -47,7 +50,7 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
 
         // If the link is gone when the call is repeated, the earlier attempt has removed it.
         if (!await RestoreRetry.RunAsync(async isRepeated => await grain.CompleteRestoreAsync(link, positions) || isRepeated, cancellation))
-            throw new GridException("Another command has taken over or stopped this restore.");
+            throw new GridCommandException(DisplacedCode, "The link has ended.");
         IsClosed = false;
     }
 

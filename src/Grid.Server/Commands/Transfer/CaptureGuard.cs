@@ -51,7 +51,7 @@ internal sealed class CaptureGuard(Func<Task<RewriteState>> readState, IReadOnly
     {
         _before = await readState();
         foreach (FollowStatus link in SavedLinksOf(_before).Where(static link => !link.IsReadable))
-            Reject(link, $"link '{link.Name}' is still copying its source");
+            Reject(link, link.IsRestore ? "a restore is unfinished" : $"link '{link.Name}' is still copying its source");
         if (_before.MovingKeyspace is { } keyspace)
             throw Moving($"the entries of keyspace '{keyspace}' are moving to other shards");
     }
@@ -86,7 +86,9 @@ internal sealed class CaptureGuard(Func<Task<RewriteState>> readState, IReadOnly
     private void Reject(FollowStatus link, string reason)
     {
         string problem = $"{reason}, so {FollowCalls.NamesOf(SavedOf(link))} may be incomplete.";
-        string remedy = $"Try again when the sync has ended ('grid follow status'), or add {OptionName}.";
+        string remedy = link.IsRestore
+            ? $"Wait for the restore, resume it as 'grid follow status' shows, or add {OptionName}."
+            : $"Try again when the sync has ended ('grid follow status'), or add {OptionName}.";
         if (!allowsIncomplete)
             throw new CommandException(ExitCode.Failed, $"{problem} {remedy}");
         Terminal.Note($"warning: {problem}");
