@@ -222,7 +222,7 @@ internal static class RestoreCommand
         }
 
         string Resume() => session.IsClosed
-            ? $"The keyspaces that 'grid follow status' lists stay closed. To resume, run: {request.Command}"
+            ? $"The keyspaces that 'grid follow status' lists stay closed. Resume with the same connection options: {request.Command}"
             : $"To finish, run: {request.Command}{(request.Mode == RestoreMode.IntoEmpty ? " --overwrite" : "")}";
     }
 }

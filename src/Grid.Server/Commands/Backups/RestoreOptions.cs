@@ -75,7 +75,7 @@ internal sealed class RestoreOptions
     {
         Description = "Also restore the entries that have expired since, and let no restored entry expire within this time, such as 30d.",
         HelpName = "DURATION",
-        CustomParser = TimeText.Parse,
+        CustomParser = ParseLifetime,
     };
 
     public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Only count the entries that would change." };
@@ -139,6 +139,15 @@ internal sealed class RestoreOptions
         if (Writing.IsEntriesOnly(parsed))
             words.Add("--entries-only");
         return string.Join(' ', words.Select(ToolName.Quote));
+    }
+
+    /// <summary>A number that was meant as days would let the entries expire again within seconds.</summary>
+    private static TimeSpan? ParseLifetime(ArgumentResult result)
+    {
+        if (result.Tokens[^1].Value is not [.., >= '0' and <= '9'])
+            return TimeText.Parse(result);
+        result.AddError("--revive needs a unit, for example 12h or 30d.");
+        return null;
     }
 
     private static void ValidateMap(OptionResult result)

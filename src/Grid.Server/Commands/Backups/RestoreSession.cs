@@ -36,7 +36,7 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
     {
         IRestoreGrain grain = GrainOf(cluster);
         IsClosed = true;
-        RestoreRunInfo link = await RestoreRetry.RunAsync(_ => grain.BeginRestoreAsync(request), cancellation);
+        RestoreRunInfo link = await BeginAsync(grain, request, cancellation);
         await RestoreRetry.RunAsync(() => definitions.DefineAsync(request.Keyspaces, cancellation), cancellation);
         string[] merged = settings.Mode == RestoreMode.Missing ? [.. request.Keyspaces.Except(link.Empty)] : [];
         long[] before = await CountAsync(merged, cancellation);
@@ -57,6 +57,20 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
     /// <summary>Writes the entries of keyspaces that stay available.</summary>
     public Task WriteOnlineAsync(IReadOnlySet<string> keyspaces, Action<double> progress, CancellationToken cancellation) =>
         run.WriteAsync(keyspaces, CreateTarget, progress, cancellation);
+
+    /// <summary>A refusal has its own remedy, and repeating the command would not help.</summary>
+    private static async Task<RestoreRunInfo> BeginAsync(IRestoreGrain grain, RestoreRequest request, CancellationToken cancellation)
+    {
+        try
+        {
+            return await RestoreRetry.RunAsync(_ => grain.BeginRestoreAsync(request), cancellation);
+        }
+        catch (GridException refused) when (refused.GetType() == typeof(GridException))
+        {
+            throw new CommandException(
+                ExitCode.Failed, $"the restore cannot begin; 'grid follow status' lists any closed keyspaces. {refused.Message}", refused);
+        }
+    }
 
     private GridTarget CreateTarget() => settings.Mode == RestoreMode.Missing
         ? new MissingEntryTarget(cluster.Grid, settings.Durability, OnSkipped)
