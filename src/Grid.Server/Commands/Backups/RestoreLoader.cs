@@ -15,8 +15,8 @@ internal sealed class RestoreLoader : IBackupHandler
     private const int MaxBytesInFlight = 16 << 20;
     private const int MaxFilledBytes = 8 << 10;
 
-    /// <summary>A longer string is written in two parts, because a call with its batch can have only 64 MiB.</summary>
-    private const int MaxWholeStringBytes = 63 << 20;
+    /// <summary>A longer string is written in two parts, because a call with its batch can write only 63 MiB.</summary>
+    private const int MaxWholeStringBytes = 62 << 20;
 
     private readonly ConcurrentQueue<(Task Applied, int Bytes)> _inFlight = new();
     private readonly ShardLoader[] _shards;
@@ -50,7 +50,7 @@ internal sealed class RestoreLoader : IBackupHandler
         else if (value.Length <= MaxWholeStringBytes)
             shard.Add(keyspace, MissingEntryTarget.Command(key, MissingEntryTarget.PieceOf(key, value, expiryUnixMs)));
         else
-            throw new GridException($"--missing cannot add a value of more than 63 MiB to keyspace '{keyspace}'. Restore it alongside.");
+            throw new GridException($"--missing cannot add a value of more than 62 MiB to keyspace '{keyspace}'. Restore it alongside.");
     }
 
     public void OnPiece(string keyspace, in CollectionPiece piece)
