@@ -109,6 +109,9 @@ check_site() {
 summarize() {
     local runs passed failed skipped
     wait
+
+    # Repeat the start of each failure and then only the names, because a CI system may keep only the end of the output.
+    grep -h -A 5 '\[FAIL\]$' "$logs"/*.log | cut -c 1-400 >&2 || true
     grep -h '\[FAIL\]$' "$logs"/*.log >&2 || true
     [ ! -e "$logs/failed" ] || cat "$logs/failed" >&2
 
