@@ -1,3 +1,4 @@
+using Grid.Formats.Mutations;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Time;
@@ -49,14 +50,18 @@ internal sealed class CopyTakeover(
         if (hosted.TakeOver(plan) is not { } token)
             return (null, $"Shard {shard}: the copy was replaced during the takeover; try again.");
         ShardCopy copy = hosted.Copy;
+        bool isNewCache = plan.Verdict == TakeoverVerdict.Create && settings.Current.Profile == GridProfile.Cache && !disk.IsKept;
+        LogPosition origin = isNewCache ? CacheOrigin.At(time.GetUtcNow()) : new LogPosition(plan.Epoch, 0);
         ShardRecord next = plan.Verdict == TakeoverVerdict.Create
-            ? stored.Record.WithFirstPrimary(copy.Name, plan.Epoch, stored.Record.Lineage, Guid.NewGuid())
+            ? stored.Record.WithFirstPrimary(copy.Name, origin.Epoch, stored.Record.Lineage, Guid.NewGuid())
             : plan.Adopt(stored.Record, Guid.NewGuid(), plan.IsFromDisk ? disk.Age : TimeSpan.Zero);
 
         // The copy has not observed any skipped epochs: if the write fails, it must still be able to follow whichever primary won.
         RecordWrite write = await records.WriteAsync(next, stored.ETag);
         if (!write.Written)
             return (null, TakenBy(shard, write));
+        if (isNewCache && !hosted.Use(current => current == copy && TryBeginAt(copy, token, origin.Offset)))
+            return (null, $"Shard {shard}: the copy has a new owner; try again.");
 
         // The previous primary may serve reads until this copy's last lease grant expires, so the new epoch must not commit or serve
         // anything before then. The copy has rejected the old epoch since ownership was taken, so there is no later grant.
@@ -143,6 +148,15 @@ internal sealed class CopyTakeover(
             if (isThere)
                 return hosted;
         }
+    }
+
+    private static bool TryBeginAt(ShardCopy empty, long token, long offset)
+    {
+        if (!empty.IsOwnedBy(token))
+            return false;
+        empty.BeginAt(offset, []);
+        empty.CommittedSeen = offset;
+        return true;
     }
 
     private static string TakenBy(int shard, RecordWrite write) => $"Shard {shard} was taken over by another activation: {write.Current.Record}.";
