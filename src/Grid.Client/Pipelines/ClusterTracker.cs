@@ -53,6 +53,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     {
         if (Interlocked.Exchange(ref _isOpening, 1) == 0)
             dispatcher.Work.Queue(new BackgroundWork(KeepOpeningAsync));
+        _ = ExpireIfBlockingStartupAsync();
     }
 
     /// <inheritdoc cref="OperationDispatcher.OpenAsync"/>
@@ -61,7 +62,7 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         if (_shards is not null)
             return;
         BeginOpening();
-        if (await IsHostIdleAsync(token).ConfigureAwait(false))
+        if (await ExpireIfBlockingStartupAsync().WaitAsync(token).ConfigureAwait(false))
             throw LocalSiloStart.CreateError();
         try
         {
@@ -169,20 +170,13 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         : throw new GridException(
             $"The cluster (version {info.Version}) reports {info.ShardCount} shards; the valid range is 1 to {ClusterInfo.ShardCountMax}.");
 
-    /// <summary>Returns whether nothing is starting the local silo, so that a caller would wait in vain.</summary>
-    private async ValueTask<bool> IsHostIdleAsync(CancellationToken token)
-    {
-        if (SiloStart is not { HasHostBegun: false, CanSend: false })
-            return false;
-        await Task.Delay(LocalSiloStart.HostGracePeriod, token).ConfigureAwait(false);
-        return SiloStart is { HasHostBegun: false, CanSend: false };
-    }
+    /// <summary>Fails the queued calls and returns true if the caller keeps the local silo from starting.</summary>
+    private Task<bool> ExpireIfBlockingStartupAsync() =>
+        SiloStart?.IsBlockedByCallerAsync(dispatcher.Admission.ExpireAll) ?? Task.FromResult(false);
 
     /// <summary>Queries the cluster, with backoff, until it responds or the client is disposed.</summary>
     private async Task KeepOpeningAsync()
     {
-        while (!dispatcher.IsClosed && await IsHostIdleAsync(CancellationToken.None).ConfigureAwait(false))
-            dispatcher.Admission.ExpireAll();
         for (int attempt = 1; !dispatcher.IsClosed; attempt++)
         {
             try
