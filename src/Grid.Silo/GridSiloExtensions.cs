@@ -78,6 +78,7 @@ public static class GridSiloExtensions
     internal static void AddToApplication(ISiloBuilder builder, bool isHostBuilder)
     {
         HostedSilo.AddToApplication(builder, isHostBuilder);
+        builder.Services.TryAddSingleton<ICopyHolders, CopyHolders>();
         if (BuildTools.IsHost)
             InProcessServices.ReplaceSilo(builder.Services);
     }

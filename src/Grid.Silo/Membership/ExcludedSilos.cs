@@ -7,4 +7,7 @@ namespace Grid.Silo.Membership;
 internal sealed class ExcludedSilos
 {
     public ImmutableHashSet<SiloAddress> Silos { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = [];
+
+    /// <summary>While this silo joins, the silos that may run without Grid, because they neither respond nor hold copies.</summary>
+    public ImmutableHashSet<SiloAddress> Unknown { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = [];
 }

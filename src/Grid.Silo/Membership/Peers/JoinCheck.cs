@@ -1,3 +1,4 @@
+using Grid.Consensus;
 using Grid.Silo.Contracts;
 using Microsoft.Extensions.Logging;
 
@@ -7,39 +8,65 @@ namespace Grid.Silo.Membership.Peers;
 /// Delays a joining silo until every active silo responds or has been declared dead. Orleans checks the same next, but retries only once
 /// per probe period, which would add 5 to 20 s to every restart after several silos have crashed.
 /// </summary>
+/// <remarks>
+/// An unreachable silo without copies may be a healthy one without Grid, whose heartbeats are much rarer than Grid's. It is left to
+/// Orleans and to the application's options.
+/// </remarks>
 internal sealed partial class JoinCheck(
     SiloMembership membership,
     IGridSiloServiceClient silos,
     DeathVotes votes,
     SilenceLimits limits,
     TimeProvider time,
-    ILogger<JoinCheck> logger) : ILifecycleParticipant<ISiloLifecycle>
+    ILogger<JoinCheck> logger,
+    ExcludedSilos excluded,
+    ICopyHolders? holders = null,
+    RegisterSettings? embeddedStore = null) : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
-    public void Participate(ISiloLifecycle lifecycle) =>
+    public void Participate(ISiloLifecycle lifecycle)
+    {
         lifecycle.Subscribe(nameof(JoinCheck), ServiceLifecycleStage.ValidateInitialConnectivity - 1, WaitAsync);
+        lifecycle.Subscribe(nameof(JoinCheck), ServiceLifecycleStage.BecomeActive, _ =>
+        {
+            excluded.Unknown = [];
+            return Task.CompletedTask;
+        });
+    }
 
     /// <summary>Gives up once a paused silo would have been declared dead. Orleans then reports the silos that it cannot reach.</summary>
     private async Task WaitAsync(CancellationToken cancellation)
     {
         long began = time.GetTimestamp();
         TimeSpan maxWait = TimeSpan.FromMilliseconds(limits.DeathMs + (2 * limits.StaleMs));
-        HashSet<string> responded = [membership.Local];
+        HashSet<string> settled = [membership.Local];
+        IReadOnlySet<string>? withGrid = null;
         bool isLogged = false;
         while (time.GetElapsedTime(began) < maxWait)
         {
-            string[] asked = [.. membership.Current.Joined.Except(responded)];
+            string[] asked = [.. membership.Current.Joined.Except(settled)];
             bool[] answers = await Task.WhenAll(asked.Select(RespondsAsync)).ConfigureAwait(false);
-            responded.UnionWith(asked.Where((_, index) => answers[index]));
-            string[] silent = [.. asked.Except(responded).Intersect(membership.Current.Joined)];
+            settled.UnionWith(asked.Where((_, index) => answers[index]));
+            string[] silent = [.. asked.Except(settled).Intersect(membership.Current.Joined)];
             if (silent.Length == 0)
                 return;
             if (!isLogged)
                 LogWaiting(silent);
             isLogged = true;
-            foreach (string silo in silent)
+            if (holders is not null && embeddedStore is null)
+            {
+                withGrid ??= await holders.ReadAsync().WaitAsync(cancellation).ConfigureAwait(false);
+                foreach (string silo in silent.Except(withGrid))
+                {
+                    excluded.Unknown = excluded.Unknown.Add(SiloAddress.FromParsableString(silo));
+                    settled.Add(silo);
+                    LogUnknown(silo);
+                }
+            }
+
+            foreach (string silo in silent.Except(settled))
                 await votes.ConsiderAsync(silo, checkPort: true, cancellation).ConfigureAwait(false);
             await Task.Delay(RetryDelay, time, cancellation).ConfigureAwait(false);
             await ((Task)membership.RefreshAsync(Timeout)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -59,4 +86,9 @@ internal sealed partial class JoinCheck(
     [LoggerMessage(EventId = 2112, Level = LogLevel.Information,
         Message = "Waiting to join until these silos respond or are declared dead: {Silos}")]
     private partial void LogWaiting(string[] silos);
+
+    [LoggerMessage(EventId = 2151, Level = LogLevel.Information,
+        Message = "Silo {Silo} does not respond and may run without Grid, so only Orleans judges it. If this silo has a certificate " +
+            "and that one has none, set Security:Encryption to Accepted until all silos run Grid")]
+    private partial void LogUnknown(string silo);
 }

@@ -51,7 +51,7 @@ internal sealed class LiveVoteFilter(
             SharedClusterRules shared = new(
                 MembershipDefaults.OfApplication(provider),
                 provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value,
-                silo => excluded.Silos.Contains(silo),
+                silo => excluded.Silos.Contains(silo) || excluded.Unknown.Contains(silo),
                 time);
             return new LiveVoteFilter(
                 table(provider),
