@@ -81,12 +81,11 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// Sets the cluster and service IDs from the configuration, then the application's options, then the default <c>grid</c>.
     /// </summary>
     /// <param name="cluster">The Orleans options as set by the application.</param>
-    /// <param name="keepsDefaults">Whether Orleans' default IDs stay.</param>
-    public void ApplyTo(ClusterOptions cluster, bool keepsDefaults = false)
+    public void ApplyTo(ClusterOptions cluster)
     {
         ThrowIfInvalid(reader);
-        cluster.ClusterId = ChooseId(Silo.ClusterId, cluster.ClusterId, keepsDefaults ? null : ClusterOptions.DefaultClusterId);
-        cluster.ServiceId = ChooseId(Silo.ServiceId, cluster.ServiceId, keepsDefaults ? null : ClusterOptions.DefaultServiceId);
+        cluster.ClusterId = ChooseId(Silo.ClusterId, cluster.ClusterId, ClusterOptions.DefaultClusterId);
+        cluster.ServiceId = ChooseId(Silo.ServiceId, cluster.ServiceId, ClusterOptions.DefaultServiceId);
     }
 
     /// <summary>Sets the silo's endpoints.</summary>
@@ -154,7 +153,7 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
             throw new OptionsValidationException(GridConstants.ConfigurationSection, typeof(GridOptions), sections.Errors);
     }
 
-    private static string ChooseId(string configured, string current, string? orleansDefault)
+    private static string ChooseId(string configured, string current, string orleansDefault)
     {
         if (configured.Length > 0)
             return configured;

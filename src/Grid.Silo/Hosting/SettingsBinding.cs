@@ -40,18 +40,31 @@ internal static class SettingsBinding
         return options;
     }
 
+    /// <remarks>Version 0.5.0 never read the sections of a manual silo, so they must not change where such a silo finds its data.</remarks>
     private static IEnumerable<ServiceDescriptor> CreateSteps(SiloSetup setup, Func<bool> applies)
     {
         yield return Bind<GridOptions>((grid, settings, _) =>
         {
-            // Version 0.5.0 created the cluster of such a silo without the section, and a cluster's shard count never changes.
-            int shardCount = grid.ShardCount;
+            GridOptions defaults = grid.Copy();
             settings.ApplyTo(grid);
-            if (setup.IsManual)
-                grid.ShardCount = shardCount;
+            if (!setup.IsManual)
+                return;
+            grid.ShardCount = defaults.ShardCount;
+            grid.RecordStorage = defaults.RecordStorage;
         });
-        yield return Bind<ClusterOptions>((cluster, settings, _) => settings.ApplyTo(cluster, keepsDefaults: setup.IsManual));
-        yield return Bind<EndpointOptions>((endpoints, settings, _) => settings.ApplyTo(endpoints, setup.ClustersItself));
+        yield return Bind<ClusterOptions>((cluster, settings, _) =>
+        {
+            if (!setup.IsManual)
+                settings.ApplyTo(cluster);
+        });
+        yield return Bind<EndpointOptions>((endpoints, settings, provider) =>
+        {
+            // The silo's folder in the data directory is named after its port.
+            int port = endpoints.SiloPort;
+            settings.ApplyTo(endpoints, setup.ClustersItself);
+            if (setup.IsManual && endpoints.SiloPort != port && ApplyCode(provider, new GridOptions()).DataDirectory.Length > 0)
+                endpoints.SiloPort = port;
+        });
         yield return Bind<GridProcessOptions>(static (process, settings, _) => settings.ApplyTo(process));
         yield return Bind<GridZoneOptions>(static (zone, settings, _) => settings.ApplyTo(zone));
         yield return Bind<GridGraceOptions>(static (grace, settings, _) => settings.ApplyTo(grace));

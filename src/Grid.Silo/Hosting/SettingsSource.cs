@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Node.Files;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -30,6 +31,14 @@ internal static class SettingsSource
     {
         if (reader.Errors.Count > 0)
             return string.Join(' ', reader.Errors);
+        if (!settings.Configuration.GetSection(GridConstants.ConfigurationSection).Exists())
+            return null;
+        GridOptions combined = SettingsBinding.ApplyCode(services, settings.Grid.Copy());
+        if (new GridOptionsValidator().Validate(null, combined).FailureMessage is { } conflict)
+            return conflict;
+        string directory = settings.Grid.DataDirectory;
+        if (directory.Length > 0 && directory == combined.DataDirectory && WhyNotCreated(directory) is { } reason)
+            return $"Grid:DataDirectory cannot be created: {reason}";
         if (settings.Grid.Profile != GridProfile.Production)
             return null;
         GridSecurityOptions security = services.GetRequiredService<IOptions<GridSecurityOptions>>().Value;
@@ -37,9 +46,23 @@ internal static class SettingsSource
             settings.RequirementsWith(security, usesEmbeddedStore: false, setup.UsesDevelopmentClustering);
         return (requirements with
         {
-            Grid = SettingsBinding.ApplyCode(services, settings.Grid.Copy()),
+            Grid = combined,
             Seeds = setup.UsesEmbeddedStore ? SettingsBinding.ApplyCode(services, new EmbeddedClusteringOptions()).Parse() : null,
             Address = null,
         }).Check();
+    }
+
+    /// <summary>A directory that exists may hold data, so any other problem with it fails the startup.</summary>
+    private static string? WhyNotCreated(string directory)
+    {
+        try
+        {
+            PrivateFiles.CreateDirectory(directory);
+            return null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return failure.Message;
+        }
     }
 }

@@ -14,6 +14,7 @@ internal sealed class SetupWarnings(
     SiloMembership membership,
     IOptions<GridOptions> grid,
     IOptions<ClusterOptions> cluster,
+    IOptions<EndpointOptions> endpoints,
     IOptions<ClusterMembershipOptions> orleans,
     RegisterSettings? embeddedStore = null)
 {
@@ -23,12 +24,8 @@ internal sealed class SetupWarnings(
     {
         foreach (string risk in setup.IsTableWrapped ? MembershipDefaults.FindRisks(orleans.Value) : [])
             yield return risk;
-        if (setup.IsManual && settings.Configuration["Grid:ShardCount"] is not null && settings.Grid.ShardCount != grid.Value.ShardCount)
-        {
-            yield return $"Grid:ShardCount is ignored, and the silo uses {grid.Value.ShardCount} shards. With your own clustering, set " +
-                "the count of a new cluster in code: silo.AddGrid(grid => grid.ShardCount = ...).";
-        }
-
+        foreach (string ignored in setup.IsManual ? FindIgnoredKeys() : [])
+            yield return ignored;
         if (setup.UsesEmbeddedStore || setup.UsesDevelopmentClustering)
             yield break;
 
@@ -49,6 +46,22 @@ internal sealed class SetupWarnings(
             ? null
             : "The cluster has fewer than three instances so far, and stores its metadata itself. Two instances don't survive a crash: " +
                 "the other one can stop serving until an operator acts. Run three, or configure an Orleans clustering provider.";
+    }
+
+    private IEnumerable<string> FindIgnoredKeys()
+    {
+        (string Key, object Configured, object Used, string Options)[] keys =
+        [
+            ("Grid:ShardCount", settings.Grid.ShardCount, grid.Value.ShardCount, nameof(GridOptions)),
+            ("Grid:RecordStorage", settings.Grid.RecordStorage, grid.Value.RecordStorage, nameof(GridOptions)),
+            ("Silo:ClusterId", settings.Silo.ClusterId, cluster.Value.ClusterId, nameof(ClusterOptions)),
+            ("Silo:ServiceId", settings.Silo.ServiceId, cluster.Value.ServiceId, nameof(ClusterOptions)),
+            ("Silo:SiloPort", settings.Silo.SiloPort, endpoints.Value.SiloPort, nameof(EndpointOptions)),
+        ];
+        return keys
+            .Where(key => settings.Configuration[key.Key] is { Length: > 0 } && !key.Configured.Equals(key.Used))
+            .Select(static key => $"{key.Key} is ignored, and the silo uses '{key.Used}'. With silo.AddGrid() and your own clustering, " +
+                $"set it in code, in {key.Options}.");
     }
 
     private static string DescribeReplacedId(string key, string replaced, string purpose) =>

@@ -16,6 +16,7 @@ using Orleans.Configuration;
 using Orleans.Storage;
 using Orleans.TestingHost;
 using Xunit;
+using SiloStatus = Orleans.Runtime.SiloStatus;
 
 namespace Grid.Cluster.Tests.Embedding;
 
@@ -95,13 +96,73 @@ public sealed class ExistingApplicationTests
         await host.StopAsync(Token);
     }
 
-    [Fact]
-    public void A_silo_with_its_own_clustering_keeps_the_shard_count_of_earlier_versions_and_warns()
+    [Theory]
+    [InlineData("Grid:ShardCount=5", "Grid:ShardCount is ignored")]
+    [InlineData("Grid:RecordStorage=other", "Grid:RecordStorage is ignored, and the silo uses 'grid'")]
+    [InlineData("Silo:ClusterId=other", "Silo:ClusterId is ignored, and the silo uses 'default'")]
+    [InlineData("Silo:ServiceId=other", "Silo:ServiceId is ignored, and the silo uses 'default'")]
+    [InlineData("Silo:SiloPort=5", "Silo:SiloPort is ignored, and the silo uses '11111'")]
+    public void A_silo_with_its_own_clustering_finds_the_data_of_earlier_versions_and_warns(string setting, string warning)
     {
+        using TemporaryDirectory folder = new();
         using IHost host = EmbeddedHost.Build(
-            static builder => builder.UseOrleans(static silo => silo.UseLocalhostClustering().AddGrid()), "Grid:ShardCount=5");
-        Assert.Equal(new GridOptions().ShardCount, Get<GridOptions>(host).ShardCount);
-        Assert.Contains("Grid:ShardCount is ignored", Assert.Single(host.Services.GetRequiredService<SetupWarnings>().BeforeJoining()));
+            builder => builder.UseOrleans(silo => silo
+                .UseDevelopmentClustering(new IPEndPoint(IPAddress.Loopback, 1))
+                .AddGrid(grid => grid.DataDirectory = folder.Sub("data"))),
+            setting, "Silo:Address=127.0.0.1");
+        Assert.Contains(warning, Assert.Single(host.Services.GetRequiredService<SetupWarnings>().BeforeJoining()));
+    }
+
+    [Fact]
+    public void A_section_that_would_keep_an_earlier_application_from_starting_is_ignored()
+    {
+        string belowFile = Path.Combine(typeof(GridOptions).Assembly.Location, "data");
+        foreach ((string key, string value) in new[] { ("Grid:MinInSync", "1"), ("Grid:DataDirectory", belowFile) })
+        {
+            using IHost host = Build(static silo => silo.AddGrid(static grid => grid.Replicas = 0), settings: $"{key}={value}");
+            Assert.True(Get<GridOptions>(host) is { MinInSync: 0, DataDirectory: "" });
+            Assert.Contains($"configuration: {key}", Assert.Single(host.Services.GetRequiredService<HostSettings>().Warnings));
+        }
+    }
+
+    /// <summary>The row is that of a healthy silo behind a firewall, in an application that sends one heartbeat an hour.</summary>
+    [Fact]
+    public async Task A_canary_does_not_vote_on_an_unreachable_silo_that_holds_no_copies()
+    {
+        MembershipEntry plain = new()
+        {
+            SiloAddress = SiloAddress.New(IPAddress.Loopback, Ports.Free(1)[0], SiloAddress.AllocateNewGeneration() - 600),
+            SiloName = "plain",
+            HostName = "plain",
+            Status = SiloStatus.Active,
+            StartTime = DateTime.UtcNow.AddMinutes(-10),
+            IAmAliveTime = DateTime.UtcNow.AddMinutes(-10),
+        };
+        TaskCompletionSource<SiloStatus> status = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using IHost canary = Build(silo => silo
+            .Configure<ClusterMembershipOptions>(static membership => membership.IAmAliveTablePublishTimeout = TimeSpan.FromHours(1))
+            .AddStartupTask(InsertAsync, ServiceLifecycleStage.ApplicationServices)
+            .AddGrid()
+            .AddStartupTask(ReportAsync, ServiceLifecycleStage.ValidateInitialConnectivity));
+        using CancellationTokenSource abort = new();
+        Task start = canary.StartAsync(abort.Token);
+        SiloStatus afterJoinCheck = await status.Task.WaitAsync(Until.Limit, Token);
+        await abort.CancelAsync();
+        await Record.ExceptionAsync(() => start);
+        Assert.Equal(SiloStatus.Active, afterJoinCheck);
+
+        async Task InsertAsync(IServiceProvider services, CancellationToken cancellation)
+        {
+            IMembershipTable table = services.GetRequiredService<IMembershipTable>();
+            Assert.True(await table.InsertRowAsync(plain, (await table.ReadAllAsync(cancellation)).Version.Next(), cancellation));
+            await services.GetRequiredService<SiloMembership>().RefreshAsync(Until.Limit);
+        }
+
+        async Task ReportAsync(IServiceProvider services, CancellationToken cancellation)
+        {
+            MembershipTableData members = await services.GetRequiredService<IMembershipTable>().ReadAllAsync(cancellation);
+            status.SetResult(members.TryGet(plain.SiloAddress)!.Item1.Status);
+        }
     }
 
     [Fact]
