@@ -59,6 +59,9 @@ internal readonly record struct SiloFacts(
     /// <summary>Whether nothing has read the silo's replicas recently; false before version 0.5.0.</summary>
     [Id(19)] public bool AreReplicasUnread { get; init; }
 
+    /// <summary>Whether the silo uses the application's own default grain directory; false before version 0.6.0.</summary>
+    [Id(20)] public bool UsesApplicationDirectory { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.

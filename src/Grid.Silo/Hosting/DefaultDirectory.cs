@@ -1,4 +1,5 @@
 using Grid.Silo.Membership;
+using Grid.Silo.Membership.Peers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -20,25 +21,34 @@ internal sealed class DefaultDirectory(ILifecycleParticipant<ISiloLifecycle> dir
         // Epochs provide the fencing. This comes first, so that the application's own duration wins.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<GrainDirectoryOptions>>(
             new ConfigureOptions<GrainDirectoryOptions>(static options => options.RangeLeaseDuration = TimeSpan.Zero)));
-        if (services.Any(IsDefaultDirectory))
-            return;
-
+        bool hasOwn = services.Any(IsDefaultDirectory);
+        int directories = services.Count(IsDirectory);
 #pragma warning disable ORLEANSEXP003 // The directory is marked experimental.
-        builder.AddDistributedGrainDirectory();
+        builder.AddDistributedGrainDirectory(hasOwn ? InheritedDirectory.Name : null);
 #pragma warning restore ORLEANSEXP003
 
-        // Orleans adds nothing if the application uses the directory under another name.
-        if (services.Any(IsDefaultDirectory) && MembershipTables.Take<ILifecycleParticipant<ISiloLifecycle>>(services) is { } added)
-        {
-            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
-                provider => new DefaultDirectory(added(provider), provider.GetRequiredService<ExcludedSilos>()));
-        }
+        // Orleans adds nothing if the application already uses the directory, under any name.
+        if (services.Count(IsDirectory) == directories)
+            return;
+        if (MembershipTables.Take<ILifecycleParticipant<ISiloLifecycle>>(services) is { } added)
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => Create(added(provider), provider));
+        if (hasOwn)
+            InheritedDirectory.AddTo(services);
     }
 
     public void Participate(ISiloLifecycle lifecycle) => directory.Participate(new LimitedHandoff(lifecycle, excluded));
 
+    private static DefaultDirectory Create(ILifecycleParticipant<ISiloLifecycle> distributed, IServiceProvider provider)
+    {
+        IGrainDirectory? chosen = provider.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY);
+        provider.GetRequiredService<SiloRole>().UsesApplicationDirectory = !ReferenceEquals(chosen, distributed);
+        return new DefaultDirectory(distributed, provider.GetRequiredService<ExcludedSilos>());
+    }
+
+    private static bool IsDirectory(ServiceDescriptor service) => service.ServiceType == typeof(IGrainDirectory);
+
     private static bool IsDefaultDirectory(ServiceDescriptor service) =>
-        service.ServiceType == typeof(IGrainDirectory) && service.ServiceKey is GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY;
+        IsDirectory(service) && service.ServiceKey is GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY;
 
     /// <summary>
     /// A stopping silo waits until the others have fetched its part of the directory. A silo without Grid may never do that, so each step

@@ -80,6 +80,7 @@ internal sealed partial class SiloFactsCache(
                 IsDebugged = Debugger.IsAttached,
                 SupportedFormatLevel = FormatLevels.Supported,
                 Slowness = role.Slowness,
+                UsesApplicationDirectory = role.UsesApplicationDirectory,
                 AreReplicasUnread = !host.Reads.Any(time.NowMs),
             };
         }

@@ -36,6 +36,9 @@ internal sealed class SiloRole : IDisposable
         set => Volatile.Write(ref field, value);
     } = SlownessFacts.From(default);
 
+    /// <summary>Whether the application's own default grain directory is in use. It is set before the silo becomes active.</summary>
+    public bool UsesApplicationDirectory { get; set; }
+
     public void Leave() => _leaves = true;
 
     public void End() => _ended.Cancel();
