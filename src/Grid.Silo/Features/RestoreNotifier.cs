@@ -1,7 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Operations;
 using Grid.Silo.Keyspaces;
-using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
