@@ -80,7 +80,7 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     }
 
     /// <summary>Returns whether one of some tables has a token. In an outage, that is true if one is expected or was seen.</summary>
-    /// <remarks>A store whose rows nobody caches must keep saving while other shards are down, as when the whole cluster stops.</remarks>
+    /// <remarks>A store without cached rows must keep saving while other shards are unavailable, as in a cluster shutdown.</remarks>
     public async Task<bool> HasRowsOfAsync(string[] tables, bool isExpected)
     {
         if (isExpected)

@@ -49,16 +49,14 @@ public sealed class ScaleInTests
         await using GridProcesses cluster = await GridProcesses.StartAsync(
             home.Sub("grid"), 1, "--Grid:ShardCount=1", "--Grid:Replicas=0", "--Grid:Rebalance=false", "--Grid:DrainMs=1",
             GridProcesses.NoFreezes);
-        (await cluster.RunHereAsync("set", "order", "kept", "--gateway", GatewayOf(0))).Expect(0);
+        (await cluster.RunAsync("set", "order", "kept")).Expect(0);
         cluster.StartSilo();
         await cluster.UntilAsync("two silos run", Until.Limit, static status => status.Silos.Count(static silo => silo.State == "Active") == 2);
         await cluster.ConnectAsync(1);
 
         await StopAsync(cluster, [0]);
         Assert.Contains("still receiving the last copy", cluster.Silo(0).Output);
-        Assert.Contains("kept", (await cluster.RunHereAsync("get", "order", "--gateway", GatewayOf(1))).Expect(0).Output);
-
-        string GatewayOf(int silo) => $"127.0.0.1:{cluster.GatewayPort(silo)}";
+        Assert.Contains("kept", (await cluster.RunAsync("get", "order")).Expect(0).Output);
     }
 
     private static async Task StopAsync(GridProcesses cluster, int[] processes)
