@@ -72,6 +72,7 @@ public static class DurableStreamsHostingExtensions
         services.AddKeyedSingleton(name, (provider, _) => new DurableStreamProvider(provider, name, isSilo));
         services.AddKeyedSingleton<IStreamProvider>(name, (provider, _) => provider.GetRequiredKeyedService<DurableStreamProvider>(name));
         services.AddSingleton<ILifecycleParticipant<TLifecycle>>(provider => new ProviderLifecycle<TLifecycle>(provider, name));
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, DeliveryGuard>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IPostConfigureOptions<OrleansJsonSerializerOptions>, StreamJsonConverter>());
     }
 }

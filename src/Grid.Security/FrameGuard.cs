@@ -15,6 +15,9 @@ internal sealed class FrameGuard(Caller caller, TargetRules rules, Action<string
     private readonly byte[] _client = Encoding.UTF8.GetBytes(caller.Client);
     private readonly byte[] _sender = MessageHead.EncodeKey(caller.Sender);
 
+    /// <summary>The start of the keys of the grains that deliver durable streams to this client.</summary>
+    private readonly byte[] _ownRelays = Encoding.UTF8.GetBytes($"{GrainTypePrefix.ClientPrefix}/{caller.Client}{Caller.ObjectMark}");
+
     public void OnBroken(string reason) => onBroken(reason);
 
     /// <summary>Returns the encoded key that replaces the sender's, or nothing to keep it.</summary>
@@ -31,6 +34,8 @@ internal sealed class FrameGuard(Caller caller, TargetRules rules, Action<string
             throw new InvalidDataException("it sent a grain directory update");
         if (head.IsAnswer && head.TargetType.SequenceEqual(GrainTypePrefix.ClientPrefixBytes.Span) && head.TargetKey.StartsWith("hosted-"u8))
             throw new InvalidDataException("it sent a response to a silo's internal call");
+        if (head.TargetType.SequenceEqual("grid-stream-relay"u8) && head.IsAnswer && !head.TargetKey.StartsWith(_ownRelays))
+            throw new InvalidDataException("it responded to the events of another client");
         if (!rules.MaySend(head.TargetType, head.IsAnswer))
         {
             throw new InvalidDataException(

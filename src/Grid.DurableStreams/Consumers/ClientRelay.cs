@@ -16,6 +16,7 @@ internal interface IClientRelay : IGrainWithStringKey
 /// <summary>Calls clients from a grain. A cluster with users disconnects a client that responds to any other code of a silo.</summary>
 /// <remarks>
 /// Each subscription has its own grain. A stateless worker would not do, because a gateway routes a response by the grain directory.
+/// <see cref="DeliveryGuard"/> checks the caller, and a gateway accepts a response only from the client in the grain's key.
 /// </remarks>
 [PreferLocalPlacement]
 [Reentrant]
@@ -24,9 +25,9 @@ internal sealed class ClientRelay : Grain, IClientRelay
 {
     /// <summary>Sends a delivery to a subscriber outside a grain, which can also be in a silo's process.</summary>
     public static Task<DeliveryResult> DeliverAsync(IGrainFactory grains, GrainId client, EventDelivery delivery) =>
-        client.Key.AsSpan().StartsWith("hosted-"u8)
-            ? grains.GetGrain<IClientConsumer>(client).DeliverAsync(delivery)
-            : grains.GetGrain<IClientRelay>(client.ToString()).RelayAsync(client, delivery);
+        DeliveryGuard.IsExternalClient(client)
+            ? grains.GetGrain<IClientRelay>(client.ToString()).RelayAsync(client, delivery)
+            : grains.GetGrain<IClientConsumer>(client).DeliverAsync(delivery);
 
     public Task<DeliveryResult> RelayAsync(GrainId client, EventDelivery delivery) => client.IsClient()
         ? GrainFactory.GetGrain<IClientConsumer>(client).DeliverAsync(delivery)

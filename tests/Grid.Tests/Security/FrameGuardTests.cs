@@ -47,6 +47,8 @@ public sealed class FrameGuardTests
     [InlineData("sys.client", Client, "grid-operator", Answer, 0u, "responded to 'grid-operator'")]
     [InlineData("sys.client", Client, "sys.client", Answer, 0u, null)]
     [InlineData("sys.client", Client, "sys.client", Answer, 0u, "response to a silo's internal call", "hosted-S127.0.0.1:11111:1")]
+    [InlineData("sys.client", Client + "+1", "grid-stream-relay", Answer, 0u, null, $"sys.client/{Client}+1")]
+    [InlineData("sys.client", Client + "+1", "grid-stream-relay", Answer, 0u, "events of another client", $"sys.client/{Client}0+1")]
     [InlineData("sys.client", Client, "box`1[[string]]", Request, 0u, "called 'box`1[[string]]'")]
     public async Task A_message_that_no_client_sends_is_detected(string senderType, string senderKey, string target, int direction, uint flags, string? why, string targetKey = "0")
     {
