@@ -1,4 +1,4 @@
-# A silo never calls the Kubernetes API, so it needs no token.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

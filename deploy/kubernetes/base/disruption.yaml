@@ -1,4 +1,4 @@
-# Node drains evict one silo at a time and wait until it is ready again.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,4 +1,7 @@
-# A cluster of silos. Use it through an overlay, which sets their number and size.
+# Generated from deploy/helm by tests/generate-kustomize.
+# A cluster of silos. Use it through an overlay, which sets their number and size. The chart's templates explain the fields.
+# The ConfigMap's name has no hash suffix, so silos reload a changed silo.json within two minutes, without a restart. Settings
+# marked "start" in the reference need 'kubectl rollout restart statefulset/grid'.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:
@@ -11,8 +14,6 @@ resources:
   - services.yaml
   - statefulset.yaml
 configMapGenerator:
-  # The name has no hash suffix, so silos reload a changed file without a restart, within the kubelet's sync period of two minutes. Settings
-  # marked "start" in the reference need 'kubectl rollout restart statefulset/grid'.
   - name: grid-settings
     files:
       - silo.json

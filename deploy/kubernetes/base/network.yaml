@@ -1,5 +1,4 @@
-# Restricts who can connect. Without components/encryption, this policy is the only access control.
-# Clients are pods labelled grid.client: "true", in any namespace.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,7 +19,6 @@ spec:
               app.kubernetes.io/component: silo
       ports:
         - port: silo
-        # 'grid status' and 'grid doctor' in a silo's container are clients.
         - port: gateway
     - from:
         - namespaceSelector: {}
@@ -29,7 +27,6 @@ spec:
               grid.client: "true"
       ports:
         - port: gateway
-    # Prometheus scrapes. Probes come from the node, which policies always allow.
     - from:
         - namespaceSelector:
             matchLabels:
@@ -53,7 +50,6 @@ spec:
         - port: 53
           protocol: UDP
         - port: 53
-    # OTLP export.
     - to:
         - namespaceSelector:
             matchLabels:

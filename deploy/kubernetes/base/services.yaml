@@ -1,5 +1,4 @@
-# Provides DNS names for the pods and targets for Prometheus. Silos use the names to find each other, so it includes pods that are not
-# ready.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: v1
 kind: Service
 metadata:
@@ -21,7 +20,6 @@ spec:
       port: 8080
       targetPort: http
 ---
-# Resolves to the ready silos, for clients. It is headless because a gateway accepts connections only at its pod's address.
 apiVersion: v1
 kind: Service
 metadata:

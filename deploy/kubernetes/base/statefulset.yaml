@@ -1,4 +1,4 @@
-# A StatefulSet provides stable names, which silos use to find each other, and updates one pod at a time.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,13 +9,9 @@ metadata:
 spec:
   serviceName: grid-silos
   replicas: 3
-  # OrderedReady could deadlock after a full stop, because the first silo might need the others to become ready. The policy affects only
-  # scaling; updates still go one pod at a time.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  # Halts an update if a silo crashes just after it starts. With Parallel, this works from Kubernetes 1.34. Earlier versions wait only for
-  # three consecutive successful readiness probes.
   minReadySeconds: 15
   selector:
     matchLabels:
@@ -24,18 +20,16 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: grid
         app.kubernetes.io/component: silo
+        app.kubernetes.io/name: grid
       annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
         prometheus.io/path: /metrics
+        prometheus.io/port: "8080"
+        prometheus.io/scrape: "true"
     spec:
       serviceAccountName: grid
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # Covers preStop, Grid:DrainMs and up to 30 s of shutdown. A test keeps these values consistent.
-      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
@@ -43,7 +37,7 @@ spec:
         fsGroup: 1654
         seccompProfile:
           type: RuntimeDefault
-      # Spread over zones and hosts, because silos on one host fail together. Tainted nodes must not count as empty.
+      terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -64,6 +58,12 @@ spec:
       containers:
         - name: silo
           image: grid
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop:
+                - ALL
           args:
             - serve
             - --config
@@ -73,25 +73,20 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # The silo listens on its pod's address and advertises it to the other silos.
             - name: GRID__Silo__Address
               valueFrom:
                 fieldRef:
                   fieldPath: status.podIP
-            # Kubernetes copies the node's zone to the pod from 1.35, or from 1.33 with the PodTopologyLabelsAdmission feature gate.
-            # Otherwise, this is empty and each silo counts as its own zone.
             - name: GRID__Silo__Zone
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
-            # If this secret exists, Redis or PostgreSQL stores the cluster metadata. Otherwise, the silos store it.
             - name: GRID__Clustering__ConnectionString
               valueFrom:
                 secretKeyRef:
                   name: grid-store
                   key: connection-string
                   optional: true
-            # Enables actions on the admin page. Without the secret, the page is read-only.
             - name: GRID__Admin__Token
               valueFrom:
                 secretKeyRef:
@@ -110,7 +105,6 @@ spec:
               path: /healthz/startup
               port: http
             periodSeconds: 2
-            # A silo reads its data from disk before it joins.
             failureThreshold: 450
           readinessProbe:
             httpGet:
@@ -120,7 +114,6 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
             successThreshold: 3
-          # Restart a silo that has not responded for a minute.
           livenessProbe:
             httpGet:
               path: /healthz/live
@@ -129,26 +122,16 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # Lets DNS remove the pod before its gateway stops. The drain starts afterward.
             preStop:
               sleep:
                 seconds: 5
-          # The memory request equals the limit, so that other pods cannot take the headroom for a failover. The heap gets 75% of the limit;
-          # see "Sizing" in deploy/README.md. There is no CPU limit, because a throttled silo can be declared dead.
           resources:
             requests:
               cpu: "1"
               memory: 4Gi
             limits:
               memory: 4Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop:
-                - ALL
           volumeMounts:
-            # Mount the folder, because Kubernetes never updates a file that is mounted individually.
             - name: configuration
               mountPath: /etc/grid
               readOnly: true

@@ -4,6 +4,7 @@ using Grid.Cluster.Tests.Server;
 using Grid.Server;
 using Grid.Server.Configuration;
 using Grid.Silo.Hosting;
+using Grid.Testing;
 using k8s;
 using k8s.Models;
 using Xunit;
@@ -17,7 +18,17 @@ public sealed class ManifestTests
 
     /// <summary>All builds: every overlay, and each component on the larger overlay.</summary>
     public static TheoryData<string, string> Builds =>
-        [.. Overlays.Select(overlay => (overlay, "")), ("base", ""), ("overlays/production", "autoscaling,pod-monitor"), ("overlays/development", "disk,backup,resp"), ("base", "store,token-keys"), ("base", "store,follow"), ("overlays/production", "backup,pod-monitor,encryption")];
+    [
+        .. Overlays.Select(overlay => (overlay, "")),
+        ("base", ""),
+        ("base", "store,token-keys"),
+        ("base", "store,follow"),
+        ("overlays/development", "disk,backup,resp"),
+        ("overlays/production", "autoscaling,pod-monitor"),
+        ("overlays/production", "backup,pod-monitor,encryption"),
+        ("overlays/production", "continuous-backup,backup-monitor,encryption"),
+        ("overlays/production", "remote-backup,backup-monitor,encryption"),
+    ];
 
     private static IEnumerable<string> Overlays => Directory.GetDirectories(Path.Combine(Kustomized.Folder, "overlays")).Select(folder => $"overlays/{Path.GetFileName(folder)}").Order(StringComparer.Ordinal);
 
@@ -28,6 +39,62 @@ public sealed class ManifestTests
         Kustomized built = await BuildAsync(folder, components);
         Assert.Contains(built.Objects, one => one is V1StatefulSet);
         Assert.All(Directory.GetDirectories(Path.Combine(Kustomized.Folder, "components")), component => Assert.Contains(Path.GetFileName(component), Builds.Select(static build => build.Data.Item2).Where(static names => names.Length > 0).SelectMany(static names => names.Split(','))));
+    }
+
+    [Fact]
+    public void The_files_were_generated_from_the_current_chart()
+    {
+        string[] changed = new KustomizeChecksums(ConfigurationPagesTests.Root()).FindChanges();
+        Assert.True(
+            changed.Length == 0,
+            $"Edit only the chart, and then run 'bash tests/generate-kustomize'. Changed since its last run: {string.Join(", ", changed)}");
+    }
+
+    /// <summary>Kubernetes or the silos reject a change to these values, so a change to the chart must not affect them.</summary>
+    [Theory]
+    [MemberData(nameof(Builds))]
+    public async Task The_immutable_fields_are_those_of_earlier_releases(string folder, string components)
+    {
+        Kustomized built = await BuildAsync(folder, components);
+        Assert.Equal(
+            """{"matchLabels":{"app.kubernetes.io/component":"silo","app.kubernetes.io/name":"grid"}}""",
+            KubernetesJson.Serialize(built.Silos.Spec.Selector));
+        Assert.Equal("grid-silos", built.Silos.Spec.ServiceName);
+        Assert.All(built.Silos.Spec.VolumeClaimTemplates ?? [], static claim => Assert.Equal(
+            """{"metadata":{"name":"records"},"spec":{"accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"32Gi"}}}}""",
+            KubernetesJson.Serialize(new { claim.Metadata, claim.Spec })));
+        Assert.Equal("grid", (string?)built.Setting("Silo", "ClusterId"));
+        Assert.Equal("grid", (string?)built.Setting("Silo", "ServiceId"));
+        Assert.Equal(folder == "overlays/development" ? 16 : 64, built.Number("Grid", "ShardCount"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Builds))]
+    public async Task The_memory_limit_follows_the_memory_of_the_container(string folder, string components)
+    {
+        Kustomized built = await BuildAsync(folder, components);
+        Assert.EndsWith("%", (string?)built.Setting("Grid", "MemoryMax"));
+        Assert.DoesNotContain(built.Container.Env, static variable => variable.Name == "DOTNET_GCHeapHardLimit");
+    }
+
+    [Theory]
+    [InlineData("continuous-backup")]
+    [InlineData("remote-backup")]
+    public async Task The_continuous_backup_is_a_client_with_TLS_and_metrics(string component)
+    {
+        Kustomized built = await BuildAsync("overlays/production", $"{component},backup-monitor,encryption");
+        V1PodTemplateSpec pod = Assert.Single(built.All<V1Deployment>()).Spec.Template;
+        V1Container container = Assert.Single(pod.Spec.Containers);
+        Assert.Empty(GridCommand.Create().Parse([.. container.Args]).Errors);
+        Assert.Contains("--continuous", container.Args);
+        Assert.Contains("--try-users", container.Args);
+        Assert.Equal("true", pod.Metadata.Labels["grid.client"]);
+        Assert.Contains(container.Env, static variable => variable.Name == "GRID__Security__Certificate");
+
+        // The backup serves its metrics without TLS.
+        PodMonitorSpec monitor = Assert.Single(built.All<PodMonitor>()).Spec!;
+        AssertSelects(monitor.Selector!, pod.Metadata.Labels);
+        Assert.Null(Assert.Single(monitor.PodMetricsEndpoints!).Scheme);
     }
 
     [Fact]
@@ -43,7 +110,7 @@ public sealed class ManifestTests
         AssertSelects(built.Silos.Spec.Selector, labels);
         AssertSelects(Assert.Single(built.All<V1PodDisruptionBudget>()).Spec.Selector, labels);
         Assert.All(built.Pod.Spec.TopologySpreadConstraints, spread => AssertSelects(spread.LabelSelector, labels));
-        Assert.All(built.All<PodMonitor>(), monitor => AssertSelects(monitor.Spec!.Selector!, labels));
+        Assert.All(SiloMonitors(built), monitor => AssertSelects(monitor.Spec!.Selector!, labels));
 
         V1NetworkPolicy policy = built.All<V1NetworkPolicy>().Single(policy => policy.Metadata.Name == "grid");
         AssertSelects(policy.Spec.PodSelector, labels);
@@ -75,7 +142,8 @@ public sealed class ManifestTests
         Assert.Equal(built.Number("Silo", "HttpPort"), ports["http"]);
         Assert.All(Probes(built), probe => Assert.Equal("http", probe.HttpGet.Port.Value));
         Assert.Equal(ports["http"].ToString(), built.Pod.Metadata.Annotations["prometheus.io/port"]);
-        Assert.All(built.All<PodMonitor>().SelectMany(monitor => monitor.Spec!.PodMetricsEndpoints!), endpoint => Assert.Equal(("http", built.Pod.Metadata.Annotations["prometheus.io/path"]), (endpoint.Port, endpoint.Path)));
+        Assert.All(SiloMonitors(built).SelectMany(monitor => monitor.Spec!.PodMetricsEndpoints!), endpoint =>
+            Assert.Equal(("http", built.Pod.Metadata.Annotations["prometheus.io/path"]), (endpoint.Port, endpoint.Path)));
     }
 
     [Theory]
@@ -219,6 +287,9 @@ public sealed class ManifestTests
         Assert.All(container.VolumeMounts, mount => Assert.Contains(mount.Name, pod.Spec.Volumes.Select(static volume => volume.Name)));
         Assert.Equal(Assert.Single(built.All<V1PersistentVolumeClaim>()).Metadata.Name, pod.Spec.Volumes.Single(static volume => volume.PersistentVolumeClaim is not null).PersistentVolumeClaim.ClaimName);
         Assert.Contains(container.VolumeMounts, mount => mount.MountPath == container.Args[1]);
+
+        // Users' patches address the volumes by index.
+        Assert.Equal(["backups", "configuration", "temporary"], pod.Spec.Volumes.Select(static volume => volume.Name));
     }
 
     /// <summary>The files use the layout of a cert-manager secret, and all HTTP callers use HTTPS.</summary>
@@ -253,6 +324,9 @@ public sealed class ManifestTests
     /// <summary>Builds each variant once, because the tests only read it.</summary>
     private static Task<Kustomized> BuildAsync(string folder, string components) =>
         Built.GetOrAdd((folder, components), _ => Kustomized.BuildAsync(folder, components.Split(',', StringSplitOptions.RemoveEmptyEntries)));
+
+    private static IEnumerable<PodMonitor> SiloMonitors(Kustomized built) =>
+        built.All<PodMonitor>().Where(static monitor => monitor.Metadata!.Name != "grid-backup");
 
     private static V1Probe[] Probes(Kustomized built) => [built.Container.StartupProbe, built.Container.ReadinessProbe, built.Container.LivenessProbe];
 

@@ -3,9 +3,10 @@ using Xunit;
 
 namespace Grid.Kubernetes.Tests.Chart;
 
-/// <summary>Keeps the chart and the Kustomize overlays equal. <see cref="Normalize"/> lists the differences that are intended.</summary>
+/// <summary>Compares the generated overlays with the chart. <see cref="Normalize"/> lists the intended differences.</summary>
 public sealed class OverlayEqualityTests : IDisposable
 {
+    private const string Bucket = "s3://bucket/prefix";
     private const string Production = "image.repository=registry.example.com/grid,admin.tokenSecret=grid-admin";
     private const string Development = "image.tag=latest,admin.tokenSecret=grid-admin";
 
@@ -29,6 +30,10 @@ public sealed class OverlayEqualityTests : IDisposable
         ("production", "backup,pod-monitor,encryption,autoscaling",
             $"{Production},backup.enabled=true,monitoring.podMonitor.enabled=true,tls.enabled=true,autoscaling.enabled=true," +
             "users.administratorSecret=grid-administrator"),
+        ("development", "continuous-backup", $"{Development},backup.location=volume"),
+        ("production", "remote-backup,pod-monitor,backup-monitor,encryption",
+            $"{Production},backup.location={Bucket},backup.credentialsSecret=grid-backup,monitoring.podMonitor.enabled=true," +
+            "tls.enabled=true,users.administratorSecret=grid-administrator"),
     ];
 
     public void Dispose() => _folder.Delete(recursive: true);
@@ -60,10 +65,9 @@ public sealed class OverlayEqualityTests : IDisposable
     /// <summary>Returns one line for each field.</summary>
     private static string[] Normalize(Manifests manifests)
     {
-        // The chart names the provider and the profile, limits the memory, and sets the heap limit that .NET would otherwise compute.
+        // The chart names the provider and the profile, and sets the heap limit that .NET would otherwise compute.
         JsonNode settings = manifests.Settings;
         settings["Clustering"]!.AsObject().Remove("Provider");
-        settings["Grid"]!.AsObject().Remove("MemoryMax");
         (settings["Security"] as JsonObject)?.Remove("TokenKeys");
         manifests.OfKind("ConfigMap").Single()["data"] = settings;
         manifests.Container["env"]!.AsArray().RemoveAll(static variable => (string?)variable!["name"] switch
@@ -95,6 +99,11 @@ public sealed class OverlayEqualityTests : IDisposable
             part.Remove("scheme");
         if (part["image"]?.ToString() == "grid")
             part["image"] = "grid:latest";
+
+        // The components cannot know whether the cluster has users, and read the backup's location from a secret.
+        (part["args"] as JsonArray)?.RemoveAll(static argument => (string?)argument == "--try-users");
+        if ((part["env"] as JsonArray)?.RemoveAll(static variable => (string?)variable!["name"] == "BACKUP_LOCATION") > 0)
+            part["args"]![1] = part["args"]![1]!.ToString().Replace("$(BACKUP_LOCATION)", Bucket, StringComparison.Ordinal);
     }
 
     /// <summary>Policies add up, so only their union matters. The chart also admits its own jobs, which the client rule covers here.</summary>

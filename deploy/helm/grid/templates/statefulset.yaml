@@ -14,6 +14,8 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
+  # Halts an update if a silo crashes just after it starts. With Parallel, this works from Kubernetes 1.34. Earlier versions wait only for
+  # three consecutive successful readiness probes.
   minReadySeconds: 15
   selector:
     matchLabels:
@@ -65,6 +67,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.podIP
+            # Kubernetes copies the node's zone to the pod from 1.35, or from 1.33 with the PodTopologyLabelsAdmission feature gate.
+            # Otherwise, this is empty and each silo counts as its own zone.
             - name: GRID__Silo__Zone
               valueFrom:
                 fieldRef:
@@ -145,6 +149,7 @@ spec:
             preStop:
               sleep:
                 seconds: {{ int .Values.preStopSeconds }}
+          # The memory request equals the limit, so that other pods cannot take the headroom for a failover.
           resources:
             requests:
               cpu: {{ quote .Values.cpu }}

@@ -1,3 +1,4 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
@@ -7,18 +8,15 @@ spec:
     apiVersion: apps/v1
     kind: StatefulSet
     name: grid
-  # One silo for each copy of a shard, plus one.
   minReplicas: 6
   maxReplicas: 24
   metrics:
-    # Target half of the memory. The rest is headroom for the data of lost silos and for loading copies.
     - type: Resource
       resource:
         name: memory
         target:
           type: Utilization
           averageUtilization: 50
-    # Requires a Prometheus adapter. Its rule is in deploy/kubernetes/README.md.
     - type: Pods
       pods:
         metric:
@@ -33,7 +31,6 @@ spec:
         - type: Pods
           value: 2
           periodSeconds: 600
-    # Remove one silo at a time, and allow 15 minutes for rebalancing.
     scaleDown:
       stabilizationWindowSeconds: 1800
       selectPolicy: Min

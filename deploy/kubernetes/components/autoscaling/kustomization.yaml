@@ -1,5 +1,6 @@
-# Scales by memory and throughput. It is off by default and scales slowly, especially down, because each change moves data. It removes the
-# StatefulSet's replicas field, so list it last and do not set that field in an overlay patch.
+# Generated from deploy/helm by tests/generate-kustomize.
+# Scales by memory and throughput. Each change moves data, so it is slow. See "Autoscaling" in deploy/kubernetes/README.md.
+# It removes the StatefulSet's replicas field, so list it last and do not set that field in an overlay patch.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
@@ -8,6 +9,6 @@ patches:
   - target:
       kind: StatefulSet
       name: grid
-    patch: |-
+    patch: |
       - op: remove
         path: /spec/replicas

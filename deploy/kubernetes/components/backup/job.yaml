@@ -1,3 +1,4 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -6,8 +7,7 @@ metadata:
     app.kubernetes.io/name: grid
     app.kubernetes.io/component: backup
 spec:
-  schedule: "20 2 * * *"
-  # The backup folder supports only one writer.
+  schedule: 20 2 * * *
   concurrencyPolicy: Forbid
   startingDeadlineSeconds: 3600
   jobTemplate:
@@ -18,7 +18,6 @@ spec:
           labels:
             app.kubernetes.io/name: grid
             app.kubernetes.io/component: backup
-            # The silos' network policy admits pods with this label.
             grid.client: "true"
         spec:
           restartPolicy: Never
@@ -34,6 +33,12 @@ spec:
           containers:
             - name: backup
               image: grid
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities:
+                  drop:
+                    - ALL
               args:
                 - backup
                 - /var/backups/grid
@@ -49,12 +54,6 @@ spec:
                   memory: 1Gi
                 limits:
                   memory: 1Gi
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities:
-                  drop:
-                    - ALL
               volumeMounts:
                 - name: backups
                   mountPath: /var/backups/grid

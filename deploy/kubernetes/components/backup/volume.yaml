@@ -1,5 +1,4 @@
-# Size this for 15 full backups: the 14 that the job keeps, and the next one.
-# It is separate from the silos' claims, so that backups outlive them.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -1,13 +1,9 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: grid
 spec:
-  # A silo that restarts with its claim keeps its copies and its voter state. Claims are retained after scaling in, because a silo that
-  # stopped before its drain finished might hold the last copy of a shard. Delete them when 'grid status' shows every shard online.
-  persistentVolumeClaimRetentionPolicy:
-    whenDeleted: Retain
-    whenScaled: Retain
   template:
     spec:
       containers:
@@ -18,6 +14,9 @@ spec:
           volumeMounts:
             - name: records
               mountPath: /var/lib/grid
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: Retain
   volumeClaimTemplates:
     - metadata:
         name: records
@@ -26,5 +25,4 @@ spec:
           - ReadWriteOnce
         resources:
           requests:
-            # Twice the silo's memory limit, which is 16Gi in the production overlay.
             storage: 32Gi

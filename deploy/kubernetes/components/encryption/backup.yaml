@@ -1,3 +1,4 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -1,3 +1,4 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -11,13 +12,10 @@ spec:
       containers:
         - name: silo
           env:
-            # The key and the CA certificate are in the same folder.
             - name: GRID__Security__Certificate
               value: /etc/certificates/tls.crt
-            # Prevents other certificates from the same CA from joining as silos.
             - name: GRID__Security__Name
               value: grid-silos
-            # If this secret exists, it defines the first administrator. See src/docs/operating/users.md.
             - name: GRID__Security__Administrator
               valueFrom:
                 secretKeyRef:
@@ -30,11 +28,6 @@ spec:
                   name: grid-administrator
                   key: password-hash
                   optional: true
-          volumeMounts:
-            # Mount the folder, because Kubernetes never updates files that are mounted individually.
-            - name: certificates
-              mountPath: /etc/certificates
-              readOnly: true
           startupProbe:
             httpGet:
               scheme: HTTPS
@@ -44,6 +37,10 @@ spec:
           livenessProbe:
             httpGet:
               scheme: HTTPS
+          volumeMounts:
+            - name: certificates
+              mountPath: /etc/certificates
+              readOnly: true
       volumes:
         - name: certificates
           secret:

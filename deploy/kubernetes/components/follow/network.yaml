@@ -1,4 +1,4 @@
-# Lets silos connect to the source: Redis without and with TLS, Sentinel, or a Grid gateway. Narrow the peers and ports to your source.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -12,7 +12,6 @@ spec:
     - Egress
   egress:
     - to:
-        # Some network plugins do not match pods by ipBlock.
         - namespaceSelector:
             matchExpressions:
               - key: kubernetes.io/metadata.name

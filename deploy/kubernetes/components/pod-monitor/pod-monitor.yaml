@@ -1,3 +1,4 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

@@ -1,4 +1,4 @@
-# Admits the same clients as the gateway does.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# Any silo serves any key, so Redis clients need only one address. After its silo stops, a client reconnects and reaches another.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: v1
 kind: Service
 metadata:

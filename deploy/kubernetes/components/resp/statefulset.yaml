@@ -1,3 +1,4 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,7 +11,6 @@ spec:
           env:
             - name: GRID__Grid__RespPort
               value: "6379"
-            # 'kubectl port-forward' connects to the pod's loopback address.
             - name: GRID__Grid__RespAddress
               value: 0.0.0.0
           ports:

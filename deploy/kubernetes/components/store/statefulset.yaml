@@ -1,3 +1,4 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -8,7 +9,6 @@ spec:
       containers:
         - name: silo
           env:
-            # For PostgreSQL, use PostgreSql here and an Npgsql connection string in the secret.
             - name: GRID__Clustering__Provider
               value: Redis
             - name: GRID__Clustering__ConnectionString

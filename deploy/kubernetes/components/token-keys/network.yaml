@@ -1,4 +1,4 @@
-# Lets silos download the signing keys over HTTPS. Policies cannot match host names; narrow the ranges if the issuer has fixed addresses.
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

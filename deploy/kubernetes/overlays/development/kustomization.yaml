@@ -1,4 +1,5 @@
-# A cluster for one node (kind, minikube, k3d).
+# Generated from deploy/helm by tests/generate-kustomize.
+# A cluster for one node (kind, minikube, k3d). Anyone who can reach the pods has full access.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: grid-development
@@ -14,11 +15,10 @@ configMapGenerator:
       disableNameSuffixHash: true
 patches:
   - path: statefulset.yaml
-  # Allow all pods on one node. The second constraint spreads over hosts.
-  - patch: |-
+  - target:
+      kind: StatefulSet
+      name: grid
+    patch: |
       - op: replace
         path: /spec/template/spec/topologySpreadConstraints/1/whenUnsatisfiable
         value: ScheduleAnyway
-    target:
-      kind: StatefulSet
-      name: grid

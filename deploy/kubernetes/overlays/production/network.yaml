@@ -1,5 +1,4 @@
-# Allows egress to an external metadata store: Redis, with or without TLS, or PostgreSQL. Restrict it to the store's addresses, or remove it
-# if you use embedded metadata.
+# Generated from deploy/helm by tests/generate-kustomize.
 - op: add
   path: /spec/egress/-
   value:

@@ -1,3 +1,4 @@
+# Generated from deploy/helm by tests/generate-kustomize.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -12,7 +13,6 @@ spec:
             preStop:
               sleep:
                 seconds: 10
-          # 64 shards x 3 copies / 6 silos = 32 copies each, 48 while a zone is down.
           resources:
             requests:
               cpu: "4"
