@@ -29,10 +29,10 @@ internal static class Tool
     /// <param name="version">An additional requirement to include in the message.</param>
     public static string Miss(string name, string version = "")
     {
-        string missing = $"This test needs {name}{version}: apt-get install {All[name][1]} ('bash tests/install-tools' installs every tool)";
+        string advice = All.TryGetValue(name, out string[]? listed) ? $": apt-get install {listed[1]}" : "";
+        string missing = $"This test needs {name}{version}{advice} ('bash tests/install-tools' installs every tool)";
         if (Environment.GetEnvironmentVariable("GRID_TOOLS") == "required")
             Assert.Fail(missing);
-        TestContext.Current.SendDiagnosticMessage(missing);
         Assert.Skip(missing);
         return "";
     }
@@ -45,7 +45,7 @@ internal static class Tool
     /// </summary>
     public static string? Find(string name)
     {
-        string[] path = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
+        string[] path = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
         string[] listed = All.GetValueOrDefault(name)?[2..] ?? [];
         return Chosen(name) ?? path.Concat(listed.SelectMany(Unfold)).Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists);
     }

@@ -6,7 +6,7 @@ internal static class Suite
     /// <summary>The name of the trait.</summary>
     public const string Name = "Suite";
 
-    /// <summary>The tests that <c>tests/run</c> runs. They need nothing but the SDK.</summary>
+    /// <summary>The tests that the README's command runs. They need nothing but the SDK.</summary>
     public const string Smoke = "Smoke";
 
     /// <summary>The tests of the benchmark tools and the longest multi-process scenarios, for <c>.ci/run --all</c>.</summary>

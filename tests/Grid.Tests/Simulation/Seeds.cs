@@ -8,7 +8,7 @@ internal static class Seeds
     /// <summary>The number of seeds of a cluster simulation in a quick run.</summary>
     private const int Few = 2;
 
-    /// <summary>Whether <c>GRID_QUICK=1</c> asks for fewer seeds and samples, as <c>tests/run</c> does outside CI.</summary>
+    /// <summary>Whether <c>GRID_QUICK=1</c> asks for fewer seeds and samples, as the test runner does outside CI.</summary>
     public static bool IsQuick => Setting("GRID_QUICK") == 1;
 
     public static ulong First => (ulong)(Setting("GRID_SEED") ?? Setting("GRID_FROM") ?? 1);
