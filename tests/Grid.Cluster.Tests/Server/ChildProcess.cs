@@ -80,12 +80,15 @@ internal sealed class ChildProcess : IAsyncDisposable
         }
     }
 
+    /// <summary>Whether disposal also kills the processes that this one has started.</summary>
+    public bool EndsChildren { get; set; }
+
     public bool HasExited => _process.HasExited;
 
     public async ValueTask DisposeAsync()
     {
         if (!_process.HasExited)
-            _process.Kill();
+            _process.Kill(EndsChildren);
         using CancellationTokenSource deadline = new(EndTime);
         await _process.WaitForExitAsync(deadline.Token);
         _process.Dispose();

@@ -84,6 +84,11 @@ public sealed partial class PagesTests
         AssertNone(wrong);
     }
 
+    /// <summary>Interactive zsh, the default shell of macOS, passes a comment to the program as arguments.</summary>
+    [Fact]
+    public void No_command_has_a_trailing_comment() =>
+        AssertNone(from page in Page.All() from line in page.Lines where TrailingComment().IsMatch(line) select $"{page.Name}: {line}");
+
     /// <summary>Fails with the complete list of problems, so that all pages can be fixed in one pass.</summary>
     private static void AssertNone(IEnumerable<string> wrong)
     {
@@ -114,6 +119,9 @@ public sealed partial class PagesTests
     /// <summary>Matches a command line up to the first shell operator, or inline code that has options and no placeholders.</summary>
     [GeneratedRegex(@"(?:^ *(?:\$ )?grid |`grid (?=[^`\[|]* --[^`\[|]*`))([a-z](?:(?! [#&|><]|`).)*)")]
     private static partial Regex Command();
+
+    [GeneratedRegex(@"^(?: {4,}|\$ )[\w./-]+ (?:.* )?# ")]
+    private static partial Regex TrailingComment();
 
     [GeneratedRegex(@"`(\w+)/`")]
     private static partial Regex FolderName();
