@@ -4,6 +4,7 @@ using System.CommandLine.Parsing;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
 using Grid.Server.Configuration;
+using Grid.Server.Help;
 
 namespace Grid.Server;
 
@@ -13,6 +14,7 @@ internal static partial class CommandLines
     /// <summary>Parses the arguments and writes any errors to <paramref name="errors"/>.</summary>
     public static bool TryParse(RootCommand root, string[] args, TextWriter errors, [NotNullWhen(true)] out ParseResult? parsed)
     {
+        GridHelp.AddTo(root);
         try
         {
             parsed = root.Parse(args, RawArguments.Parsing);

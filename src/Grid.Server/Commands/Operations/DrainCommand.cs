@@ -17,7 +17,7 @@ internal static class DrainCommand
 
     public static Command Create()
     {
-        Argument<string> silo = new("NODE") { Description = "The silo's name or address." };
+        Argument<string> silo = new("SILO") { Description = "The silo's name or address." };
         Option<bool> cancel = new("--cancel") { Description = "Cancel the drain so that the silo accepts shard copies again." };
         Option<bool> noWait = new("--no-wait") { Description = "Return without waiting for the drain to finish." };
         ConnectOptions connect = new();
