@@ -20,12 +20,18 @@ internal sealed class SetupWarnings(
 {
     private const int MinSilosForFailover = 3;
 
+    private const string TokensCanDecrease =
+        "This cache stores nothing outside its instances. After all of them have stopped, its versions and fencing tokens continue from " +
+        "the clock, and can be lower than before. If another system remembers them, configure an Orleans clustering provider.";
+
     public IEnumerable<string> BeforeJoining()
     {
         foreach (string risk in setup.IsTableWrapped ? MembershipDefaults.FindRisks(orleans.Value) : [])
             yield return risk;
         foreach (string ignored in setup.IsManual ? FindIgnoredKeys() : [])
             yield return ignored;
+        if (embeddedStore is { Silos.Count: > 0 } && grid.Value is { Profile: GridProfile.Cache, DataDirectory.Length: 0 })
+            yield return TokensCanDecrease;
         if (setup.UsesEmbeddedStore || setup.UsesDevelopmentClustering)
             yield break;
 

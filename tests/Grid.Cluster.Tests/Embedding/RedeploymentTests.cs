@@ -1,7 +1,10 @@
 using Grid.Client;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Mutations;
+using Grid.Silo;
+using Grid.Silo.Hosting;
 using Grid.Silo.Shards;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
@@ -15,7 +18,7 @@ public sealed class RedeploymentTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_cache_that_returns_as_a_new_cluster_issues_higher_versions()
+    public async Task A_cache_whose_primaries_never_moved_returns_as_a_new_cluster_with_higher_versions()
     {
         ulong last = 0;
         for (int start = 0; start < 2; start++)
@@ -26,6 +29,20 @@ public sealed class RedeploymentTests
             Assert.True(version > last);
             last = version;
         }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_cache_that_keeps_no_metadata_warns_about_its_tokens(bool hasDisk)
+    {
+        using TemporaryDirectory folder = new();
+        string[] settings = [Cache, "ConnectionStrings:grid=127.0.0.1:1", $"Grid:DataDirectory={(hasDisk ? folder.Sub("data") : "")}"];
+        using IHost host = EmbeddedHost.Build(static builder => builder.AddGrid(), settings);
+
+        IEnumerable<string> warnings = host.Services.GetRequiredService<SetupWarnings>().BeforeJoining();
+
+        Assert.Equal(!hasDisk, warnings.Any(static warning => warning.Contains("fencing tokens", StringComparison.Ordinal)));
     }
 
     [Theory]
