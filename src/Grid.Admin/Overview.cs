@@ -48,6 +48,9 @@ internal sealed record Overview
 
     public required IReadOnlyList<string> Warnings { get; init; }
 
+    /// <summary>The entry of <see cref="Warnings"/> that is expected of a single development silo, or null.</summary>
+    public string? DevelopmentNote => Lost.Count == 0 ? Warnings.FirstOrDefault(static text => text == ClusterStatus.DevelopmentNote) : null;
+
     public RebalanceStatus? Rebalance { get; init; }
 
     /// <summary>The summary of the metadata voters, or null if the cluster does not use embedded clustering.</summary>

@@ -15,9 +15,8 @@ export function chart({ title, series, format, now, redraw, filled = false, bina
   const x = time => left + (width - left * 2) * (1 - (now - time) / spanMs);
   const y = value => height - bottom - (height - top - bottom) * (peak ? value / peak : 0);
   const at = hover?.title === title ? hover.time : null;
-  const latest = line => line.points.at(-1)?.[1] ?? 0;
-  const read = line => at === null ? latest(line) : line.points.reduce((best, point) => Math.abs(point[0] - at) < Math.abs(best[0] - at) ? point : best, line.points[0] ?? [0, 0])[1];
-  const summary = shown.map(line => `${line.name} ${format(latest(line))}`).join(", ");
+  const read = line => at === null ? latest(line.points) : line.points.reduce((best, point) => Math.abs(point[0] - at) < Math.abs(best[0] - at) ? point : best, line.points[0] ?? [0, 0])[1];
+  const summary = shown.map(line => `${line.name} ${format(latest(line.points))}`).join(", ");
   return h("figure", { class: "chart", key: title },
     h("figcaption", null,
       h("span", { class: "chart-title" }, title),
@@ -37,8 +36,11 @@ export function chart({ title, series, format, now, redraw, filled = false, bina
         ]),
         at === null ? null : h("line", { class: "cross", x1: x(at), x2: x(at), y1: 0, y2: height })),
       h("span", { class: "scale", "aria-hidden": "true" }, peak ? format(peak) : ""),
-      h("span", { class: "when", "aria-hidden": "true" }, at === null ? "5 min" : clock(at))));
+      h("span", { class: "when", "aria-hidden": "true" }, at === null ? "5 min; values: last second" : clock(at))));
 }
+
+/** Returns the value of the last complete second. */
+export const latest = points => points.at(-1)?.[1] ?? 0;
 
 /** Sums all silos per second. Timers drift, so the later of two samples in a second wins, and a missing sample repeats the previous one. */
 export function sum(samples, value) {

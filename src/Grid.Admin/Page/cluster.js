@@ -1,7 +1,7 @@
 // The cluster view: summary tiles, charts, the shard map, syncs, links, hot keys, transactions, backing stores, queues, keyspaces and events.
 import { askDrain } from "./actions.js";
 import { activity } from "./activity.js";
-import { chart, highest, sum } from "./charts.js";
+import { chart, highest, latest, sum } from "./charts.js";
 import { state } from "./data.js";
 import { h } from "./dom.js";
 import { events } from "./events.js";
@@ -18,6 +18,7 @@ export function cluster(overview, redraw) {
   return [
     h("h1", { key: "h1", class: "unseen" }, `Cluster ${overview.cluster}`),
     warnings(overview),
+    overview.developmentNote ? h("p", { key: "development", id: "development", class: "note" }, overview.developmentNote) : null,
     tiles(overview),
     curves(now, redraw),
     picture(overview, redraw),
@@ -32,8 +33,9 @@ export function cluster(overview, redraw) {
 }
 
 function warnings(overview) {
-  if (!overview.warnings.length && !state.silent.length) return null;
-  const [first, ...rest] = [...state.silent.map(silo => `Silo ${address(silo)} is not responding, so its data is missing from this page.`), ...overview.warnings];
+  const unexpected = overview.warnings.filter(text => text !== overview.developmentNote);
+  if (!unexpected.length && !state.silent.length) return null;
+  const [first, ...rest] = [...state.silent.map(silo => `Silo ${address(silo)} is not responding, so its data is missing from this page.`), ...unexpected];
   return h("section", { key: "warnings", class: "warnings", "aria-label": "Warnings" },
     h("p", null, h("i", { "aria-hidden": "true" }, "!"), first),
     rest.length ? h("details", null, h("summary", null, `${rest.length} more`), h("ul", null, rest.map((text, i) => h("li", { key: i }, text)))) : null);
@@ -44,16 +46,17 @@ function tiles(overview) {
   const whole = overview.shards.filter(shard => shard.inSync > overview.replicas).length;
   const entries = overview.keyspaces.reduce((all, one) => all + one.entries, 0);
   const memory = overview.silos.reduce((all, silo) => all + silo.dataBytes, 0);
-  const last = [...state.samples.values()].map(silo => silo.samples.at(-1)).filter(Boolean);
-  const all = value => last.reduce((total, sample) => total + value(sample), 0);
+  const all = value => latest(sum(state.samples, value));
   const failed = all(sample => sample.failed);
   const of = (part, whole) => h("b", { class: part < whole ? "off" : "" }, count(part), h("small", null, ` of ${count(whole)}`));
   const tile = (name, value, note) => h("div", { key: name, class: "tile" }, h("dt", null, name), h("dd", null, value, h("span", { class: "note" }, note)));
   return h("dl", { key: "tiles", class: "tiles" },
     tile("Shards served", of(served, overview.shards.length), served < overview.shards.length ? "the rest are unavailable" : "all keys"),
-    tile("Fully replicated", of(whole, overview.shards.length), `${overview.replicas + 1} copies in sync`),
-    tile("Operations", h("b", null, short(all(sample => sample.reads + sample.writes)), h("small", null, " /s")), failed >= 0.5 ? h("span", { class: "bad-text" }, `${short(failed)} /s failing`) : "no failures"),
-    tile("p99 latency", h("b", null, micros(Math.max(0, ...last.map(sample => sample.p99Us)))), "at primaries, slowest silo"),
+    overview.developmentNote
+      ? tile("Copies", h("b", null, "1"), "of each shard")
+      : tile("Fully replicated", of(whole, overview.shards.length), `target: ${overview.replicas + 1} in sync for each shard`),
+    tile("Operations", h("b", null, short(all(sample => sample.reads + sample.writes)), h("small", null, " /s")), failed >= 0.5 ? h("span", { class: "bad-text" }, `${short(failed)} /s failing, last second`) : "last second, no failures"),
+    tile("p99 latency", h("b", null, micros(latest(highest(state.samples, sample => sample.p99Us)))), "last second, slowest silo"),
     tile("Entries", h("b", null, short(entries)), `in ${overview.keyspaces.length} keyspace${overview.keyspaces.length === 1 ? "" : "s"}`),
     tile("Data in memory", h("b", null, bytes(memory)), "all copies"));
 }
@@ -112,6 +115,7 @@ function siloCard(overview, silo, place, redraw) {
       state.unlocked ? h("button", { type: "button", class: "small", onclick: () => askDrain(silo, redraw) }, silo.draining ? "Resume …" : "Drain …") : null),
     h("p", { class: "faint address" }, address(silo.address)),
     silo.demotionReason ? h("p", { class: "small-text" }, `Demoted because ${silo.demotionReason}.`) : null,
+    h("p", { class: "faint small-text" }, "In the last second:"),
     h("dl", { class: "facts" },
       fact("ops/s", last ? short(last.reads + last.writes) : "–"), fact("p99", last ? micros(last.p99Us) : "–"),
       fact("CPU", last ? last.processors.toFixed(1) : "–"), fact("data", bytes(silo.dataBytes))),
@@ -172,7 +176,8 @@ function syncs(overview) {
 
 function keyspaces(overview) {
   return h("section", { key: "keyspaces", id: "keyspaces", "aria-labelledby": "keyspaces-title" },
-    h("h2", { id: "keyspaces-title" }, "Keyspaces"),
+    h("div", { class: "head" }, h("h2", { id: "keyspaces-title" }, "Keyspaces"), h("span", { class: "grow" }),
+      h("span", { class: "note" }, "rates of the last few seconds; hits since the silos started")),
     overview.keyspaces.length === 0 ? h("p", { class: "note" }, "No keyspaces yet. A keyspace is created by the first write to it.") : h("div", { class: "scroll" }, h("table", null,
       h("thead", null, h("tr", null, ["Name", "Entries", "Memory", "Reads/s", "Writes/s", "Hits"].map(name => h("th", { key: name, scope: "col", class: name === "Name" ? "" : "number" }, name)))),
       h("tbody", null, overview.keyspaces.map(one => {

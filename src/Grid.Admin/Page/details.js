@@ -69,7 +69,7 @@ export function keyspace(name, browser, redraw) {
     h("dl", { key: "tiles", class: "tiles" },
       tile("Entries", count(one.entries)), tile("Keys and values", bytes(one.dataBytes)), tile("Memory", bytes(one.memoryBytes), `and ${bytes(one.replicaMemoryBytes)} in replicas`),
       tile("Memory per entry", one.entries ? bytes(one.memoryBytes / one.entries) : "–", one.entries ? `${bytes(one.dataBytes / one.entries)} of data` : ""),
-      tile("Hits", one.hits + one.misses ? `${(100 * one.hits / (one.hits + one.misses)).toFixed(2)} %` : "–", `${short(one.hits)} of ${short(one.hits + one.misses)} reads by key`),
+      tile("Hits", one.hits + one.misses ? `${(100 * one.hits / (one.hits + one.misses)).toFixed(2)} %` : "–", `${short(one.hits)} of ${short(one.hits + one.misses)} reads by key since the silos started`),
       tile("Expired", count(one.expired), "since the silos started"),
       limited ? tile("Limits", limits(limited), `${limited.eviction === "None" ? "no eviction" : `evicts ${limited.eviction}`}, set by ${limited.settingsVersion ? "the cluster" : "configuration"}`) : null,
       limited?.timeToLive || limited?.idleTime ? tile("Expiry", times(limited), limited.timeToLive ? "for entries written without a time to live" : "") : null),

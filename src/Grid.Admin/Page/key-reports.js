@@ -26,9 +26,10 @@ export function keyReport({ id, title, buttonId, tables }) {
       redraw();
     };
     const mayShowKeys = state.unlocked && overview.dataAccess !== "None";
+    const advice = mayShowKeys ? "" : "Keys are hidden. To see them, allow Admin:DataAccess and unlock the page, or use the grid command.";
     return h("section", { key: id, id, "aria-labelledby": `${id}-title` },
       h("div", { class: "head" }, h("h2", { id: `${id}-title` }, title), h("span", { class: "grow" }),
-        h("span", { class: problem ? "bad-text" : "note", role: "status" }, problem || (withKeys ? `as of ${clock(withKeys.time)}` : "")),
+        h("span", { class: problem ? "bad-text" : "note", role: "status" }, problem || (withKeys ? `as of ${clock(withKeys.time)}` : advice)),
         mayShowKeys ? h("button", { type: "button", id: buttonId, onclick: toggle }, withKeys ? "Hide keys" : "Show keys") : null),
       content);
   };

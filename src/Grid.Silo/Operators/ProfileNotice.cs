@@ -20,12 +20,12 @@ internal sealed partial class ProfileNotice(GridSettings settings, SiloMembershi
 
     /// <summary>Returns whether silos have different IP addresses, not counting loopback addresses.</summary>
     /// <param name="silos">The silos' addresses, in the parsable format of Orleans.</param>
-    public static bool AreOnSeveralMachines(IEnumerable<string> silos) => silos
-        .Select(static silo => IPEndPoint.TryParse(silo.Split('@')[0], out IPEndPoint? endpoint) ? endpoint.Address : IPAddress.Loopback)
-        .Where(static address => !IPAddress.IsLoopback(address))
-        .Distinct()
-        .Skip(1)
-        .Any();
+    public static bool AreOnSeveralMachines(IEnumerable<string> silos) =>
+        silos.Select(RemoteAddressOf).OfType<IPAddress>().Distinct().Skip(1).Any();
+
+    /// <summary>Returns a silo's IP address, or null if that is a loopback address.</summary>
+    public static IPAddress? RemoteAddressOf(string silo) =>
+        IPEndPoint.TryParse(silo.Split('@')[0], out IPEndPoint? endpoint) && !IPAddress.IsLoopback(endpoint.Address) ? endpoint.Address : null;
 
     /// <inheritdoc/>
     protected override async Task RunAsync(CancellationToken stopping)

@@ -73,16 +73,10 @@ internal static class StatusReport
         warnings.AddRange((BackingStoreReport.Merge(answers) ?? []).SelectMany(BackingStoreReport.Warnings).Take(NamedMax));
         Name(warnings, shards.Where(shard => shard.Copies.Any(copy => copy.Faulted)), "a replica that received three corrupt payloads in a row and now requests uncompressed ones; check that silo's log, memory and network");
         Name(warnings, shards.Where(shard => shard.Laggards.Count > 0), "a replica that cannot keep up with the writes and exceeded Grid:SyncPinBytesMax; raise that setting, or give its silo more bandwidth and CPU");
-        int wanted = options.Replicas + 1;
-        ShardStatus[] underReplicated = [.. shards.Where(shard => shard.Primary is not null && shard.InSync.Count < wanted)];
-        if (answers.Count < wanted)
-            warnings.Add($"Each shard should have {wanted} copies, but the cluster has {answers.Count} silo(s), so losing a silo can lose data. Start more silos.");
+        if (IsDevelopmentSilo(options, answers))
+            warnings.Add(ClusterStatus.DevelopmentNote);
         else
-            Name(warnings, underReplicated, $"fewer than the target of {wanted} in-sync copies");
-        if (options is { MinInSync: 0, Replicas: > 0, Profile: not GridProfile.Cache })
-            warnings.Add($"{GridConstants.ConfigurationSection}:{nameof(options.MinInSync)} is 0: while the primary is a shard's only in-sync copy, acknowledged writes are lost if it fails.");
-        if (options.Replicas == 0)
-            warnings.Add($"{GridConstants.ConfigurationSection}:{nameof(options.Replicas)} is 0: losing a silo loses its shards.");
+            AddCopyWarnings(warnings, options, answers.Count, shards);
         warnings.AddRange(promise);
         if (options.Profile == GridProfile.None && ProfileNotice.AreOnSeveralMachines(answers.Select(static answer => answer.Silo)))
             warnings.Add(ProfileNotice.Text);
@@ -103,6 +97,26 @@ internal static class StatusReport
     {
         if (state is { LostUnixMs: > 0 } && DateTimeOffset.FromUnixTimeMilliseconds(state.LostUnixMs) is var lost && now - lost < ReportPeriod)
             yield return string.Create(CultureInfo.InvariantCulture, $"The metadata store lost the cluster metadata at {lost:yyyy-MM-dd HH:mm:ss} UTC, and the silos restored what they knew. The store evicts keys, was emptied while silos were running, or restarted empty; next time, shards may be lost. Use a durable store (Redis: maxmemory-policy noeviction, appendonly yes; embedded clustering: Grid:DataDirectory).");
+    }
+
+    private static bool IsDevelopmentSilo(GridOptions options, IReadOnlyCollection<SiloAnswer> answers) =>
+        options is { Profile: GridProfile.None, MinInSync: 0, Replicas: > 0 }
+        && answers.Count == 1
+        && ProfileNotice.RemoteAddressOf(answers.First().Silo) is null;
+
+    private static void AddCopyWarnings(List<string> warnings, GridOptions options, int silos, IReadOnlyCollection<ShardStatus> shards)
+    {
+        int wanted = options.Replicas + 1;
+        string size = silos == 1 ? "one silo" : $"{silos} silos";
+        IEnumerable<ShardStatus> underReplicated = shards.Where(shard => shard.Primary is not null && shard.InSync.Count < wanted);
+        if (silos < wanted)
+            warnings.Add($"Each shard should have {wanted} copies, but the cluster has {size}, so a failure can lose data. Add silos.");
+        else
+            Name(warnings, underReplicated, $"fewer than the target of {wanted} in-sync copies");
+        if (options is { MinInSync: 0, Replicas: > 0, Profile: not GridProfile.Cache })
+            warnings.Add("Grid:MinInSync is 0: while the primary is a shard's only in-sync copy, acknowledged writes are lost if it fails.");
+        if (options.Replicas == 0)
+            warnings.Add("Grid:Replicas is 0: losing a silo loses its shards.");
     }
 
     private static string? DemotionWarning(SiloAnswer answer) => answer.Copies?.Facts.Slowness?.DescribeDemotion() is { } reason

@@ -6,6 +6,7 @@ using Grid.Replication.Records;
 using Grid.Replication.Takeover;
 using Grid.Silo.Events;
 using Grid.Silo.Grains;
+using Grid.Silo.Membership;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Shards;
@@ -13,7 +14,12 @@ namespace Grid.Silo.Shards;
 /// <summary>Reports the activity of this silo's primaries to the log, the metrics and the event log.</summary>
 /// <remarks>Thread-safe. Uses the grain's log category.</remarks>
 internal sealed partial class PrimaryReports(
-    ReplicationInstruments instruments, TakeoverInstruments takeovers, EventRing events, GridSettings settings, ILogger<ShardGrain> logger)
+    ReplicationInstruments instruments,
+    TakeoverInstruments takeovers,
+    EventRing events,
+    GridSettings settings,
+    ILogger<ShardGrain> logger,
+    SiloMembership? membership = null)
 {
     /// <summary>Reports a primary's event. The primary is null before its term starts.</summary>
     public void Note(PrimaryEvent what, int shard, ShardPrimary? primary, string silo, string details)
@@ -32,7 +38,10 @@ internal sealed partial class PrimaryReports(
         else
             LogEvent(shard, epoch, what, silo, details);
         string reported = what == PrimaryEvent.InSyncChanged ? $"in sync: {string.Join(", ", inSync.Select(static copy => copy.Silo))}" : details;
-        events.Note(what, shard, epoch, silo, reported, isUnderReplicated: inSync.Length <= settings.Current.Replicas);
+
+        // A silo that has always been alone has lost no replica. The cluster's status reports its missing copies once.
+        bool isAlone = membership?.Current.Members.Count == 1;
+        events.Note(what, shard, epoch, silo, reported, isUnderReplicated: !isAlone && inSync.Length <= settings.Current.Replicas);
     }
 
     /// <summary>Counts a complete copy that needs a full sync because the backlog no longer covers its offset.</summary>

@@ -162,6 +162,18 @@ public sealed class ProfileTests
         Assert.Equal(isReported, warnings.Contains(ProfileNotice.Text));
     }
 
+    [Theory]
+    [InlineData(GridProfile.None, "127.0.0.1:11111@5", true)]
+    [InlineData(GridProfile.None, "10.0.0.1:11111@5", false)]
+    [InlineData(GridProfile.Production, "127.0.0.1:11111@5", false)]
+    public void Only_a_development_silo_gets_a_note_instead_of_warnings_about_copies(GridProfile profile, string silo, bool hasNote)
+    {
+        List<string> warnings = StatusReport.Warnings(new GridOptions { Profile = profile }, [], [new SiloAnswer(silo, null)], []);
+
+        Assert.Equal(hasNote, warnings.Exists(static text => text.Contains("development silo", StringComparison.Ordinal)));
+        Assert.Equal(!hasNote, warnings.Exists(static text => text.Contains("can lose data", StringComparison.Ordinal)));
+    }
+
     private static ServerSettings Start(params string[] settings) => ServerSettings.Read(Load(settings), startsSilo: true);
 
     private static ServerConfiguration Load(params string[] settings)

@@ -7,6 +7,10 @@ namespace Grid.Client.Contracts.Operator;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterStatus
 {
+    /// <summary>The one warning about missing copies that a single silo with development settings has.</summary>
+    internal const string DevelopmentNote =
+        "This is a single development silo, so it has the only copy of the data. Start another silo to add replicas.";
+
     /// <summary>The silos, ordered by name.</summary>
     [Id(0)] public required IReadOnlyList<SiloStatus> Silos { get; init; }
 
