@@ -8,7 +8,7 @@ using Grid.Storage;
 namespace Grid.Replication.Transactions;
 
 /// <summary>The transactions whose calls have ended before it was known whether a database has committed their rows.</summary>
-/// <remarks>Each keeps the keys that it changes locked, on all shards, until the fence has decided it (invariant B8).</remarks>
+/// <remarks>Each keeps the keys that it changes locked, on all shards, until the fence has decided it (invariant S8).</remarks>
 internal sealed class SuspendedCommits(PrimaryTerm term, Decisions decisions)
 {
     private readonly Dictionary<TransactionId, LockOwner> _owners = [];

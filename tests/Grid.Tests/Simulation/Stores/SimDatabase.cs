@@ -163,7 +163,7 @@ internal sealed class SimDatabase(World world, StoreMode mode)
         }
 
         if (batch.Changes.Exists(change => change.HasOriginal && !change.Original.AsSpan().SequenceEqual(Load(change.Key).Value)))
-            OnViolation?.Invoke($"Invariant B7: a change of batch {batch.Fence} has another original than its row.");
+            OnViolation?.Invoke($"Invariant S7: a change of batch {batch.Fence} has another original than its row.");
         world.Count("StoreCommitted");
         Committed.UnionWith(rows);
         _fences[batch.Shard] = batch.Fence;

@@ -25,7 +25,7 @@ internal sealed class StoreOracle(World world, SimDatabase database, IReadOnlyDi
     {
         foreach (KeyHistory history in keys.Where(histories.ContainsKey).Select(key => histories[key]))
         {
-            int index = CheckRow(history, history.RowFloor, "B4: a row returns to an older state");
+            int index = CheckRow(history, history.RowFloor, "S4: a row returns to an older state");
             history.RowFloor = Math.Max(history.RowFloor, index);
         }
 
@@ -69,6 +69,6 @@ internal sealed class StoreOracle(World world, SimDatabase database, IReadOnlyDi
         string name = Encoding.UTF8.GetString(key);
         string value = Encoding.UTF8.GetString(entry.Value);
         if (!_marked.Contains(name) && database.Rows.GetValueOrDefault(name) is var row && row != value)
-            Fail($"Invariant B1: {name} has the value {value} without a mark, but its row has {row ?? "nothing"}.");
+            Fail($"Invariant S1: {name} has the value {value} without a mark, but its row has {row ?? "nothing"}.");
     }
 }

@@ -112,9 +112,9 @@ internal sealed class StoreWorkload : IWorkload
             return;
         Task check = CheckAsync();
         if (!_world.RunUntil(_world.NowMs + 20_000, () => check.IsCompleted))
-            throw _world.Violation("Invariant B3: the last flush does not end although the database works.");
+            throw _world.Violation("Invariant S3: the last flush does not end although the database works.");
         if (check.Exception?.InnerException is { } error)
-            throw error as SimulationException ?? _world.Violation($"Invariant B3: the last flush or read fails: {error.Message}");
+            throw error as SimulationException ?? _world.Violation($"Invariant S3: the last flush or read fails: {error.Message}");
         _world.Count("StoreChecked");
     }
 
@@ -142,18 +142,18 @@ internal sealed class StoreWorkload : IWorkload
         {
             string? value = (await rows.GetAsync(key).ConfigureAwait(false)).Value;
             if (_database.Rows.GetValueOrDefault(key) is var row && row != value)
-                throw _world.Violation($"Invariant B3: after the last flush, {key} has the value {value}, but its row has {row}.");
+                throw _world.Violation($"Invariant S3: after the last flush, {key} has the value {value}, but its row has {row}.");
             if (Array.Find(_keys, history => history.Key == key) is { } history && !history.TryRead(value, history.Floor, history.Count))
-                throw _world.Violation($"Invariant B2: the last read returns {value ?? "nothing"} for {history}.");
+                throw _world.Violation($"Invariant S2: the last read returns {value ?? "nothing"} for {history}.");
             if (Array.Find(_counters, counter => counter.Key == key) is { } counter && !counter.Allows(value))
-                throw _world.Violation($"Invariant B2: the last read returns {value ?? "nothing"} for {counter}.");
+                throw _world.Violation($"Invariant S2: the last read returns {value ?? "nothing"} for {counter}.");
         }
 
         foreach ((string receipt, string key, string value) in _receipts)
         {
             bool isStored = _database.Committed.Contains((key, value));
             if (await ReceiptsOf(0).ExistsAsync(receipt).ConfigureAwait(false) != isStored)
-                throw _world.Violation($"Invariant B8: the transaction of {receipt} has changed only its {(isStored ? "row" : "entry")}.");
+                throw _world.Violation($"Invariant S8: the transaction of {receipt} has changed only its {(isStored ? "row" : "entry")}.");
         }
     }
 
@@ -202,13 +202,13 @@ internal sealed class StoreWorkload : IWorkload
         }).ConfigureAwait(false);
         counter?.Add(outcome);
         if (!history.TryEnd(index, outcome))
-            _oracle.Fail($"Invariant B2: write {index} was read and then refused for {history}.");
+            _oracle.Fail($"Invariant S2: write {index} was read and then refused for {history}.");
 
         // The delete of a missing key stores nothing.
         if (outcome == HistoryOutcome.Done && IsWriteThrough && (deletion is null || await deletion.ConfigureAwait(false)))
         {
             history.RowFloor = Math.Max(history.RowFloor, index);
-            _oracle.CheckRow(history, index, "B5: a write-through is acknowledged before it is stored");
+            _oracle.CheckRow(history, index, "S5: a write-through is acknowledged before it is stored");
         }
     }
 
@@ -219,7 +219,7 @@ internal sealed class StoreWorkload : IWorkload
         {
             long result = await _clients[client].IncrementAsync(counter.Key, options: _writeOptions).ConfigureAwait(false);
             if (result <= floor || !counter.Results.Add(result))
-                _oracle.Fail($"Invariant B2: an increment after {floor} returns {result} for {counter}.");
+                _oracle.Fail($"Invariant S2: an increment after {floor} returns {result} for {counter}.");
             counter.Highest = Math.Max(counter.Highest, result);
         }).ConfigureAwait(false));
     }
@@ -269,13 +269,13 @@ internal sealed class StoreWorkload : IWorkload
         await _clients[client].FlushAsync().ConfigureAwait(false);
         _world.Count("Flushed");
         for (int i = 0; i < _keys.Length; i++)
-            _oracle.CheckRow(_keys[i], floors[i], "B3: a flush ends before an earlier write is stored");
+            _oracle.CheckRow(_keys[i], floors[i], "S3: a flush ends before an earlier write is stored");
     });
 
     private void CheckRead(KeyHistory history, string? value, int floor, int end)
     {
         if (!history.TryRead(value, floor, end))
-            _oracle.Fail($"Invariant B2: a read returns {value ?? "nothing"}, not one of the writes {floor} to {end - 1} of {history}.");
+            _oracle.Fail($"Invariant S2: a read returns {value ?? "nothing"}, not one of the writes {floor} to {end - 1} of {history}.");
     }
 
     private async Task<HistoryOutcome> RunAsync(Func<Task> call)
@@ -308,7 +308,7 @@ internal sealed class StoreWorkload : IWorkload
     {
         _world.Count("Overtaken");
         if (!IsWriteThrough && _world.Plan.IsReliable && error.Message.Contains("nothing was changed", StringComparison.Ordinal))
-            _oracle.Fail($"Invariant B6: {error.Message}");
+            _oracle.Fail($"Invariant S6: {error.Message}");
     }
 
     private sealed class Counter(string key, int shard)
