@@ -58,6 +58,21 @@ internal sealed partial class ShardHost
             AcknowledgeWhileBusy(acknowledgement);
     }
 
+    /// <summary>Ends a hold of the commits. Like an acknowledgement, that needs a turn only if it can advance a handover.</summary>
+    public void ReleaseCommits()
+    {
+        if (!TryInline(Release, false) && !TryDuringCall(Release, false))
+            Post(static (primary, isOnTurn, now) => Release(primary, isOnTurn, now), true);
+
+        static bool Release(ShardPrimary primary, bool isOnTurn, Instant now)
+        {
+            bool mayCommit = isOnTurn ? primary.OwnsCopy : primary.IsSteady;
+            if (mayCommit)
+                primary.Committer.Release(now);
+            return mayCommit;
+        }
+    }
+
     private bool TryAcknowledgeInline(in Acknowledgement acknowledgement, Instant receivedAt)
     {
         if (!TryEnterInline())

@@ -13,6 +13,9 @@ internal sealed class Committer(PrimaryTerm term, ReplicaJoins joins, EntryWrite
     /// <summary>Advances the committed offset to the lowest offset in the required set, and releases the waiting replies.</summary>
     public void Advance(Instant now)
     {
+        if (now.MonotonicMs < term.CommitsHeldUntilMs)
+            return;
+        term.CommitsHeldUntilMs = null;
         long committed = term.InSync.HeldByAll(CommitLimit());
         committed = Math.Min(committed, joins.CommitLimit);
         if (committed <= term.Committed)
@@ -33,10 +36,21 @@ internal sealed class Committer(PrimaryTerm term, ReplicaJoins joins, EntryWrite
             Advance(now);
     }
 
-    /// <summary>Starts or ends the waits for joining replicas.</summary>
+    /// <summary>Stops commits until <see cref="Release"/>, or for about <paramref name="maxMs"/>. It never extends a hold.</summary>
+    /// <remarks>It has no effects, so the caller needs only the copy's lock.</remarks>
+    public void Hold(int maxMs, Instant now) => term.CommitsHeldUntilMs ??= now.MonotonicMs + maxMs;
+
+    /// <summary>Ends a hold, and commits the mutations that it has delayed. The primary must still own its copy.</summary>
+    public void Release(Instant now)
+    {
+        term.CommitsHeldUntilMs = null;
+        Advance(now);
+    }
+
+    /// <summary>Starts or ends the waits for joining replicas, and ends a hold that has expired.</summary>
     public void Tick(Instant now)
     {
-        if (joins.Update(now))
+        if (joins.Update(now) || term.CommitsHeldUntilMs is not null)
             Advance(now);
     }
 

@@ -57,6 +57,9 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
     /// <summary>The offset up to which every member of the required set holds the log.</summary>
     public long Committed { get; set; }
 
+    /// <summary>The monotonic time until which a backup's cut keeps <see cref="Committed"/> from advancing, or null.</summary>
+    public long? CommitsHeldUntilMs { get; set; }
+
     /// <summary>The offset of the last mutation.</summary>
     public long LogEnd => Copy.Log.EndOffset;
 

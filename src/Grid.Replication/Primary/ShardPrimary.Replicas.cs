@@ -37,6 +37,8 @@ public sealed partial class ShardPrimary
         set => _term.AreReplicasUnread = value;
     }
 
+    internal Committer Committer => _committer;
+
     internal LinkTable Links => _links;
 
     private LinkInspector LinkInspector => new(_copy.Log, _links, _replicas.Retention);
@@ -214,9 +216,7 @@ public sealed partial class ShardPrimary
         _replies.ReleasePersisted(now);
     }
 
-    /// <summary>
-    /// Handles disk progress that can only release replies. The caller must hold the copy's lock, but need not be on the primary's turn.
-    /// </summary>
+    /// <summary>Like <see cref="TryAcknowledge"/>, for disk progress that can only release replies.</summary>
     /// <returns>False if it may have other effects. The caller must then use <see cref="OnPersisted"/>.</returns>
     internal bool TryPersisted(Instant now)
     {

@@ -1,12 +1,13 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Formats.Snapshots;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Security;
+using Grid.Silo.Cuts;
+using Grid.Silo.Membership;
 using Grid.Silo.Shards;
 using Grid.Silo.Snapshots;
 using Orleans.Placement;
@@ -15,7 +16,7 @@ namespace Grid.Silo.Operators;
 
 /// <summary>Serves the logs of its silo's primaries to one continuous backup.</summary>
 [SiloBoundPlacement, Immovable, GrainType(Type)]
-internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallGate gate, TimeProvider time)
+internal sealed class BackupLogGrain(CopyHost host, SiloMembership membership, GridSettings settings, CallGate gate, TimeProvider time)
     : Grain, IBackupLogGrain, IIncomingGrainCallFilter
 {
     /// <summary>The grain type in the silo manifest. Releases before 0.5.0 do not have it.</summary>
@@ -25,6 +26,7 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
 
     private readonly ArchiveWait _archive = new(host.ArchiveReads, time);
     private SnapshotCodec? _codec;
+    private CausalCut? _cuts;
 
     /// <summary>Returns a unique key for a reader on <paramref name="silo"/>.</summary>
     public static string NewKey(string silo) => SiloBoundKey.For($"backup-log-{Guid.NewGuid():N}", silo);
@@ -37,19 +39,28 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
         return Task.CompletedTask;
     }
 
-    public Task<BackupLogReply> NextAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps = null)
+    /// <remarks>A silo coordinates the cut, so that writes never wait for the backup's process or its network.</remarks>
+    public Task<BackupCursor[]?> FindCutAsync(string[] silos, int shards)
+    {
+        ArgumentNullException.ThrowIfNull(silos);
+        _cuts ??= new CausalCut(ReadCommittedAsync, time);
+        return _cuts.FindAsync([.. membership.Current.Reachable.Intersect(silos)], shards);
+    }
+
+    public Task<BackupLogReply> NextAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps = null, BackupCursor[]? cut = null)
     {
         ArgumentNullException.ThrowIfNull(cursors);
         SnapshotCodec codec = _codec ?? throw new InvalidOperationException("The read of the logs has ended. Start it again.");
 
         // Unlike a full backup, this has normal priority and no rate limit, because it must keep up with the writes.
-        return Task.Run(() => ReadAsync(cursors, gaps, codec));
+        return Task.Run(() => ReadAsync(cursors, gaps, cut, codec));
     }
 
-    private async Task<BackupLogReply> ReadAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps, SnapshotCodec codec)
+    private async Task<BackupLogReply> ReadAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps, BackupCursor[]? cut, SnapshotCodec codec)
     {
         bool wasRestoring = settings.Current.Routing.IsRestoring;
-        IEnumerable<LogHead?> found = gaps?.Select(gap => LogHead.Find(host.Find(gap.Shard), gap.BacklogStart!)) ?? host.All.Select(HeadOf);
+        IEnumerable<LogHead?> found = gaps?.Select(gap => LogHead.Find(host.Find(gap.Shard), gap.BacklogStart!))
+            ?? host.All.Select(hosted => LogHead.OfPrimary(hosted, time)?.LimitTo(cut, cursors));
         LogHead[] heads = [.. found.OfType<LogHead>().Where(head => head.Copy.Shard < cursors.Length)];
         await _archive.UntilLoadedAsync(() => FindLoading(heads, cursors), MaxLoadWaitMs);
         using LogTail tail = new(codec);
@@ -64,19 +75,13 @@ internal sealed class BackupLogGrain(CopyHost host, GridSettings settings, CallG
             Conversions = routing.Conversions,
             IsConverting = routing.Relocation is not null || wasRestoring || routing.IsRestoring,
             UnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
+            SupportsCuts = true,
         };
     }
 
     private static ShardCopy[] FindLoading(LogHead[] heads, BackupCursor?[] cursors) =>
         [.. heads.Where(head => LogTail.IsLoading(head, cursors[head.Copy.Shard])).Select(static head => head.Copy)];
 
-    private LogHead? HeadOf(HostedCopy hosted) => hosted.Use(copy =>
-    {
-        if (hosted.IsFreed || hosted.Primary is not { IsDown: false, OwnsCopy: true } primary || !primary.HoldsLease(time.Now))
-            return null;
-
-        // Until its barrier is committed, a primary's committed offset can be lower than its predecessor's.
-        LogPosition at = copy.IssuePosition(primary.Committed);
-        return at.Epoch == primary.Epoch ? new LogHead(hosted, copy, new BackupCursor(primary.Record.Mark, at.Epoch, at.Offset)) : null;
-    });
+    private Task<Dictionary<int, BackupCursor>> ReadCommittedAsync(string silo, int holdMs) =>
+        GrainFactory.GetGrain<ICommitHoldGrain>(SiloBoundKey.For("commit-hold", silo)).ReadCommittedAsync(holdMs);
 }

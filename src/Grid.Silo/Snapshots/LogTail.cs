@@ -2,26 +2,10 @@ using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Snapshots;
-using Grid.Node.Copies;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 
 namespace Grid.Silo.Snapshots;
-
-/// <summary>A committed position up to which a copy's log is read.</summary>
-/// <param name="Hosted">The copy.</param>
-/// <param name="Copy">The data that it had when <paramref name="Committed"/> was read.</param>
-/// <param name="Committed">The position, which a primary has issued under its lease.</param>
-internal sealed record LogHead(HostedCopy Hosted, ShardCopy Copy, BackupCursor Committed)
-{
-    /// <summary>Returns the head for a position of the shard's primary, or null unless another copy has that position too.</summary>
-    /// <remarks>Copies that share a position have the same mutations up to it.</remarks>
-    public static LogHead? Find(HostedCopy? hosted, BackupCursor position) => hosted?.Use(copy =>
-    {
-        bool isUsable = !hosted.IsFreed && copy.State == CopyState.Complete && position.Offset <= copy.Log.EndOffset;
-        return isUsable && copy.PositionAt(position.Offset).Epoch == position.Epoch ? new LogHead(hosted, copy, position) : null;
-    });
-}
 
 /// <summary>
 /// Builds one reply for a continuous backup. It only reads the backlogs and pins nothing, so a backup that stalls cannot delay writes or

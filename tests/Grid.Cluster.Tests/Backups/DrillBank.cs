@@ -88,6 +88,8 @@ internal sealed class DrillBank : IAsyncDisposable
 
     public WorkQueue<int> Letters => Grid.GetWorkQueue<int>("letters");
 
+    public DrillTraffic Traffic => new(Grid);
+
     public Task StartAsync() => Task.WhenAll(_instances.Select(static instance => instance.StartAsync()));
 
     public IDrillAccount Account(int number) => Grains.GetGrain<IDrillAccount>($"a{number}");
@@ -144,6 +146,7 @@ internal sealed class DrillBank : IAsyncDisposable
             .Configure<GridClientOptions>(static client => client.Timeout = TimeSpan.FromSeconds(30))
             .Configure<ReminderOptions>(static reminders => reminders.MinimumReminderPeriod = ReminderPeriod));
         builder.Services.AddSingleton(Effects).AddGridWorker<int, Mailer>("letters");
+        builder.Services.AddGridWorker<int, DrillTraffic>(DrillTraffic.Queue);
         return builder.Build();
     }
 

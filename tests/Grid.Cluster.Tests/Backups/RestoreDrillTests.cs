@@ -44,8 +44,8 @@ public sealed class RestoreDrillTests(ITestOutputHelper output) : IAsyncDisposab
         Assert.Contains(await bank.Grains.GetGrain<IUserGrain>(0).GetUsersAsync(), static user => user.Name == "teller");
 
         await DeployBadVersionAsync(bank);
-        string preview = await RunAsync(Connected($"restore {Location} --at {ExampleTime} --exact --dry-run"));
-        Assert.Contains("'customers': 0 added, 1 replaced, 1 deleted, 0 unchanged", preview);
+        CommandOutcome preview = await RunAsync(Connected($"restore {Location} --at {ExampleTime} --exact --dry-run"));
+        Assert.Contains("'customers': 0 added, 1 replaced, 1 deleted, 0 unchanged", preview.Output);
         await InterruptRestoreAsync(bank);
         await RestoreAsync(bank, $"restore {Location} --at {ExampleTime} --exact");
         await AssertRestoredAsync(bank, balance: 111, pending: [100]);
@@ -78,6 +78,7 @@ public sealed class RestoreDrillTests(ITestOutputHelper output) : IAsyncDisposab
     {
         await bank.Letters.ResumeAsync(Token);
         Assert.Equal(balance, Assert.Single(await bank.SettleAsync()));
+        await bank.Traffic.AssertCausalAsync();
         await Until.TrueAsync("the reminder ticks", () => bank.Effects.Ticks.Count(static name => name == "interest") >= 3);
         Assert.DoesNotContain("fee", bank.Effects.Ticks.SkipWhile(static name => name == "fee"));
         Assert.Equal(pending.SelectMany(static amount => Enumerable.Repeat(amount, DrillBank.Accounts)), bank.Effects.Payments);
@@ -104,7 +105,7 @@ public sealed class RestoreDrillTests(ITestOutputHelper output) : IAsyncDisposab
             await bank.Account(0).RemindAsync("interest");
             await bank.PayAsync(10);
             Assert.Equal(11, Assert.Single(await bank.SettleAsync()));
-            await UntilStoredAsync(backup);
+            await bank.Traffic.RunDuringAsync(() => UntilStoredAsync(backup));
         }
 
         return (await bank.LockAsync(), (await bank.Customers.SetAsync(1, new("lost"), cancellationToken: Token)).Version);
@@ -119,7 +120,7 @@ public sealed class RestoreDrillTests(ITestOutputHelper output) : IAsyncDisposab
         await bank.Letters.PauseAsync(Token);
         await bank.PayAsync(100);
         await using ChildProcess backup = Start(Connected(Backup));
-        await UntilStoredAsync(backup);
+        await bank.Traffic.RunDuringAsync(() => UntilStoredAsync(backup));
 
         bank.Effects.IsBusy = false;
         await bank.Letters.ResumeAsync(Token);
@@ -136,7 +137,7 @@ public sealed class RestoreDrillTests(ITestOutputHelper output) : IAsyncDisposab
         bank.Effects.Payments.Clear();
         bank.Effects.Jobs.Clear();
         bank.Effects.Ticks.Clear();
-        await RunAsync(Connected(command));
+        Assert.DoesNotContain("different moments", (await RunAsync(Connected(command))).Errors);
     }
 
     /// <summary>Waits until the bucket has a backup, and a round of the log that began after this call.</summary>
@@ -180,11 +181,11 @@ public sealed class RestoreDrillTests(ITestOutputHelper output) : IAsyncDisposab
 
     private ChildProcess Start(string[] arguments) => ChildProcess.Start(GridBinary.Path, arguments, _home.Sub("."), _bucket.Variables);
 
-    private async Task<string> RunAsync(string[] arguments)
+    private async Task<CommandOutcome> RunAsync(string[] arguments)
     {
         await using ChildProcess command = Start(arguments);
         CommandOutcome outcome = new(await command.ExitAsync(2 * Until.Limit), command.Output, command.Errors);
         output.WriteLine($"{DateTime.UtcNow:T} grid {string.Join(' ', arguments)}\n{outcome.Output}{outcome.Errors}");
-        return outcome.Expect(0).Output;
+        return outcome.Expect(0);
     }
 }

@@ -14,12 +14,19 @@ internal interface IBackupLogGrain : IGrainWithStringKey
     [Alias("Begin")]
     Task BeginAsync(int codec);
 
+    /// <summary>Returns the positions that all shards had committed at one instant during the call, or null if that fails.</summary>
+    /// <param name="silos">The silos that have primaries. They and this silo need version 0.6.0.</param>
+    /// <param name="shards">The cluster's number of shards.</param>
+    [Alias("FindCut")]
+    Task<BackupCursor[]?> FindCutAsync(string[] silos, int shards);
+
     /// <summary>Returns a run for each shard whose primary is on this silo and holds its lease.</summary>
     /// <param name="cursors">For each shard of the cluster, the end of its previous run, or null to start at its committed offset.</param>
     /// <param name="gaps">Runs with a <see cref="BackupLogRun.BacklogStart"/>. If given, the silo's copies fill those gaps instead.</param>
+    /// <param name="cut">The positions at which the runs end, or null for the committed offsets. Version 0.5.0 ignores it.</param>
     /// <exception cref="InvalidOperationException">The series has ended, because it was idle.</exception>
     [Alias("Next")]
-    Task<BackupLogReply> NextAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps = null);
+    Task<BackupLogReply> NextAsync(BackupCursor?[] cursors, BackupLogRun[]? gaps = null, BackupCursor[]? cut = null);
 }
 
 /// <summary>A position in a shard's log. Persisted as JSON in backups.</summary>
@@ -35,7 +42,7 @@ internal sealed record BackupCursor([property: Id(0)] long Mark, [property: Id(1
 [GenerateSerializer, Immutable, Alias("Grid.BackupLogRun")]
 internal sealed record BackupLogRun([property: Id(0)] int Shard, [property: Id(1)] BackupCursor? End)
 {
-    /// <summary>Whether the run reaches everything that was committed when the call began.</summary>
+    /// <summary>Whether the run reaches the requested cut or, without one, everything that was committed when the call began.</summary>
     [Id(2)] public bool IsCurrent { get; init; }
 
     /// <summary>The size of the run's mutation file, or 0 if there are no mutations.</summary>
@@ -74,4 +81,7 @@ internal sealed record BackupLogReply
 
     /// <summary>The silo's wall-clock time when the read ended, or 0 from version 0.5.0.</summary>
     [Id(6)] public long UnixMs { get; init; }
+
+    /// <summary>Whether the silo can take part in a cut, which version 0.5.0 cannot.</summary>
+    [Id(7)] public bool SupportsCuts { get; init; }
 }

@@ -58,6 +58,7 @@ internal static class RestoreCommand
         await using ClusterConnection? cluster = isCheck ? null : await options.Connect.OpenAsync(parsed, cancellation);
         IReadOnlyDictionary<string, long> entries = await CheckAsync(run, report, time, isCheck ? ExitCode.No : ExitCode.Failed, cancellation);
         ReportMissingKeyspaces(run, report, settings);
+        WarnIfNotCausal(data, entries.Keys);
         IReadOnlyList<UserRecord>? users = parsed.GetValue(options.Users) ? UsersOf(data) : null;
         if (cluster is null)
         {
@@ -119,6 +120,15 @@ internal static class RestoreCommand
 
         plan.Warnings.ForEach(static warning => Terminal.Note($"warning: {warning}."));
         return plan;
+    }
+
+    private static void WarnIfNotCausal(RestoreData data, IEnumerable<string> keyspaces)
+    {
+        if (data.IsCausal || (data.Reached is null && !keyspaces.Any(SystemKeyspaces.IsIndivisible)))
+            return;
+        string remedy = data.Reached is null ? "a time of a continuous backup" : "a time when the backup and all silos ran 0.6.0 or later";
+        Terminal.Note("warning: the shards were captured at different moments, so a job or an event that finished just then can lack " +
+            $"its handler's writes. To avoid that, restore {remedy}.");
     }
 
     private static IReadOnlyList<UserRecord> UsersOf(RestoreData data) => data.Metadata.Users

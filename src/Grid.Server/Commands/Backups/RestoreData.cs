@@ -22,6 +22,9 @@ internal sealed class RestoreData(BackupDirectory source, BackupManifest backup)
     /// <summary>The time up to which the log is applied, or null if it is not.</summary>
     public DateTimeOffset? Reached { get; private set; }
 
+    /// <summary>Whether all shards are of one instant, so that each write comes with all that were acknowledged before it.</summary>
+    public bool IsCausal { get; private set; } = backup.Shards.Count == 1;
+
     public ShardLog? LogOf(int shard) => _logs.ElementAtOrDefault(shard);
 
     /// <summary>Downloads the backup if necessary, and reads its log up to a time, if one is given.</summary>
@@ -52,7 +55,9 @@ internal sealed class RestoreData(BackupDirectory source, BackupManifest backup)
         foreach (ShardBackup shard in backup.Shards)
             _logs.Add(new ShardLog(shard, staging[shard.Shard].Keyspace));
         LogCut cut = new(backup.Shards.Select(shard => (shard.Offset, staging[shard.Shard])));
-        (Reached, Metadata) = await new LogReplay(source, backup, _logs, cut).RunAsync(time.Value, cancellation);
+        LogReplay replay = new(source, backup, _logs, cut);
+        (Reached, Metadata) = await replay.RunAsync(time.Value, cancellation);
+        IsCausal |= replay.IsCausal;
     }
 
     public void Dispose()

@@ -19,9 +19,15 @@ internal sealed class LogRig(int shards) : IDisposable
     /// <summary>Reads a round a second later, by default a complete one, and returns its end.</summary>
     public DateTimeOffset Read(Func<BackupCursor?[], IEnumerable<BackupLogReply>>? read = null)
     {
-        DateTimeOffset began = Now = Now.AddSeconds(1);
-        BackupLogReply[] replies = [.. (read ?? ReadAll)(_builder.CopyCursors())];
-        _builder.Add(new TimeRange(began, Now), replies, Cluster.Metadata);
+        Now = Now.AddSeconds(1);
+        return Read(Now, cut: null, read ?? ReadAll);
+    }
+
+    /// <summary>Reads a round that began with the search for a cut.</summary>
+    public DateTimeOffset Read(DateTimeOffset began, BackupCursor[]? cut, Func<BackupCursor?[], IEnumerable<BackupLogReply>> read)
+    {
+        BackupLogReply[] replies = [.. read(_builder.CopyCursors())];
+        _builder.Add(new TimeRange(began, Now), replies, Cluster.Metadata, cut);
         Array.ForEach(replies, static reply => reply.Files?.Release());
         return Now;
     }

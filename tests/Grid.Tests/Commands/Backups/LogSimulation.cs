@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
@@ -6,12 +7,15 @@ using Grid.Formats.Mutations;
 using Grid.Formats.Transactions;
 using Grid.Server.Commands.Backups;
 using Grid.Server.Commands.Backups.Continuous;
+using Grid.Silo.Cuts;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Grid.Tests.Commands.Backups;
 
 /// <summary>
 /// Runs two-phase commits with real records between the reads of a continuous backup. Reads are lost, cut short and duplicated, epochs
-/// change, and the backup restarts. Each transaction writes one key in each of its shards.
+/// change, and the backup restarts. Each transaction writes one key in each of its shards. Another client writes numbered keys, each
+/// after the previous one is committed. The holds of a cut expire early, and its calls fail.
 /// </summary>
 internal sealed class LogSimulation(int seed) : IDisposable
 {
@@ -21,6 +25,17 @@ internal sealed class LogSimulation(int seed) : IDisposable
     private readonly Random _random = new(seed);
     private readonly List<Transfer> _all = [];
     private readonly List<Transfer> _running = [];
+    private readonly bool[] _isHeld = new bool[Shards];
+    private int _sequence;
+
+    /// <summary>Whether one shard's silo has version 0.5.0, so that the rounds have no cuts.</summary>
+    public bool HasOldSilo { get; init; }
+
+    /// <summary>Whether a restore must have the numbered keys without a gap.</summary>
+    public bool DemandsOrder { get; init; } = true;
+
+    /// <summary>The number of checked restores that ended at a cut.</summary>
+    public int CausalRestores { get; private set; }
 
     public LogRig Rig { get; } = new(Shards);
 
@@ -31,9 +46,14 @@ internal sealed class LogSimulation(int seed) : IDisposable
             await Rig.BackUpAsync();
         for (int shard = 0; shard < Shards; shard++)
             Rig.Cluster.Write(shard, static log => Mutation.WriteCreateKeyspace(log, Staging, StagingKeyspace.Name));
+        CausalCut cuts = new(ReadCommittedAsync, new FakeTimeProvider());
+        string[] silos = [.. Enumerable.Range(0, Shards).Select(static shard => $"{shard}")];
         for (int round = 1; round <= rounds; round++)
         {
-            Rig.Read(ReadWithFaults);
+            DateTimeOffset began = Rig.Now = Rig.Now.AddSeconds(1);
+            BackupCursor[]? cut = HasOldSilo ? null : await cuts.FindAsync(silos, Shards);
+            Array.Clear(_isHeld);
+            Rig.Read(began, cut, cursors => ReadWithFaults(cursors, cut));
             if (_random.Next(4) == 0)
                 Rig.Upload();
             if (round % 16 == 3)
@@ -71,9 +91,14 @@ internal sealed class LogSimulation(int seed) : IDisposable
                     return $"{transfer.Id} is missing at {time:O}";
             }
 
+            int numbered = lines.Count(static line => line.StartsWith("all/#", StringComparison.Ordinal));
+            if (DemandsOrder && !Enumerable.Range(0, numbered).All(number => lines.Contains($"all/#{number}=x")))
+                return $"a write lacks an earlier one at {time:O}";
+
             void OnLoaded(RestoreData data)
             {
                 reached = data.Reached!.Value;
+                CausalRestores += data.IsCausal ? 1 : 0;
                 for (int shard = 0; mutate is not null && shard < Shards; shard++)
                     data.LogOf(shard)!.Cut = mutate(data.LogOf(shard)!);
             }
@@ -96,13 +121,27 @@ internal sealed class LogSimulation(int seed) : IDisposable
     private static byte[] DataOf(TransactionId id, int shard) => Encode(buffer =>
         new KeyChange { Kind = KeyChangeKind.Set, Key = Encoding.ASCII.GetBytes($"{id.Number}.{shard}"), Body = "x"u8 }.Write(buffer));
 
-    private IEnumerable<BackupLogReply> ReadWithFaults(BackupCursor?[] cursors)
+    private Task<Dictionary<int, BackupCursor>> ReadCommittedAsync(string silo, int holdMs)
+    {
+        int shard = int.Parse(silo, CultureInfo.InvariantCulture);
+        if (_random.Next(6) == 0)
+            _isHeld[_random.Next(Shards)] = false;
+        Advance();
+        if (_random.Next(80) == 0)
+            return Task.FromException<Dictionary<int, BackupCursor>>(new TimeoutException());
+        _isHeld[shard] = holdMs > 0;
+        bool hasPrimary = _random.Next(80) > 0;
+        return Task.FromResult<Dictionary<int, BackupCursor>>(hasPrimary ? new() { [shard] = Rig.Cluster.HeadOf(shard).Committed } : []);
+    }
+
+    private IEnumerable<BackupLogReply> ReadWithFaults(BackupCursor?[] cursors, BackupCursor[]? cut)
     {
         foreach (int shard in Enumerable.Range(0, Shards).Append(_random.Next(Shards)).OrderBy(_ => _random.Next()))
         {
             Advance();
+            int maxBytes = _random.Next(15) == 0 ? 100 : 1 << 20;
             if (_random.Next(25) > 0)
-                yield return Rig.Cluster.ReadLog(shard, cursors, _random.Next(15) == 0 ? 100 : 1 << 20);
+                yield return Rig.Cluster.ReadLog(shard, cursors, maxBytes, cut) with { SupportsCuts = !HasOldSilo || shard > 0 };
         }
     }
 
@@ -127,6 +166,9 @@ internal sealed class LogSimulation(int seed) : IDisposable
             }
 
             Continue(_running[_random.Next(_running.Count)]);
+            int target = _random.Next(Shards);
+            if (!_isHeld[target])
+                Rig.Cluster.Set(target, $"#{_sequence++}", "x");
         }
     }
 
@@ -134,8 +176,11 @@ internal sealed class LogSimulation(int seed) : IDisposable
     {
         Rig.Now = Rig.Now.AddMilliseconds(1);
         (TransactionId id, int[] shards, bool aborts) = transfer;
-        int step = ++transfer.Steps;
+        int step = transfer.Steps + 1;
         int shard = shards[step % shards.Length];
+        if (_isHeld[shard])
+            return;
+        transfer.Steps = step;
         if (step < shards.Length)
         {
             byte[] record = Encode(buffer => new PrepareRecord { Changes = DataOf(id, shard) }.Write(buffer));

@@ -154,24 +154,33 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
     }
 
     /// <summary>Reads one shard's log as its primary does for a continuous backup.</summary>
-    public BackupLogReply ReadLog(int shard, BackupCursor?[] cursors, int maxBytes = 1 << 20)
+    public BackupLogReply ReadLog(int shard, BackupCursor?[] cursors, int maxBytes = 1 << 20, BackupCursor[]? cut = null)
     {
-        HostedCopy hosted = _host.Find(shard)!;
-        LogHead head = hosted.Use(copy =>
-        {
-            LogPosition at = copy.IssuePosition(copy.Applied);
-            return new LogHead(hosted, copy, new BackupCursor(copy.Lineage.GetHashCode(), at.Epoch, at.Offset));
-        });
         using LogTail tail = new(SnapshotCodec.Lz4) { MaxBytes = maxBytes };
-        BackupLogReply reply = tail.Read([head], cursors);
+        BackupLogReply reply = tail.Read([HeadOf(shard).LimitTo(cut, cursors)], cursors);
         reply.Files?.HandOver();
         return reply;
     }
 
     public HostedCopy CopyOf(int shard) => _host.Find(shard)!;
 
-    public Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(BackupCursor?[] cursors, CancellationToken cancellation) =>
-        Task.FromResult<IReadOnlyList<BackupLogReply>>([.. Enumerable.Range(0, Shards).Select(shard => ReadLog(shard, cursors))]);
+    public LogHead HeadOf(int shard)
+    {
+        HostedCopy hosted = CopyOf(shard);
+        return hosted.Use(copy =>
+        {
+            LogPosition at = copy.IssuePosition(copy.Applied);
+            return new LogHead(hosted, copy, new BackupCursor(copy.Lineage.GetHashCode(), at.Epoch, at.Offset));
+        });
+    }
+
+    public Task<BackupCursor[]?> FindCutAsync(CancellationToken cancellation) =>
+        Task.FromResult<BackupCursor[]?>([.. Enumerable.Range(0, Shards).Select(shard => HeadOf(shard).Committed)]);
+
+    public Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(
+        BackupCursor?[] cursors, BackupCursor[]? cut, CancellationToken cancellation) =>
+        Task.FromResult<IReadOnlyList<BackupLogReply>>(
+            [.. Enumerable.Range(0, Shards).Select(shard => ReadLog(shard, cursors, cut: cut) with { SupportsCuts = true })]);
 
     public Task<BackupMetadata> ReadMetadataAsync(CancellationToken cancellation) => Task.FromResult(Metadata);
 

@@ -17,22 +17,33 @@ public sealed class PointInTimeTests : IDisposable
 
     public void Dispose() => _rig.Dispose();
 
-    [Fact]
-    public async Task Every_restore_has_whole_transactions_all_earlier_ones_and_no_later_one()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Every_restore_has_whole_transactions_all_earlier_writes_and_no_later_one(bool hasOldSilo)
     {
         int seeds = int.TryParse(Environment.GetEnvironmentVariable("GRID_SEEDS"), out int given) ? given : 10;
         for (int seed = 1; seed <= seeds; seed++)
         {
-            using LogSimulation simulation = new(seed);
+            using LogSimulation simulation = new(seed) { HasOldSilo = hasOldSilo, DemandsOrder = !hasOldSilo };
             await simulation.RunAsync(rounds: 40);
             Assert.Equal((seed, null), (seed, await simulation.CheckAsync(restores: 15)));
+            Assert.Equal(hasOldSilo, simulation.CausalRestores == 0);
         }
+    }
+
+    [Fact]
+    public async Task The_simulation_detects_that_rounds_without_a_cut_are_not_causal()
+    {
+        using LogSimulation simulation = new(seed: 1) { HasOldSilo = true };
+        await simulation.RunAsync(rounds: 40);
+        Assert.Contains("lacks an earlier one", await simulation.CheckAsync(restores: 15));
     }
 
     [Fact]
     public async Task The_simulation_detects_wrong_cuts()
     {
-        using LogSimulation simulation = new(seed: 1);
+        using LogSimulation simulation = new(seed: 1) { HasOldSilo = true, DemandsOrder = false };
         await simulation.RunAsync(rounds: 40);
         Assert.Contains("is torn", await simulation.CheckAsync(restores: 50, static log => log.Cut with { Decided = [] }));
         Assert.Contains("is torn", await simulation.CheckAsync(restores: 50, static log => log.Cut with { Offset = log.End.Offset }));

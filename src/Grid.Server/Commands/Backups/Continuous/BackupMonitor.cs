@@ -65,6 +65,15 @@ internal sealed class BackupMonitor : IDisposable
         Note($"warning: the log has a gap, because {reason}. Times from now until the next full backup cannot be restored.");
     }
 
+    public void NoteNoCut()
+    {
+        if (IsFirstInPeriod("find a cut"))
+        {
+            Note("warning: the current time is not restorable, because the shards cannot be captured together. A shard is unavailable " +
+                "or slow, or a restore or a change of prefix rules is unfinished. See 'grid doctor'.");
+        }
+    }
+
     public void NoteCorrupt(string problem)
     {
         Interlocked.Increment(ref _gaps);

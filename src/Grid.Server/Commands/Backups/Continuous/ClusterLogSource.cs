@@ -33,18 +33,37 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
     /// <summary>Whether a link's sync causes a warning instead of delaying a full backup.</summary>
     public bool AllowsIncomplete { get; init; }
 
-    public async Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(BackupCursor?[] cursors, CancellationToken cancellation)
+    public async Task<BackupCursor[]?> FindCutAsync(CancellationToken cancellation)
     {
-        if (!_hasAllPrimaries)
-            await monitor.TryAsync("find the primaries", () => FindPrimariesAsync(cancellation), cancellation);
+        if (_silos.Count == 0)
+            await RefreshPrimariesAsync(cancellation);
+        if (_silos.Count == 0 || _silos.Any(silo => silo.Value.Failures > 0 || silo.Value.IsOld || Lacks(silo.Key, CommitHoldGrain.Type)))
+            return null;
+        IBackupLogGrain coordinator = _grains.GetGrain<IBackupLogGrain>(_silos.Values.First().Key);
+        BackupCursor[]? cut = null;
+        await monitor.TryAsync("capture the shards together", CallAsync, cancellation);
+        return cut;
+
+        async Task CallAsync() =>
+            cut = await coordinator.FindCutAsync([.. _silos.Keys], Shards).WaitAsync(CallTimeout.GetDelay(1), cancellation);
+    }
+
+    public async Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(
+        BackupCursor?[] cursors, BackupCursor[]? cut, CancellationToken cancellation)
+    {
+        if (!_hasAllPrimaries && cut is null)
+            await RefreshPrimariesAsync(cancellation);
         BackupLogReply[] replies = await ReadAllAsync(gaps: null);
         int answered = replies.SelectMany(static reply => reply.Runs).DistinctBy(static run => run.Shard).Count();
-        _hasAllPrimaries = replies.Length == _silos.Count && answered == Shards;
+
+        // A silo without primaries must leave the list, because it would prevent cuts if it has version 0.5.0.
+        _hasAllPrimaries = replies.Count(static reply => reply.Runs.Length > 0) == _silos.Count && answered == Shards;
         return await LogGaps.FillAsync(replies, ReadAllAsync);
 
         async Task<BackupLogReply[]> ReadAllAsync(BackupLogRun[]? gaps)
         {
-            IEnumerable<Task<BackupLogReply?>> calls = _silos.Select(silo => ReadAsync(silo.Key, silo.Value, cursors, gaps, cancellation));
+            IEnumerable<Task<BackupLogReply?>> calls =
+                _silos.Select(silo => ReadAsync(silo.Key, silo.Value, grain => grain.NextAsync(cursors, gaps, cut), cancellation));
             return [.. (await Task.WhenAll(calls)).OfType<BackupLogReply>()];
         }
     }
@@ -76,6 +95,12 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
         return await ClusterSource.BeginAsync(cluster, status, cut, AllowsIncomplete, cancellation);
     }
 
+    private bool Lacks(string silo, string grainType) =>
+        ClusterSource.Lacks(cluster.Services.GetRequiredService<IClusterManifestProvider>(), silo, grainType);
+
+    private Task<bool> RefreshPrimariesAsync(CancellationToken cancellation) =>
+        monitor.TryAsync("find the primaries", () => FindPrimariesAsync(cancellation), cancellation);
+
     private async Task FindPrimariesAsync(CancellationToken cancellation)
     {
         ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation).WaitAsync(cluster.Plan.Timeout, cancellation);
@@ -85,7 +110,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
     }
 
     private async Task<BackupLogReply?> ReadAsync(
-        string silo, SiloReader reader, BackupCursor?[] cursors, BackupLogRun[]? gaps, CancellationToken cancellation)
+        string silo, SiloReader reader, Func<IBackupLogGrain, Task<BackupLogReply>> next, CancellationToken cancellation)
     {
         BackupLogReply? reply = null;
         reader.HasBegun = await monitor.TryAsync($"read the logs of silo {silo}", CallAsync, cancellation);
@@ -94,13 +119,14 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
 
         async Task CallAsync()
         {
-            if (ClusterSource.Lacks(cluster.Services.GetRequiredService<IClusterManifestProvider>(), silo, BackupLogGrain.Type))
+            if (Lacks(silo, BackupLogGrain.Type))
                 throw new NotSupportedException("a continuous backup needs version 0.5.0 on all silos");
             TimeSpan timeout = CallTimeout.GetDelay(reader.Failures + 1);
             IBackupLogGrain grain = _grains.GetGrain<IBackupLogGrain>(reader.Key);
             if (!reader.HasBegun)
                 await grain.BeginAsync((int)Codec).WaitAsync(CallTimeout.GetDelay(1), cancellation);
-            reply = await grain.NextAsync(cursors, gaps).WaitAsync(timeout, cancellation);
+            reply = await next(grain).WaitAsync(timeout, cancellation);
+            reader.IsOld = !reply.SupportsCuts;
         }
     }
 
@@ -109,6 +135,9 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
         public string Key => key;
 
         public bool HasBegun { get; set; }
+
+        /// <summary>Whether a reply was of version 0.5.0. The manifest shows that sooner, unless the silo has just joined.</summary>
+        public bool IsOld { get; set; }
 
         public int Failures { get; set; }
     }

@@ -71,7 +71,7 @@ internal sealed class ContinuousBackup(
 
     private async Task<bool> SharesHistoryAsync(SegmentHeader segment, CancellationToken cancellation)
     {
-        IReadOnlyList<BackupLogReply> heads = await source.ReadLogsAsync(new BackupCursor?[source.Shards], cancellation);
+        IReadOnlyList<BackupLogReply> heads = await source.ReadLogsAsync(new BackupCursor?[source.Shards], cut: null, cancellation);
         BackupLogRun[] runs = [.. heads.SelectMany(static reply => reply.Runs)];
         return runs.Length > 0
             ? Array.Exists(runs, run => segment.Cursors.ElementAtOrDefault(run.Shard) is { } stored && stored.Mark == run.End?.Mark)

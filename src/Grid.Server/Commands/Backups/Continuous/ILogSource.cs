@@ -8,8 +8,11 @@ internal interface ILogSource
     /// <summary>The number of shards, as of the last read.</summary>
     int Shards { get; }
 
+    /// <summary>Returns the positions that all shards had committed at one instant during the call, or null if that fails.</summary>
+    Task<BackupCursor[]?> FindCutAsync(CancellationToken cancellation);
+
     /// <summary>Reads all silos that have primaries, and returns the replies that arrived. The caller releases their buffers.</summary>
-    Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(BackupCursor?[] cursors, CancellationToken cancellation);
+    Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(BackupCursor?[] cursors, BackupCursor[]? cut, CancellationToken cancellation);
 
     Task<BackupMetadata> ReadMetadataAsync(CancellationToken cancellation);
 

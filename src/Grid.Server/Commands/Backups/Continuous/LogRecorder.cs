@@ -17,6 +17,7 @@ internal sealed class LogRecorder(
     /// <summary>After this many bytes of one silo in a period, reads are more frequent, so that no backlog overflows between two.</summary>
     private const int BusyBytes = 2 << 20;
     private const int BusyReadsPerPeriod = 4;
+    private const double MinPauseShare = 0.25;
 
     /// <summary>Limited by <see cref="ContinuousSettings.MaxBufferedBytes"/>. The action runs when the segment is stored.</summary>
     private readonly Channel<(LogSegment Segment, Action? OnStored)> _uploads = Channel.CreateUnbounded<(LogSegment, Action?)>();
@@ -24,6 +25,7 @@ internal sealed class LogRecorder(
     private volatile BackupMetadata? _metadata;
     private volatile SegmentHeader? _stored;
     private long _sealedAt;
+    private long _completedAt = time.GetTimestamp();
 
     /// <summary>The last segment that this recorder has stored, or null.</summary>
     public SegmentHeader? Stored => _stored;
@@ -54,6 +56,7 @@ internal sealed class LogRecorder(
         try
         {
             long busyAt = 0;
+            RoundStart? start = null;
             while (true)
             {
                 if (_metadata is not { } metadata || monitor.BufferedBytes >= settings.MaxBufferedBytes)
@@ -62,17 +65,20 @@ internal sealed class LogRecorder(
                     continue;
                 }
 
-                TaskCompletionSource<LogPoint>? flush = Volatile.Read(ref _flush);
-                DateTimeOffset began = NowInMilliseconds(roundsUp: false);
-                IReadOnlyList<BackupLogReply> replies = await source.ReadLogsAsync(builder.CopyCursors(), cancellation);
-                builder = Record(builder, new TimeRange(began, NowInMilliseconds(roundsUp: true)), replies, metadata, flush);
+                start ??= await BeginRoundAsync(cancellation);
+                IReadOnlyList<BackupLogReply> replies = await source.ReadLogsAsync(builder.CopyCursors(), start.Cut, cancellation);
+                builder = Record(builder, start, replies, metadata);
                 foreach (BackupLogReply reply in replies)
                     reply.Files?.ReleaseReceived();
                 if (replies.Any(static reply => reply.LogBytes >= BusyBytes))
                     busyAt = time.GetTimestamp();
-                bool isBusy = time.GetElapsedTime(busyAt) < settings.UploadPeriod;
-                if (!replies.Any(IsCutShort))
-                    await Task.Delay(isBusy ? settings.ReadPeriod / BusyReadsPerPeriod : settings.ReadPeriod, time, cancellation);
+                bool hasMore = replies.Any(IsCutShort);
+                if (!hasMore)
+                    await Task.Delay(PauseAfter(start, isBusy: time.GetElapsedTime(busyAt) < settings.UploadPeriod), time, cancellation);
+
+                // A cut stays the target until it is reached, because a newer one could always be more than one reply ahead.
+                if (!hasMore || start.Cut is null)
+                    start = null;
             }
         }
         finally
@@ -114,14 +120,25 @@ internal sealed class LogRecorder(
     private DateTimeOffset NowInMilliseconds(bool roundsUp) =>
         DateTimeOffset.FromUnixTimeMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds() + (roundsUp ? 1 : 0));
 
-    /// <summary>Adds a round, and returns the builder for the next one.</summary>
-    private SegmentBuilder Record(
-        SegmentBuilder builder,
-        TimeRange round,
-        IReadOnlyList<BackupLogReply> replies,
-        BackupMetadata metadata,
-        TaskCompletionSource<LogPoint>? flush)
+    private async Task<RoundStart> BeginRoundAsync(CancellationToken cancellation)
     {
+        TaskCompletionSource<LogPoint>? flush = Volatile.Read(ref _flush);
+        DateTimeOffset began = NowInMilliseconds(roundsUp: false);
+        long timestamp = time.GetTimestamp();
+        return new RoundStart(began, timestamp, flush, await source.FindCutAsync(cancellation));
+    }
+
+    /// <summary>Returns the rest of a round's period. The writes since its cut are already waiting in the backlogs.</summary>
+    private TimeSpan PauseAfter(RoundStart start, bool isBusy)
+    {
+        TimeSpan period = isBusy ? settings.ReadPeriod / BusyReadsPerPeriod : settings.ReadPeriod;
+        return period * Math.Max(MinPauseShare, 1 - (time.GetElapsedTime(start.Timestamp) / period));
+    }
+
+    /// <summary>Adds a round, and returns the builder for the next one.</summary>
+    private SegmentBuilder Record(SegmentBuilder builder, RoundStart start, IReadOnlyList<BackupLogReply> replies, BackupMetadata metadata)
+    {
+        TimeRange round = new(start.Began, NowInMilliseconds(roundsUp: true));
         IEnumerable<long> clocks = replies.Select(static reply => reply.UnixMs).Where(static unixMs => unixMs != 0);
         monitor.NoteClocks(round, clocks.Select(DateTimeOffset.FromUnixTimeMilliseconds));
         if (builder.FindBreak(round, replies, source.Shards) is { } reason)
@@ -132,7 +149,12 @@ internal sealed class LogRecorder(
             return new SegmentBuilder(settings.Backup.Cluster, Guid.NewGuid(), builder.Number, source.Shards);
         }
 
-        if (builder.Add(round, replies, metadata) && flush is not null)
+        bool isComplete = builder.Add(round, replies, metadata, start.Cut);
+        if (isComplete)
+            _completedAt = time.GetTimestamp();
+        else if (start.Cut is null && time.GetElapsedTime(_completedAt) > SegmentBuilder.MaxLag)
+            monitor.NoteNoCut();
+        if (isComplete && start.Flush is { } flush)
         {
             Interlocked.CompareExchange(ref _flush, null, flush);
             Seal(builder, () => flush.SetResult(new LogPoint(_stored!, metadata)));
@@ -154,4 +176,7 @@ internal sealed class LogRecorder(
         monitor.AddBuffered(segment.Bytes.Length);
         _uploads.Writer.TryWrite((segment, onStored));
     }
+
+    /// <summary>The time before a cut was requested, the flush that was waiting then, and the cut if one was found.</summary>
+    private sealed record RoundStart(DateTimeOffset Began, long Timestamp, TaskCompletionSource<LogPoint>? Flush, BackupCursor[]? Cut);
 }

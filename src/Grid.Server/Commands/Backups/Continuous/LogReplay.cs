@@ -18,6 +18,9 @@ internal sealed class LogReplay(BackupDirectory directory, BackupManifest backup
 
     private BackupMetadata _latest = new(backup.Keyspaces, backup.Users, []);
 
+    /// <summary>The <see cref="LogRound.IsCausal"/> of the last included round.</summary>
+    public bool IsCausal { get; private set; }
+
     /// <summary>Replays the log up to a time that the <see cref="LogCatalog"/> has for the backup.</summary>
     /// <returns>The end of the last included round, and the metadata at that time.</returns>
     /// <exception cref="BackupException">A segment is missing or corrupt.</exception>
@@ -32,7 +35,11 @@ internal sealed class LogReplay(BackupDirectory directory, BackupManifest backup
                     break;
                 Apply(name, round, files.Span);
                 if (round.IsComplete)
+                {
                     result = (round.Ended, _latest);
+                    IsCausal = round.IsCausal;
+                }
+
                 if (result.Reached == time)
                     break;
             }

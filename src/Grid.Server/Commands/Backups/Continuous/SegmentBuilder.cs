@@ -62,10 +62,11 @@ internal sealed class SegmentBuilder
     }
 
     /// <summary>Adds a round that continues the chain, and returns whether it is <see cref="LogRound.IsComplete"/>.</summary>
-    /// <param name="round">The time from before the first request until after the last reply.</param>
+    /// <param name="round">The time from before the search for the cut until after the last reply.</param>
     /// <param name="replies">The replies that arrived.</param>
     /// <param name="metadata">The cluster's metadata, which is the same instance until it changes.</param>
-    public bool Add(TimeRange round, IReadOnlyList<BackupLogReply> replies, BackupMetadata metadata)
+    /// <param name="cut">The cut up to which the logs were requested, or null if none was found.</param>
+    public bool Add(TimeRange round, IReadOnlyList<BackupLogReply> replies, BackupMetadata metadata, BackupCursor[]? cut)
     {
         List<LogFile> files = [];
         HashSet<int> answered = [];
@@ -86,14 +87,19 @@ internal sealed class SegmentBuilder
             }
         }
 
+        // While a silo of version 0.5.0 has primaries, times stay restorable with the guarantees of that version.
+        bool isCausal = cut is not null && _cursors.SequenceEqual(cut);
+        bool hasOldPrimary = replies.Any(static reply => reply is { SupportsCuts: false, Runs.Length: > 0 });
+        bool hasEnd = isCausal || (hasOldPrimary && current == _cursors.Length);
         bool isSettled = NoteConversions(replies);
         bool isClockSteady = round.From <= round.To && !(round.From <= _header.LastComplete?.To);
-        bool isComplete = current == _cursors.Length && isSettled && isClockSteady && round.To - round.From <= MaxLag;
+        bool isComplete = hasEnd && isSettled && isClockSteady && round.To - round.From <= MaxLag;
         if (isComplete)
             Cover(round);
         if (isComplete || files.Count > 0)
         {
-            _rounds.Add(new LogRound(round.To, isComplete, files, ReferenceEquals(metadata, _metadata) ? null : metadata));
+            BackupMetadata? changed = ReferenceEquals(metadata, _metadata) ? null : metadata;
+            _rounds.Add(new LogRound(round.To, isComplete, files, changed) { IsCausal = isCausal });
             _metadata = metadata;
         }
 

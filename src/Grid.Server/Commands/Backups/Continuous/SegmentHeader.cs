@@ -44,7 +44,12 @@ internal sealed record SegmentHeader
 /// </param>
 /// <param name="Files">The round's mutation files, in their order in the segment.</param>
 /// <param name="Metadata">The cluster's metadata if it has changed, and otherwise null.</param>
-internal sealed record LogRound(DateTimeOffset Ended, bool IsComplete, IReadOnlyList<LogFile> Files, BackupMetadata? Metadata);
+internal sealed record LogRound(DateTimeOffset Ended, bool IsComplete, IReadOnlyList<LogFile> Files, BackupMetadata? Metadata)
+{
+    /// <summary>Whether the logs now end at one instant of the cluster. A complete round lacks this only with version 0.5.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCausal { get; init; }
+}
 
 /// <summary>A mutation file within a segment.</summary>
 /// <param name="Shard">The shard.</param>
