@@ -2,11 +2,8 @@ using Grid.Formats.Mutations;
 
 namespace Grid.Replication.Log;
 
-/// <summary>Decodes the mutations of a log that follow a position, one at a time.</summary>
-/// <remarks>
-/// Valid until the log changes. Replicas, backups and the journal only copy mutations, so they take the slices of
-/// <see cref="MutationLog.Read"/> without decoding them.
-/// </remarks>
+/// <summary>Reads the mutations of a log that follow a position, and starts to load those that are archived.</summary>
+/// <remarks>Valid until the log changes. A cursor reads either single mutations or slices.</remarks>
 /// <param name="log">The log, which must hold everything after the position.</param>
 /// <param name="after">The position, as an <see cref="EntryVersion"/>.</param>
 /// <param name="lastOffset">The last offset to read.</param>
@@ -28,10 +25,13 @@ internal ref struct MutationCursor(MutationLog log, ulong after, long lastOffset
     /// <summary>Reads the next mutation, or returns false at the last offset, the size limit or an archived mutation.</summary>
     public bool TryRead(out Mutation mutation)
     {
-        if (_unread.IsEmpty && !TryReadSlice())
+        mutation = default;
+        if (_unread.IsEmpty)
         {
-            mutation = default;
-            return false;
+            if (!TryReadSlice(out LogSlice slice))
+                return false;
+            _unread = slice.Bytes;
+            Version -= (ulong)slice.Count;
         }
 
         mutation = Mutation.Read(_unread);
@@ -40,18 +40,19 @@ internal ref struct MutationCursor(MutationLog log, ulong after, long lastOffset
         return true;
     }
 
-    private bool TryReadSlice()
+    /// <summary>Like <see cref="TryRead"/>, but reads consecutive mutations of one epoch without decoding them.</summary>
+    public bool TryReadSlice(out LogSlice slice)
     {
+        slice = default;
         if (IsAtEnd || _bytesLeft <= 0)
             return false;
         long offset = EntryVersion.Offset(Version);
         IsWaiting = !log.TryLoad(offset + 1);
         if (IsWaiting)
             return false;
-        LogSlice slice = log.Read(offset + 1, _bytesLeft, lastOffset);
-        _unread = slice.Bytes;
+        slice = log.Read(offset + 1, _bytesLeft, lastOffset);
         _bytesLeft -= slice.Bytes.Length;
-        Version = EntryVersion.Pack(slice.Epoch, offset);
+        Version = EntryVersion.Pack(slice.Epoch, offset + slice.Count);
         return true;
     }
 }

@@ -152,20 +152,14 @@ internal sealed class LogExporter(Func<string, bool> isFollowed)
     }
 
     /// <summary>Returns the step of a transaction that a change records, or <see cref="ChangeStepKind.Changes"/>.</summary>
-    private ChangeStepKind KindOf(in KeyChange change, out TransactionId id)
+    private ChangeStepKind KindOf(in KeyChange change, out TransactionId id) => TransactionStep.KindOf(change, out id) switch
     {
-        if (!TransactionId.TryReadKey(change.Key, out TransactionRecordKind kind, out id))
-            return ChangeStepKind.Changes;
-        if (AnyNameOf(change.Keyspace) != StagingKeyspace.Name)
-            return ChangeStepKind.Changes;
-        return (kind, change.Kind) switch
-        {
-            (TransactionRecordKind.Prepare, KeyChangeKind.Set) => ChangeStepKind.Prepare,
-            (TransactionRecordKind.Prepare, KeyChangeKind.Delete) => ChangeStepKind.Resolution,
-            (TransactionRecordKind.Decision, KeyChangeKind.Set) => ChangeStepKind.Decision,
-            _ => ChangeStepKind.Changes,
-        };
-    }
+        TransactionStepKind.None => ChangeStepKind.Changes,
+        _ when AnyNameOf(change.Keyspace) != StagingKeyspace.Name => ChangeStepKind.Changes,
+        TransactionStepKind.Prepare => ChangeStepKind.Prepare,
+        TransactionStepKind.Decision => ChangeStepKind.Decision,
+        _ => ChangeStepKind.Resolution,
+    };
 
     private void Translate(ReadOnlySpan<byte> encoded, PooledBuffer named)
     {

@@ -3,7 +3,6 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Snapshots;
 using Grid.Replication.Copies;
-using Grid.Replication.Log;
 
 namespace Grid.Silo.Snapshots;
 
@@ -13,10 +12,7 @@ namespace Grid.Silo.Snapshots;
 /// </summary>
 internal sealed class LogTail(SnapshotCodec codec) : IDisposable
 {
-    private const int StepBytes = 256 << 10;
-
-    private readonly PooledBuffer _step = PooledBuffer.Rent(StepBytes);
-    private readonly PooledBuffer _files = PooledBuffer.Rent(StepBytes);
+    private readonly PooledBuffer _files = PooledBuffer.Rent(256 << 10);
     private long _logBytes;
 
     /// <summary>The limit on the mutations in a reply, which the last one can exceed.</summary>
@@ -42,11 +38,7 @@ internal sealed class LogTail(SnapshotCodec codec) : IDisposable
         return new BackupLogReply { Runs = [.. runs], Files = _files.Length > 0 ? _files.Retain() : null, LogBytes = _logBytes };
     }
 
-    public void Dispose()
-    {
-        _step.Release();
-        _files.Release();
-    }
+    public void Dispose() => _files.Release();
 
     private static bool IsUnchanged(LogHead head, ShardCopy copy) => copy == head.Copy && !head.Hosted.IsFreed;
 
@@ -72,51 +64,21 @@ internal sealed class LogTail(SnapshotCodec codec) : IDisposable
 
         int start = _files.Length;
         BackupCursor end = after;
-        HashSet<string> cleared = [];
-        using MutationFileWriter writer = new(codec);
-        while (end != head.Committed && _logBytes < maxLogBytes && TakeSlice(head, end, maxLogBytes - _logBytes) is { } next)
+        ClearFinder clears = new(head.Hosted);
+        MutationFileHead file = new(shard, head.Copy.Lineage, new LogPosition(after.Epoch, after.Offset));
+        using MutationCopier copier = new(file, head.Committed.Offset, codec);
+        while (!copier.IsAtEnd && head.Hosted.Use(TryTake))
         {
-            if (writer.Count == 0)
-                writer.Begin(new MutationFileHead(shard, head.Copy.Lineage, new LogPosition(after.Epoch, after.Offset)), _files);
-            writer.Write(next.Epoch, (int)(next.Offset - end.Offset), _step.Span, _files);
-            FindClears(head, cleared);
-            _logBytes += _step.Length;
-            end = next;
+            copier.Write(_files);
+            clears.Scan(copier.Slice);
+            _logBytes += copier.Slice.Length;
+            end = after with { Epoch = copier.Position.Epoch, Offset = copier.Position.Offset };
         }
 
-        if (writer.Count > 0)
-            writer.End(_files);
-        return new BackupLogRun(shard, end) { IsCurrent = end == head.Committed, Bytes = _files.Length - start, Cleared = [.. cleared] };
-    }
+        copier.End(_files);
+        return clears.AddTo(new BackupLogRun(shard, end) { IsCurrent = end == head.Committed, Bytes = _files.Length - start });
 
-    /// <summary>Copies the next mutations, and returns their end. Returns null if they are in a file or gone.</summary>
-    private BackupCursor? TakeSlice(LogHead head, BackupCursor after, long maxBytes) => head.Hosted.Use(copy =>
-    {
-        if (!IsUnchanged(head, copy) || !CanResume(head, after) || !copy.Log.TryLoad(after.Offset + 1))
-            return null;
-        LogSlice slice = copy.Log.Read(after.Offset + 1, (int)Math.Min(StepBytes, maxBytes), head.Committed.Offset);
-        _step.Truncate(0);
-        _step.Write(slice.Bytes);
-        return after with { Epoch = slice.Epoch, Offset = after.Offset + slice.Count };
-    });
-
-    private void FindClears(LogHead head, HashSet<string> cleared)
-    {
-        for (ReadOnlySpan<byte> rest = _step.Span; !rest.IsEmpty;)
-        {
-            Mutation mutation = Mutation.Read(rest);
-            rest = rest[mutation.Length..];
-
-            // The result is the number of removed entries, and is logged only with an origin.
-            if (mutation.Kind == MutationKind.Clear && (mutation.Result > 0 || mutation.Origin.IsNone))
-                AddName(mutation.Keyspace);
-        }
-
-        void AddName(int id)
-        {
-            string? name = head.Hosted.Use(copy => copy.Store.Find(id)?.Name ?? copy.Store.FormerNameOf(id));
-            if (name is not (null or StagingKeyspace.Name))
-                cleared.Add(name);
-        }
+        bool TryTake(ShardCopy copy) =>
+            IsUnchanged(head, copy) && CanResume(head, end) && copier.TryTake(copy.Log, maxLogBytes - _logBytes);
     }
 }

@@ -56,6 +56,9 @@ internal sealed record BackupLogRun([property: Id(0)] int Shard, [property: Id(1
     /// backlog of a new copy starts at its sync, so an older copy may still have the mutations in between.
     /// </summary>
     [Id(5)] public BackupCursor? BacklogStart { get; init; }
+
+    /// <summary>The cleared keyspaces whose last clear was part of a restore, or null from version 0.5.0.</summary>
+    [Id(6)] public string[]? Replaced { get; init; }
 }
 
 /// <summary>One silo's reply to a read of its logs.</summary>

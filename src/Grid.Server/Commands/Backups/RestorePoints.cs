@@ -130,8 +130,9 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
             Console.WriteLine($"  {line}");
     }
 
-    private static string Describe(KeyspaceClear clear) =>
-        $"'{clear.Keyspace}' was cleared by {MomentText.Of(clear.Seen)}; for its entries, use --at {MomentText.Of(clear.Before)}";
+    private static string Describe(KeyspaceClear clear) => clear.IsRestore
+        ? $"'{clear.Keyspace}' was replaced in a restore by {MomentText.Of(clear.Seen)}; to undo it, use --at {MomentText.Of(clear.Before)}"
+        : $"'{clear.Keyspace}' was cleared by {MomentText.Of(clear.Seen)}; for its entries, use --at {MomentText.Of(clear.Before)}";
 
     /// <summary>Returns the option that restores a backup with all of its log.</summary>
     private string OptionFor(BackupManifest backup) =>
@@ -179,7 +180,7 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
     {
         WarnAboutFiles();
         WarnAboutLosses();
-        if (log.Timeline.Clears is [.., var last])
+        if (log.Timeline.FindLastLoss() is { } last)
             Terminal.Note($"warning: keyspace {Describe(last)}. For all clears, see 'grid restore --list'.");
     }
 }

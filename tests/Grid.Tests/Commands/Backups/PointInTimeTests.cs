@@ -1,4 +1,7 @@
 using System.Runtime.CompilerServices;
+using System.Text;
+using Grid.Formats.Buffers;
+using Grid.Formats.Following;
 using Grid.Formats.Mutations;
 using Grid.Node.Disks;
 using Grid.Server;
@@ -118,6 +121,26 @@ public sealed class PointInTimeTests : IDisposable
         Assert.Equal(70, listed.Clears.Count);
         Assert.Equal(["all/a=31", "all/b=31"], await _rig.RestoreAsync(listed.Clears[31].Before));
         Assert.Empty(await _rig.RestoreAsync(listed.Clears[31].Seen));
+    }
+
+    [Theory]
+    [InlineData("restore/1", true)]
+    [InlineData("other-link", false)]
+    public async Task The_clear_of_a_restore_is_listed_but_is_no_loss(string link, bool isRestore)
+    {
+        await _rig.BackUpAsync();
+        PooledBuffer position = PooledBuffer.Rent(64);
+        byte[] key = FollowRecord.KeyOf(0, Encoding.UTF8.GetBytes(link));
+        new KeyChange { Kind = KeyChangeKind.Set, Keyspace = 1, Key = key }.Write(position);
+        _rig.Cluster.Write(0, static log => Mutation.WriteCreateKeyspace(log, 1, StagingKeyspace.Name));
+        _rig.Cluster.Write(0, static log => Mutation.WriteClear(log, 0));
+        _rig.Cluster.Write(0, log => Mutation.WriteCompound(log, 1, 0, position.Span, default, 0, []));
+        position.Release();
+        _rig.Read();
+        _rig.Upload();
+
+        Timeline listed = (await BackupTesting.CatalogAsync(_rig.Store)).Timeline;
+        Assert.Equal((isRestore, isRestore), (Assert.Single(listed.Clears).IsRestore, listed.FindLastLoss() is null));
     }
 
     [Fact]

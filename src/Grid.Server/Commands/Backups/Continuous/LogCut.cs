@@ -77,17 +77,17 @@ internal sealed class LogCut(IEnumerable<(long Offset, StagingState Staging)> st
         {
             KeyChange change = KeyChange.Read(ref reader);
             changesData |= change.Keyspace != shard.Staging;
-            if (change.Keyspace != shard.Staging || !TransactionId.TryReadKey(change.Key, out var record, out TransactionId id))
+            if (change.Keyspace != shard.Staging)
                 continue;
-            switch (record, change.Kind)
+            switch (TransactionStep.KindOf(change, out TransactionId id))
             {
-                case (TransactionRecordKind.Prepare, KeyChangeKind.Set):
+                case TransactionStepKind.Prepare:
                     shard.Waiting.Enqueue(new Step(StepKind.Prepare, id, offset, PrepareRecord.Read(change.Body).Changes.ToArray()));
                     break;
-                case (TransactionRecordKind.Decision, KeyChangeKind.Set):
+                case TransactionStepKind.Decision:
                     shard.Waiting.Enqueue(new Step(StepKind.Decision, id, offset, Parts: DecisionRecord.Read(change.Body).Parts));
                     break;
-                case (TransactionRecordKind.Prepare, KeyChangeKind.Delete):
+                case TransactionStepKind.Resolution:
                     resolved = id;
                     break;
             }

@@ -141,7 +141,10 @@ internal sealed class SegmentBuilder
         if (_header.LastComplete is not { To: var before })
             return;
         foreach (string keyspace in run.Cleared)
-            _header = _header with { Timeline = _header.Timeline.With(new KeyspaceClear(keyspace, before, ended)) };
+        {
+            KeyspaceClear clear = new(keyspace, before, ended) { IsRestore = run.Replaced?.Contains(keyspace) is true };
+            _header = _header with { Timeline = _header.Timeline.With(clear) };
+        }
     }
 
     /// <summary>Returns whether every conversion that the replies know had ended before their round.</summary>

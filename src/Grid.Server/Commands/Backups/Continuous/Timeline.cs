@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Grid.Server.Commands.Backups.Continuous;
 
@@ -19,7 +20,12 @@ internal sealed record TimeRange(DateTimeOffset From, DateTimeOffset To)
 /// <param name="Keyspace">The keyspace.</param>
 /// <param name="Before">The last time whose restore has no part of it.</param>
 /// <param name="Seen">The time by which it had happened.</param>
-internal sealed record KeyspaceClear(string Keyspace, DateTimeOffset Before, DateTimeOffset Seen);
+internal sealed record KeyspaceClear(string Keyspace, DateTimeOffset Before, DateTimeOffset Seen)
+{
+    /// <summary>Whether a restore cleared the keyspace to replace its entries.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRestore { get; init; }
+}
 
 /// <summary>The times that a log covers, and the clears among them, both in ascending order.</summary>
 internal sealed record Timeline(ImmutableList<TimeRange> Ranges, ImmutableList<KeyspaceClear> Clears)
@@ -39,12 +45,16 @@ internal sealed record Timeline(ImmutableList<TimeRange> Ranges, ImmutableList<K
     {
         for (int i = Clears.Count - 1; i >= 0 && Clears[i].Seen >= clear.Before; i--)
         {
-            if (Clears[i].Keyspace == clear.Keyspace)
+            if (Clears[i].Keyspace == clear.Keyspace && Clears[i].IsRestore == clear.IsRestore)
                 return this with { Clears = Clears.RemoveAt(i).Add(clear with { Before = Clears[i].Before }) };
         }
 
         return this with { Clears = Clears.Add(clear) };
     }
+
+    /// <summary>Returns the last clear whose keyspace no restore has replaced since, or null.</summary>
+    public KeyspaceClear? FindLastLoss() =>
+        Clears.Reverse().DistinctBy(static clear => clear.Keyspace).FirstOrDefault(static clear => !clear.IsRestore);
 
     /// <summary>Joins ranges and clears that are in any order.</summary>
     public static Timeline Of(IEnumerable<TimeRange> ranges, IEnumerable<KeyspaceClear> clears)
