@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Locks;
 
@@ -12,7 +13,7 @@ namespace Grid.Client.Locks;
 /// </remarks>
 internal static class LockEntry
 {
-    public const string Keyspace = "grid-locks";
+    public const string Keyspace = FeatureKeyspaces.Locks;
 
     public static readonly TimeSpan MinLease = TimeSpan.FromSeconds(1);
     public static readonly TimeSpan MaxLease = TimeSpan.FromHours(1);

@@ -8,7 +8,8 @@ namespace Grid.DurableStreams.Delivery;
 /// <remarks>A restore removes the claim, and rejects reads for longer than a check is valid.</remarks>
 internal sealed class ClaimCheck(ProviderContext context, ClaimKey key, ulong claim, CancellationToken token)
 {
-    private static readonly TimeSpan Validity = TimeSpan.FromSeconds(1);
+    /// <summary>Must be shorter than the silo's <c>RestoreGrain.SettleTime</c>, which a test checks.</summary>
+    public static readonly TimeSpan Validity = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _lost = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,3 +1,4 @@
+using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
@@ -19,7 +20,8 @@ internal sealed class RestoreGrain(
     public const string Type = "grid-restore";
 
     /// <summary>Longer than the owner of a stream partition relies on its claim without reading it.</summary>
-    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(1.5);
+    /// <remarks>Grid.DurableStreams uses only the public API, so a test compares this with its <c>ClaimCheck.Validity</c>.</remarks>
+    public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(1.5);
 
     public Task Invoke(IIncomingGrainCallContext context) => gate.CheckAsync(context, typeof(IRestoreGrain));
 
@@ -30,10 +32,7 @@ internal sealed class RestoreGrain(
         (FollowTarget target, string[] empty) = await OptionalFeatures.Links(silo).Restores.BeginAsync(request, CancellationToken.None);
         if (await DeactivateGrainsAsync(request.Keyspaces))
             await Task.Delay(SettleTime);
-        await using RegionCluster local = new(grains, settings, time);
-        RegionDescription own = await local.DescribeAsync(target.Link, CancellationToken.None);
-        if (!own.Heads.Select(static head => head.Lineage).SequenceEqual(request.Lineages))
-            await EpochSkip.RaiseAsync(target, local, request.MinEpoch, CancellationToken.None);
+        await SkipEpochsAsync(target, request);
         return new RestoreRunInfo(target.Link.Name, target.Link.Token, target.Link.Run, empty);
     });
 
@@ -47,6 +46,22 @@ internal sealed class RestoreGrain(
         await target.CompleteRestoreAsync(positions, CancellationToken.None);
         return true;
     });
+
+    private async Task SkipEpochsAsync(FollowTarget target, RestoreRequest request)
+    {
+        await using RegionCluster local = new(grains, settings, time);
+        try
+        {
+            RegionDescription own = await local.DescribeAsync(target.Link, CancellationToken.None);
+            if (!own.Heads.Select(static head => head.Lineage).SequenceEqual(request.Lineages))
+                await EpochSkip.RaiseAsync(target, local, request.MinEpoch, CancellationToken.None);
+        }
+        catch (InvalidOperationException failover)
+        {
+            // The protocol between regions reports a shard without a primary in this way.
+            throw new GridUnavailableException(failover.Message);
+        }
+    }
 
     /// <summary>A suspended silo can return with its grains, so the restore waits until it responds or is dead.</summary>
     private async Task<bool> DeactivateGrainsAsync(string[] keyspaces)

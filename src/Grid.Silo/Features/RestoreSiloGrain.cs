@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts;
+using Grid.Formats.Operations;
 using Grid.Security;
 using Grid.Silo.Shards;
 using Microsoft.Extensions.DependencyInjection;
@@ -43,9 +44,8 @@ internal sealed class RestoreSiloGrain(IEnumerable<GrainKeyspace> declared, Targ
     }
 
     /// <summary>Streams and journals are built on the public API, so they are recognized by their names.</summary>
-    private bool IsUsedByGrains(string keyspace) => keyspace.StartsWith("orleans:streams:", StringComparison.Ordinal)
-        || keyspace.StartsWith("orleans:journals:", StringComparison.Ordinal)
-        || declared.Any(one => one.Name == keyspace);
+    private bool IsUsedByGrains(string keyspace) =>
+        FeatureKeyspaces.IsOfStreams(keyspace) || FeatureKeyspaces.IsOfJournals(keyspace) || declared.Any(one => one.Name == keyspace);
 
     /// <summary>Orleans' public API can collect only idle activations, and those of all grain types, including Grid's.</summary>
     private IEnumerable<IGrainContext> Activations()

@@ -12,9 +12,9 @@ internal static class KeyspaceRules
     /// <summary>The default names of Grid's own keyspaces, with the consequence of losing an entry.</summary>
     private static readonly Dictionary<string, string> Lasting = new(StringComparer.Ordinal)
     {
-        ["data-protection-keys"] = "losing the key ring signs out all users",
-        ["grid-locks"] = "a lost lock can be acquired twice",
-        ["orleans-directory"] = "a lost registration lets a grain be activated twice",
+        [FeatureKeyspaces.DataProtection] = "losing the key ring signs out all users",
+        [FeatureKeyspaces.Locks] = "a lost lock can be acquired twice",
+        [FeatureKeyspaces.GrainDirectory] = "a lost registration lets a grain be activated twice",
         ["orleans-reminders"] = "a lost reminder never fires",
     };
 
@@ -74,8 +74,8 @@ internal static class KeyspaceRules
     private static string? ConsequenceOfLoss(string keyspace) => keyspace switch
     {
         _ when keyspace.StartsWith("grid-queue:", StringComparison.Ordinal) => "a lost job never runs",
-        _ when keyspace.StartsWith("orleans:journals:", StringComparison.Ordinal) => "a lost journal loses grain state or durable jobs",
-        _ when keyspace.StartsWith("orleans:streams:", StringComparison.Ordinal) => "a lost event or subscription is never delivered",
+        _ when FeatureKeyspaces.IsOfJournals(keyspace) => "a lost journal loses grain state or durable jobs",
+        _ when FeatureKeyspaces.IsOfStreams(keyspace) => "a lost event or subscription is never delivered",
         _ => Lasting.GetValueOrDefault(keyspace),
     };
 }

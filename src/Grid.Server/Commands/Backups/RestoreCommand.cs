@@ -56,7 +56,10 @@ internal static class RestoreCommand
         RestoreRun run = new(data, settings, TimeProvider.System);
         bool isCheck = parsed.GetValue(options.Check);
         await using ClusterConnection? cluster = isCheck ? null : await options.Connect.OpenAsync(parsed, cancellation);
-        IReadOnlyDictionary<string, long> entries = await CheckAsync(run, report, time, isCheck ? ExitCode.No : ExitCode.Failed, cancellation);
+
+        // A time is refused with one exit code, whether the listing or the read finds that a file is unusable.
+        int corruptExitCode = isCheck || time is not null ? ExitCode.No : ExitCode.Failed;
+        IReadOnlyDictionary<string, long> entries = await CheckAsync(run, report, time, corruptExitCode, cancellation);
         ReportMissingKeyspaces(run, report, settings);
         WarnIfNotCausal(data, entries.Keys);
         IReadOnlyList<UserRecord>? users = parsed.GetValue(options.Users) ? UsersOf(data) : null;
@@ -220,7 +223,8 @@ internal static class RestoreCommand
                 "another command has taken over or stopped this restore, or a shard has restarted and lost part of it. " +
                 "'grid follow status' shows whether it still needs to be resumed.", displaced);
         }
-        catch (Exception failure) when (failure is BackupException or GridException || RestoreRetry.IsTransient(failure))
+        catch (Exception failure)
+            when (failure is BackupException or GridException or InvalidOperationException || RestoreRetry.IsTransient(failure))
         {
             string remedy = failure is GridDuplicateException ? " Use --exact, or drop the index first." : "";
             throw new CommandException(ExitCode.Failed,

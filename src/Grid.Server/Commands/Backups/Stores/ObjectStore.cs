@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using Grid.Formats;
 
@@ -48,21 +47,10 @@ internal abstract class ObjectStore : IBackupStore
     /// <exception cref="StoreRequestException">The request failed.</exception>
     protected async Task<T> SendAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
     {
-        long? failedAt = null;
-        for (int attempt = 1; ; attempt++)
-        {
-            try
-            {
-                T result = await SendOnceAsync(request, cancellation);
-                _hasResponded = true;
-                return result;
-            }
-            catch (StoreRequestException failure)
-                when (!failure.IsRefusal && _hasResponded && Stopwatch.GetElapsedTime(failedAt ??= Stopwatch.GetTimestamp()) < MaxOutage)
-            {
-                await Task.Delay(RetryDelay.GetDelay(attempt, Random.Shared.NextDouble()), cancellation);
-            }
-        }
+        OutageRetry retry = new(RetryDelay, MaxOutage, failure => failure is StoreRequestException { IsRefusal: false } && _hasResponded);
+        T result = await retry.RunAsync(_ => SendOnceAsync(request, cancellation), cancellation);
+        _hasResponded = true;
+        return result;
     }
 
     /// <summary>Returns the status of the response that an exception of the SDK reports, or 0 if there was none.</summary>
