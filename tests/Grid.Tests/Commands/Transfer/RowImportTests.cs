@@ -47,6 +47,18 @@ public sealed class RowImportTests
             [$$"""1={"id":1,"name":"a","total":2.5,"at":"2026-07-16T09:30:00{{expected}}"}""", """2={"id":2}"""],
             Import($"id,name,total,at\n1,a,2.5,2026-07-16 09:30:00{end}\n2,{none},{none},{none}\n", options));
 
+    [Theory]
+    [InlineData("5")]
+    [InlineData("true")]
+    [InlineData("1/2/2026")]
+    public void A_column_that_is_mostly_NULL_is_text(string cell) => Assert.Equal(
+        [$$"""1={"id":1,"a":"{{cell}}"}""", """2={"id":2,"a":"NULL"}""", """3={"id":3,"a":"NULL"}"""],
+        Import($"id,a\n1,{cell}\n2,NULL\n3,NULL\n"));
+
+    [Fact]
+    public void Another_column_can_show_that_NULL_is_missing() => Assert.Equal(
+        ["""1={"id":1,"a":5,"b":1}""", """2={"id":2,"b":2}""", """3={"id":3}"""], Import("id,a,b\n1,5,1\n2,NULL,2\n3,NULL,NULL\n"));
+
     [Fact]
     public void NULL_in_text_alone_is_a_value() => Assert.Equal(["""1={"id":1,"name":"NULL"}"""], Import("id,name\n1,NULL\n"));
 

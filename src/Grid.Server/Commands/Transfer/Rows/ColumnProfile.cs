@@ -12,6 +12,8 @@ internal sealed class ColumnProfile(string name, DecimalMark? mark, bool isComma
     private Sample? _firstThousandsPoint;
     private bool _hasDecimalPoint;
 
+    private long Cells => _kinds.Values.Sum(static sample => sample.Count);
+
     /// <summary>Returns the error for a cell whose type the user must state.</summary>
     public static RowException Ambiguous(long line, string column, string cell, CellKind kind, string problem)
     {
@@ -42,6 +44,15 @@ internal sealed class ColumnProfile(string name, DecimalMark? mark, bool isComma
             _hasDecimalPoint = true;
     }
 
+    /// <summary>Returns whether at least half of the cells look like one type, even if some more cells count as text.</summary>
+    public bool IsTypedDespite(long textCells)
+    {
+        long dates = CountOf(CellKind.LocalDate, CellKind.Timestamp);
+        long numbers = CountOf(CellKind.Number, CellKind.FormattedNumber);
+        long[] counts = [dates, numbers, CountOf(CellKind.Boolean), CountOf(CellKind.Json)];
+        return !_kinds.ContainsKey(CellKind.Code) && 2 * counts.Max() >= Cells + textCells;
+    }
+
     /// <exception cref="RowException">At least half of the cells look like a type that not all of them can have.</exception>
     public ColumnType Infer()
     {
@@ -62,8 +73,9 @@ internal sealed class ColumnProfile(string name, DecimalMark? mark, bool isComma
         return Expect(CellKind.Number, ColumnType.Number, "is not a plain number");
     }
 
-    private bool IsMostly(params CellKind[] kinds) =>
-        2 * kinds.Sum(kind => _kinds.GetValueOrDefault(kind)?.Count ?? 0) >= _kinds.Values.Sum(static sample => sample.Count);
+    private bool IsMostly(params CellKind[] kinds) => 2 * CountOf(kinds) >= Cells;
+
+    private long CountOf(params CellKind[] kinds) => kinds.Sum(kind => _kinds.GetValueOrDefault(kind)?.Count ?? 0);
 
     private ColumnType Expect(CellKind kind, ColumnType type, string problem) =>
         _kinds.Values.Where(sample => sample.Kind != kind).MinBy(static sample => sample.Line) is { } other

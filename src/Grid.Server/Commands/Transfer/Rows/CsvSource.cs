@@ -68,7 +68,9 @@ internal sealed class CsvSource : IRowSource
         {
             foreach ((Column column, ColumnProfile profile) in untyped)
             {
-                if (!string.IsNullOrWhiteSpace(cells[column.Index]) && !IsNull(column, cells[column.Index]))
+                if (IsNull(column, cells[column.Index]))
+                    column.NullCells++;
+                else if (!string.IsNullOrWhiteSpace(cells[column.Index]))
                     profile.Add(line, cells[column.Index]);
             }
 
@@ -82,8 +84,20 @@ internal sealed class CsvSource : IRowSource
 
         if (_key.Type is null && last.Line > 0 && last.Cells[_key.Index].TrimEnd(':').ToUpperInvariant() is "TOTAL" or "GRAND TOTAL" or "SUM")
             throw new RowException(last.Line, $"the row seems to hold totals. Remove it, or add --type {ToolName.Quote($"{_key.Name}=text")}.");
+        KeepUnprovenMarkers(untyped);
         InferTypes(untyped);
         InferNulls();
+    }
+
+    /// <summary>Makes the columns with markers text, unless the file would be refused if its markers were values.</summary>
+    /// <remarks>Version 0.5.0 knew no markers, and a file that it imported must give the same entries.</remarks>
+    private void KeepUnprovenMarkers((Column Column, ColumnProfile Profile)[] untyped)
+    {
+        Column[] marked = Array.FindAll(_members, static column => column.Markers.Count > 0);
+        bool isProven = marked.Any(static column => column.Type is not null && column.Type != ColumnType.Text)
+            || untyped.Any(static one => one.Column.Markers.Count > 0 && one.Profile.IsTypedDespite(one.Column.NullCells));
+        if (!isProven)
+            Array.ForEach(marked, static column => column.Type = ColumnType.Text);
     }
 
     /// <summary>A marker among numbers or dates shows that the file uses it. In text alone, it could be a value.</summary>
@@ -117,7 +131,7 @@ internal sealed class CsvSource : IRowSource
         {
             try
             {
-                column.Type = profile.Infer();
+                column.Type ??= profile.Infer();
             }
             catch (RowException doubtful)
             {
@@ -182,5 +196,8 @@ internal sealed class CsvSource : IRowSource
         public ColumnType? Type { get; set; }
 
         public HashSet<string> Markers { get; } = [];
+
+        /// <summary>The number of cells that the inference of the type has skipped as missing.</summary>
+        public long NullCells { get; set; }
     }
 }
