@@ -19,6 +19,7 @@ internal static class FollowCommands
         new("GRID.FENCE", 6, KeyAccess.None, Fence) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
         new("GRID.FOLLOW", -10, KeyAccess.None, Follow) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
         new("GRID.FILL", 2, KeyAccess.Write, Fill) { Keys = (0, 0, 1) },
+        new("GRID.MERGE", 1, KeyAccess.Write, Merge) { Keys = (0, 0, 1) },
     ];
 
     /// <summary><c>GRID.FENCE link token run shard KEEP|RESET</c> rejects earlier runs from now on, and replies with the record.</summary>
@@ -66,6 +67,15 @@ internal static class FollowCommands
         if (!context.Transaction.IsFollowing)
             throw new CommandException("ERR GRID.FILL is only for a link that follows another system");
         context.Transaction.Fill(context.Keyspace, arguments[1]);
+        context.Reply.Ok();
+    }
+
+    /// <summary><c>GRID.MERGE</c> makes the unique indexes check its batch, as they check a client's call.</summary>
+    private static void Merge(CommandContext context, CommandArguments arguments)
+    {
+        if (!context.Transaction.IsFollowing)
+            throw new CommandException("ERR GRID.MERGE is only for a restore");
+        context.Transaction.Fence.IsMerging = true;
         context.Reply.Ok();
     }
 

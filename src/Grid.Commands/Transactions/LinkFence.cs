@@ -15,6 +15,9 @@ internal struct LinkFence(KeyspaceRouting routing)
     /// <inheritdoc cref="Transaction.IsFollowing"/>
     public readonly bool IsFollowing => _linkToken is not null;
 
+    /// <summary>Whether unique indexes check the link's changes, because it merges them with other entries.</summary>
+    public bool IsMerging { get; set; }
+
     /// <summary>Whether the cluster follows any keyspace. Otherwise <see cref="DemandAccess"/> allows everything.</summary>
     public readonly bool HasFollowedKeyspaces => routing.Followed is not null;
 

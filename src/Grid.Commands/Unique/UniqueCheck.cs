@@ -26,7 +26,8 @@ internal sealed class UniqueCheck(CommandContext context)
     /// <exception cref="CommandException">The call must fail, or run again later.</exception>
     public static void Run(CommandContext context, UniqueIndexes indexes)
     {
-        if (context.Transaction.IsReplay || context.Transaction.Remote is { IsComplete: false })
+        bool isTrusted = context.Transaction.IsReplay && !context.Transaction.Fence.IsMerging;
+        if (isTrusted || context.Transaction.Remote is { IsComplete: false })
             return;
         if (context.Transaction.FindEntries(indexes, IsConstrained) is { } changed)
             new UniqueCheck(context).Check(changed, indexes);

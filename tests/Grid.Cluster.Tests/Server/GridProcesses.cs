@@ -4,6 +4,7 @@ using System.Text.Json;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Server;
@@ -155,6 +156,8 @@ internal sealed class GridProcesses : IAsyncDisposable
     public string CommandLine(string command) => $"exec '{GridBinary.Path}' {command} --gateway 127.0.0.1:{Gateway} --timeout 60";
 
     public IGrid Grid => _connection!.Grid;
+
+    public IGrainFactory Grains => _connection!.Services.GetRequiredService<IGrainFactory>();
 
     public IGridOperatorGrain Operator => _connection!.Operator;
 

@@ -71,7 +71,8 @@ internal static class RestoreCommand
 
         if (entries.Count == 0 && users is null)
             throw new CommandException(ExitCode.No, "the backup has no entries in the selected keyspaces; nothing was written.");
-        RestorePlan plan = await PlanAsync(cluster, settings, entries.Keys, cancellation);
+        RestoreSurvey survey = new(cluster, settings, run.WithSplitStrings);
+        RestorePlan plan = await PlanAsync(survey, settings, entries.Keys, cancellation);
         HashSet<string> changed = [.. plan.All.Select(static one => one.Name)];
         if (parsed.GetValue(options.DryRun))
         {
@@ -92,7 +93,7 @@ internal static class RestoreCommand
             points.FindUnusedEpoch(backup, TimeProvider.System.GetUtcNow()),
             [.. backup.Shards.Select(static shard => shard.Lineage)],
             options.CommandOf(parsed, location, data));
-        RestoreSession session = new(cluster, run, settings, definitions);
+        RestoreSession session = new(cluster, run, settings, definitions) { Checked = plan.Checked };
         long began = Stopwatch.GetTimestamp();
         await WriteAsync(session, request, [.. changed.Except(request.Keyspaces)], run.TotalBytes, cancellation);
         await definitions.CompleteAsync(cancellation);
@@ -101,16 +102,15 @@ internal static class RestoreCommand
             await BackupUsers.AddAsync(cluster, added, cancellation);
         report.Announce(run.Report, session.Kept, definitions, added?.Select(static user => user.Name).ToArray(), took);
         if (session.Conflicts > 0)
-            throw new CommandException(ExitCode.No, $"a unique index refused {Amounts.Count(session.Conflicts)} of the missing entries.");
+            throw new CommandException(ExitCode.No, $"a unique index refused {Amounts.Count(session.Conflicts)} of the backup's entries.");
         if (definitions.HasLostUniqueness)
             throw new CommandException(ExitCode.No, "all entries were restored, but an index is not unique, because they have duplicates.");
     }
 
     /// <summary>Plans the restore, and prints its warnings. A restore that earlier releases allowed runs online if it must.</summary>
     private static async Task<RestorePlan> PlanAsync(
-        ClusterConnection cluster, RestoreSettings settings, IEnumerable<string> written, CancellationToken cancellation)
+        RestoreSurvey survey, RestoreSettings settings, IEnumerable<string> written, CancellationToken cancellation)
     {
-        RestoreSurvey survey = new(cluster, settings);
         IReadOnlyList<TargetKeyspace> keyspaces = await survey.ReadAsync(written, cancellation);
         if (survey.Obstacle is not null && settings.Mode is RestoreMode.Exact or RestoreMode.Missing)
             throw new CommandException(ExitCode.Failed, $"nothing was written, because --exact and --missing need {survey.Obstacle}.");

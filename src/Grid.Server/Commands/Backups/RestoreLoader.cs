@@ -12,11 +12,14 @@ namespace Grid.Server.Commands.Backups;
 /// <summary>Writes a backup's entries to closed keyspaces, as the runner of the restore's link. Thread-safe.</summary>
 internal sealed class RestoreLoader : IBackupHandler
 {
+    /// <summary>A longer string is written in two parts, because a call with its batch can write only 63 MiB.</summary>
+    public const int MaxWholeStringBytes = 62 << 20;
+
     private const int MaxBytesInFlight = 16 << 20;
     private const int MaxFilledBytes = 8 << 10;
 
-    /// <summary>A longer string is written in two parts, because a call with its batch can write only 63 MiB.</summary>
-    private const int MaxWholeStringBytes = 62 << 20;
+    /// <summary>A unique index probes every shard for each write of a batch.</summary>
+    private const int MaxProbesPerBatch = 512;
 
     private readonly ConcurrentQueue<(Task Applied, int Bytes)> _inFlight = new();
     private readonly ShardLoader[] _shards;
@@ -27,8 +30,13 @@ internal sealed class RestoreLoader : IBackupHandler
     {
         int batchBytes = Math.Clamp(MaxBytesInFlight / shards, 16 << 10, 128 << 10);
         _routing = routing;
-        _shards = [.. Enumerable.Range(0, shards).Select(shard =>
-            new ShardLoader(shard, fence, batchBytes, call, cancellation) { OnQueued = OnQueued, OnRepeated = Retries.CountRepeated })];
+        _shards = [.. Enumerable.Range(0, shards).Select(shard => new ShardLoader(shard, fence, batchBytes, call, cancellation)
+        {
+            OnQueued = OnQueued,
+            OnRepeated = Retries.CountRepeated,
+            OnRefused = (keyspace, error) => OnRefused?.Invoke(keyspace, error),
+            MaxCheckedWrites = Math.Max(1, MaxProbesPerBatch / shards),
+        })];
     }
 
     /// <summary>The keyspaces that have none of the keys that are written, and receive each only once.</summary>
@@ -36,6 +44,12 @@ internal sealed class RestoreLoader : IBackupHandler
 
     /// <summary>Whether the entries of the other keyspaces are kept instead of replaced.</summary>
     public bool KeepsExisting { get; init; }
+
+    /// <summary>The keyspaces whose unique indexes check each entry against the present ones.</summary>
+    public required IReadOnlySet<string> Checked { get; init; }
+
+    /// <inheritdoc cref="ShardLoader.OnRefused"/>
+    public Action<string, GridException>? OnRefused { get; init; }
 
     public ImportReport Retries { get; } = new();
 
@@ -47,10 +61,8 @@ internal sealed class RestoreLoader : IBackupHandler
             shard.Fill(keyspace, key, value, expiryUnixMs);
         else if (isAbsent || !KeepsExisting)
             Set(shard, keyspace, key, value, expiryUnixMs);
-        else if (value.Length <= MaxWholeStringBytes)
-            shard.Add(keyspace, MissingEntryTarget.Command(key, MissingEntryTarget.PieceOf(key, value, expiryUnixMs)));
         else
-            throw new GridException($"--missing cannot add a value of more than 62 MiB to keyspace '{keyspace}'. Restore it alongside.");
+            Add(shard, keyspace, MissingEntryTarget.Command(key, MissingEntryTarget.PieceOf(key, value, expiryUnixMs)));
     }
 
     public void OnPiece(string keyspace, in CollectionPiece piece)
@@ -58,7 +70,7 @@ internal sealed class RestoreLoader : IBackupHandler
         ShardLoader shard = ShardOf(keyspace, piece.Key);
         if (piece.IsFirst && SystemKeyspaces.ClaimOn(keyspace, piece.Key) is { } claim)
             shard.Add(keyspace, CommandBuilder.Start("DEL"u8).Add(claim));
-        shard.Add(keyspace, KeepsExisting
+        Add(shard, keyspace, KeepsExisting
             ? MissingEntryTarget.Command(piece.Key, piece.ToArray())
             : CommandBuilder.Start("GRID.LOAD"u8).Add(piece.Key).Add(piece.ToArray()));
     }
@@ -76,13 +88,21 @@ internal sealed class RestoreLoader : IBackupHandler
     /// <summary>Applies the remaining writes, and returns the shards' positions.</summary>
     public Task<byte[][]> FlushAsync() => Task.WhenAll(_shards.Select(static shard => shard.FlushAsync()));
 
-    private static void Set(ShardLoader shard, string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
+    private void Set(ShardLoader shard, string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
     {
         int first = Math.Min(value.Length, MaxWholeStringBytes);
         CommandBuilder set = CommandBuilder.Start("SET"u8).Add(key).Add(value[..first]);
-        shard.Add(keyspace, expiryUnixMs == 0 ? set : set.Add("PXAT"u8).Add(expiryUnixMs));
+        Add(shard, keyspace, expiryUnixMs == 0 ? set : set.Add("PXAT"u8).Add(expiryUnixMs));
         if (first < value.Length)
-            shard.Add(keyspace, CommandBuilder.Start("APPEND"u8).Add(key).Add(value[first..]));
+            Add(shard, keyspace, CommandBuilder.Start("APPEND"u8).Add(key).Add(value[first..]));
+    }
+
+    private void Add(ShardLoader shard, string keyspace, CommandBuilder command)
+    {
+        if (Checked.Contains(keyspace))
+            shard.AddChecked(keyspace, command);
+        else
+            shard.Add(keyspace, command);
     }
 
     private ShardLoader ShardOf(string keyspace, ReadOnlySpan<byte> key) => _shards[_routing.ShardOf(keyspace, key, _shards.Length)];

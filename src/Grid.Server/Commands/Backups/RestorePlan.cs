@@ -12,6 +12,9 @@ internal sealed record TargetKeyspace(string Name, long Entries)
 
     public bool HasUniqueIndex { get; init; }
 
+    /// <summary>Whether the backup has a string for it that is longer than <see cref="RestoreLoader.MaxWholeStringBytes"/>.</summary>
+    public bool GetsSplitString { get; init; }
+
     /// <summary>Whether an unfinished restore keeps it closed.</summary>
     public bool IsUnfinished { get; init; }
 }
@@ -24,6 +27,8 @@ internal sealed class RestorePlan
     {
         foreach (TargetKeyspace keyspace in keyspaces)
             Place(settings, keyspace);
+        if (settings.Mode is RestoreMode.Missing or RestoreMode.Overwrite)
+            PlanMerge(settings.Mode);
         string used = string.Join(", ", All.Where(static one => one is { Entries: > 0, IsUnfinished: false })
             .Select(static one => $"{Amounts.Count(one.Entries)} in '{one.Name}'"));
         if (used.Length > 0 && settings.Mode == RestoreMode.IntoEmpty)
@@ -49,9 +54,24 @@ internal sealed class RestorePlan
     /// <summary>The keyspaces that stay available, and receive ordinary writes.</summary>
     public List<TargetKeyspace> Online { get; } = [];
 
+    /// <summary>The closed keyspaces whose unique indexes must check each entry against any present ones.</summary>
+    public HashSet<string> Checked { get; } = [];
+
     public IEnumerable<TargetKeyspace> All => Closed.Concat(Online);
 
     public List<string> Warnings { get; } = [];
+
+    /// <summary>A conditional write needs its whole value. A failure during the restore would leave the keyspaces closed.</summary>
+    private void PlanMerge(RestoreMode mode)
+    {
+        Checked.UnionWith(Closed.Where(static one => one.HasUniqueIndex).Select(static one => one.Name));
+        if (Closed.Find(one => one.GetsSplitString && (mode == RestoreMode.Missing || one.HasUniqueIndex)) is { } large)
+        {
+            throw new CommandException(ExitCode.No,
+                $"nothing was written, because a value of more than {RestoreLoader.MaxWholeStringBytes >> 20} MiB cannot be merged into " +
+                $"keyspace '{large.Name}'. Restore that keyspace separately, with --exact or alongside with --map.");
+        }
+    }
 
     private void Place(RestoreSettings settings, TargetKeyspace keyspace)
     {
@@ -67,8 +87,6 @@ internal sealed class RestorePlan
             Warnings.Add($"keyspace '{name}' is skipped, because its missing keys would repeat finished work. Restore it with --exact");
         else if (settings.IsOnline)
             Online.Add(keyspace);
-        else if (merges && keyspace.HasUniqueIndex)
-            AddOnline(keyspace, "its unique index must check each entry against the present ones");
         else
             Closed.Add(keyspace);
     }
@@ -83,15 +101,14 @@ internal sealed class RestorePlan
                 "--overwrite to replace its rows with the backup's entries, or --map NAME=NAME to restore into another keyspace.");
         }
 
-        if (mode == RestoreMode.Overwrite)
-            AddOnline(keyspace, "its entries are written to its backing store");
-        else
+        if (mode != RestoreMode.Overwrite)
+        {
             Warnings.Add($"keyspace '{keyspace.Name}' is skipped, because it has a backing store. Restore that database instead");
-    }
+            return;
+        }
 
-    private void AddOnline(TargetKeyspace keyspace, string reason)
-    {
         Online.Add(keyspace);
-        Warnings.Add($"callers can see keyspace '{keyspace.Name}' while it is partly restored, because {reason}");
+        Warnings.Add(
+            $"callers can see keyspace '{keyspace.Name}' while it is partly restored, because its entries go to its backing store");
     }
 }

@@ -64,6 +64,9 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
     /// <summary>The number of entries in those keyspaces. Available after the check.</summary>
     public long TotalEntries { get; private set; }
 
+    /// <summary>The target keyspaces with a string that is too long for one write. Available after the check.</summary>
+    public HashSet<string> WithSplitStrings { get; } = [];
+
     /// <summary>The keyspaces named in the settings that have no entries in the backup. Available after the check.</summary>
     public IEnumerable<string> Missing => settings.Keyspaces.Union(settings.Names.Keys).Except(Keyspaces);
 
@@ -78,7 +81,10 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
             EntryCounter counter = new();
             await reader.ReadAsync(shard, counter, static () => default, token);
             lock (found)
+            {
                 found.Add(counter.Report);
+                WithSplitStrings.UnionWith(counter.WithSplitStrings.Select(settings.NameOf).OfType<string>());
+            }
         }, progress, cancellation);
         Keyspaces = found.ByKeyspace.Keys;
         TotalEntries = found.ByKeyspace.Values.Sum();

@@ -19,6 +19,9 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
 
     private const int MaxShownConflicts = 10;
 
+    /// <inheritdoc cref="RestorePlan.Checked"/>
+    public required IReadOnlySet<string> Checked { get; init; }
+
     /// <summary>Whether keyspaces may be closed now.</summary>
     public bool IsClosed { get; private set; }
 
@@ -110,6 +113,8 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
         {
             Empty = link.Empty.Where(target => run.Keyspaces.Count(source => settings.NameOf(source) == target) == 1).ToHashSet(),
             KeepsExisting = settings.Mode == RestoreMode.Missing,
+            Checked = Checked.Except(link.Empty).ToHashSet(),
+            OnRefused = OnSkipped,
         };
 
         Task<byte[]> Call(int shard, ReadOnlySpan<byte> command) => shards.CallAsync(shard, command, Durability.Replicated, cancellation);

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Grid.Server.Commands.Backups;
 
 /// <summary>Reads the state of the cluster that a <see cref="RestorePlan"/> depends on. It changes nothing.</summary>
-internal sealed class RestoreSurvey(ClusterConnection cluster, RestoreSettings settings)
+internal sealed class RestoreSurvey(ClusterConnection cluster, RestoreSettings settings, IReadOnlySet<string> withSplitStrings)
 {
     /// <summary>Why the keyspaces cannot be closed, or null. Available after <see cref="ReadAsync"/>.</summary>
     public string? Obstacle { get; private set; }
@@ -37,6 +37,7 @@ internal sealed class RestoreSurvey(ClusterConnection cluster, RestoreSettings s
                     HasBackingStore = status?.BackingStores?.Any(store => store.Keyspace == name) is true,
                     HasUniqueIndex = Obstacle is null
                         && (await keyspace.Indexes!.GetIndexesAsync(name, cancellation)).Any(static index => index.Unique is not null),
+                    GetsSplitString = withSplitStrings.Contains(name),
                     IsUnfinished = unfinished.Contains(name),
                 });
             }

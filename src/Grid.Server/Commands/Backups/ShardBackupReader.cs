@@ -25,8 +25,15 @@ internal sealed class EntryCounter(long minExpiryUnixMs = 0) : IBackupHandler
 {
     public ImportReport Report { get; } = new();
 
-    public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs) =>
+    /// <summary>The keyspaces with a string that is longer than <see cref="RestoreLoader.MaxWholeStringBytes"/>.</summary>
+    public HashSet<string> WithSplitStrings { get; } = [];
+
+    public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
+    {
         Count(keyspace, expiryUnixMs);
+        if (value.Length > RestoreLoader.MaxWholeStringBytes)
+            WithSplitStrings.Add(keyspace);
+    }
 
     public void OnPiece(string keyspace, in CollectionPiece piece)
     {

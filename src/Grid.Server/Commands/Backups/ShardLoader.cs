@@ -1,3 +1,4 @@
+using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
@@ -15,15 +16,25 @@ internal sealed class ShardLoader(int shard, FollowFence fence, int batchBytes, 
     private const int MaxCommands = 500;
 
     private readonly Lock _lock = new();
+    private readonly List<CheckedWrite> _checked = [];
+    private int _checkedBytes;
     private FollowBatch _batch = new();
     private (string Keyspace, PooledBuffer Changes)? _strings;
     private Task _last = Task.CompletedTask;
-    private long _sealed;
+
+    /// <summary>The number of applied batches. Only the task that applies the next one uses it.</summary>
+    private long _applied;
 
     /// <summary>Receives each batch that has been queued, with its size.</summary>
     public required Action<Task, int> OnQueued { get; init; }
 
     public required Action OnRepeated { get; init; }
+
+    /// <summary>Receives the keyspace and the error of each write that a unique index has refused.</summary>
+    public Action<string, GridException>? OnRefused { get; init; }
+
+    /// <summary>The number of writes in a batch that unique indexes check.</summary>
+    public int MaxCheckedWrites { get; init; } = 1;
 
     private int Bytes => _batch.Bytes + (_strings?.Changes.Length ?? 0);
 
@@ -50,6 +61,19 @@ internal sealed class ShardLoader(int shard, FollowFence fence, int batchBytes, 
         }
     }
 
+    /// <summary>Like <see cref="Add"/>, but the command is skipped if a unique index refuses it.</summary>
+    public void AddChecked(string keyspace, CommandBuilder command)
+    {
+        lock (_lock)
+        {
+            using (command)
+                _checked.Add(new CheckedWrite(keyspace, command.Written.ToArray()));
+            _checkedBytes += _checked[^1].Command.Length;
+            if (_checkedBytes >= batchBytes || _checked.Count >= MaxCheckedWrites)
+                SealChecked();
+        }
+    }
+
     /// <summary>Applies the remaining writes, and returns the shard's position after them.</summary>
     public async Task<byte[]> FlushAsync()
     {
@@ -57,10 +81,12 @@ internal sealed class ShardLoader(int shard, FollowFence fence, int batchBytes, 
         {
             if (Bytes > 0)
                 Seal();
+            if (_checked.Count > 0)
+                SealChecked();
         }
 
         await _last;
-        return RestorePosition.After(_sealed);
+        return RestorePosition.After(_applied);
     }
 
     private void Append(string keyspace, CommandBuilder command)
@@ -87,19 +113,66 @@ internal sealed class ShardLoader(int shard, FollowFence fence, int batchBytes, 
     private void Seal()
     {
         EndStrings();
-        _batch.Advance(shard, RestorePosition.After(_sealed), RestorePosition.After(_sealed + 1));
-        _sealed++;
-        _last = ApplyAsync(_batch, _last);
-        OnQueued(_last, _batch.Bytes);
+        FollowBatch batch = _batch;
+        Enqueue(() => ApplyAsync(batch), batch.Bytes);
         _batch = new FollowBatch();
     }
 
-    private async Task ApplyAsync(FollowBatch batch, Task previous)
+    private void SealChecked()
     {
-        await previous;
+        CheckedWrite[] writes = [.. _checked];
+        Enqueue(() => ApplyCheckedAsync(writes), _checkedBytes);
+        _checked.Clear();
+        _checkedBytes = 0;
+    }
+
+    private void Enqueue(Func<Task> apply, int bytes)
+    {
+        _last = ApplyAfterAsync(_last);
+        OnQueued(_last, bytes);
+
+        async Task ApplyAfterAsync(Task previous)
+        {
+            await previous;
+            await apply();
+        }
+    }
+
+    /// <summary>A refused batch changes nothing, so it is split until the refused writes are alone.</summary>
+    private async Task ApplyCheckedAsync(CheckedWrite[] writes)
+    {
+        FollowBatch batch = new();
+        using (CommandBuilder merge = CommandBuilder.Start("GRID.MERGE"u8))
+            batch.Add(writes[0].Keyspace, merge.Written);
+        Array.ForEach(writes, write => batch.Add(write.Keyspace, write.Command));
+        try
+        {
+            await ApplyAsync(batch, writes[0].Keyspace);
+        }
+        catch (GridException refused) when (IsRefusal(refused) && writes.Length > 1)
+        {
+            await ApplyCheckedAsync(writes[..(writes.Length / 2)]);
+            await ApplyCheckedAsync(writes[(writes.Length / 2)..]);
+        }
+        catch (GridException refused) when (IsRefusal(refused))
+        {
+            OnRefused?.Invoke(writes[0].Keyspace, refused);
+        }
+
+        // The errors for a value that the index cannot read or hold have no code of their own.
+        static bool IsRefusal(GridException failure) => failure is GridDuplicateException
+            || failure.Message.Contains("' cannot read key '", StringComparison.Ordinal)
+            || failure.Message.Contains("a value of the unique index '", StringComparison.Ordinal);
+    }
+
+    private async Task ApplyAsync(FollowBatch batch, string? keyspace = null)
+    {
+        batch.Advance(shard, RestorePosition.After(_applied), RestorePosition.After(_applied + 1));
         await RestoreRetry.RunAsync(
-            async isRepeated => isRepeated && await IsAppliedAsync(batch) ? [] : await SendAsync(buffer => batch.Write(buffer, fence)),
+            async isRepeated =>
+                isRepeated && await IsAppliedAsync(batch) ? [] : await SendAsync(buffer => batch.Write(buffer, fence), keyspace),
             cancellation);
+        _applied++;
     }
 
     private async Task<bool> IsAppliedAsync(FollowBatch batch)
@@ -109,18 +182,21 @@ internal sealed class ShardLoader(int shard, FollowFence fence, int batchBytes, 
         return FollowRecord.Read(new RespReader(reply).Read().Text).PositionOf(batch.Stream).SequenceEqual(batch.Positions[0].Next);
     }
 
-    private async Task<byte[]> SendAsync(Action<PooledBuffer> write)
+    /// <summary>Sends a command, and throws its error, which names the keyspace if one is given.</summary>
+    private async Task<byte[]> SendAsync(Action<PooledBuffer> write, string? keyspace = null)
     {
         PooledBuffer buffer = PooledBuffer.Rent(2 * batchBytes);
         try
         {
             write(buffer);
             byte[] reply = await call(shard, buffer.Span);
-            return CommandErrors.Of(reply, NumberedShards.RoutingKeyspace) is { } error ? throw error : reply;
+            return CommandErrors.Of(reply, keyspace ?? NumberedShards.RoutingKeyspace) is { } error ? throw error : reply;
         }
         finally
         {
             buffer.Release();
         }
     }
+
+    private readonly record struct CheckedWrite(string Keyspace, byte[] Command);
 }

@@ -15,8 +15,8 @@ public sealed class RestorePlanTests
 
     [Theory]
     [InlineData(nameof(RestoreMode.Exact), "plain unique grid-queue:q", "", 1)]
-    [InlineData(nameof(RestoreMode.Missing), "plain", "unique", 3)]
-    [InlineData(nameof(RestoreMode.Overwrite), "plain grid-queue:q", "unique rows", 3)]
+    [InlineData(nameof(RestoreMode.Missing), "plain unique", "", 2)]
+    [InlineData(nameof(RestoreMode.Overwrite), "plain unique grid-queue:q", "rows", 2)]
     public void The_intent_decides_how_each_keyspace_is_written(string mode, string closed, string online, int warnings)
     {
         RestorePlan plan = new(new RestoreSettings { Mode = Enum.Parse<RestoreMode>(mode) }, Keyspaces);
