@@ -2,7 +2,7 @@ using Grid.Harness;
 
 namespace Grid.Server.Serving;
 
-/// <summary>The runtime settings that suit a process with only a silo. Other commands keep the defaults, as applications do.</summary>
+/// <summary>The runtime settings that suit a silo or a continuous backup. Other commands keep the defaults, as applications do.</summary>
 internal static class SiloRuntime
 {
     private const string SpinLimit = "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit";
@@ -12,7 +12,8 @@ internal static class SiloRuntime
     /// <summary>Call this before anything uses the thread pool. The environment and the runtime configuration take precedence.</summary>
     public static void Configure(string[] args)
     {
-        if (args is not ["serve" or HarnessEntry.SiloCommand, ..])
+        bool isContinuousBackup = args is ["backup", ..] && args.Contains("--continuous");
+        if (!isContinuousBackup && args is not ["serve" or HarnessEntry.SiloCommand, ..])
             return;
 
         // A silo resolves its services at its start and for a new grain, which does not repay compiling code for each of them.
@@ -23,8 +24,8 @@ internal static class SiloRuntime
         if (!AppContext.TryGetSwitch(NoCompiledInvokers, out _))
             AppContext.SetSwitch(NoCompiledInvokers, true);
 
-        // Requests run on the socket loops. A pool thread that spins for more work rarely finds any, and spinning was a third of an
-        // idle silo's CPU time.
+        // Requests run on the socket loops. A pool thread that spins for more work rarely finds any, and spinning was a third of the
+        // CPU time of an idle silo or a backup.
         if (OperatingSystem.IsLinux() && AppContext.GetData(SpinLimit) is null)
             AppContext.SetData(SpinLimit, "0");
     }
