@@ -81,6 +81,13 @@ internal sealed class PreviousRelease
     /// <summary>Returns the release, or skips the calling test if the repository's history doesn't have it.</summary>
     public static Task<PreviousRelease> GetAsync() => Instance.Value;
 
+    /// <summary>Returns the text of the release's files that match a path pattern of Git.</summary>
+    public static async Task<string> ReadPagesAsync(string pattern)
+    {
+        string root = ConfigurationPagesTests.Root();
+        return (await RunAsync(root, await FindGitAsync(root), ["grep", "-h", "", Commit, "--", pattern])).Expect(0).Output;
+    }
+
     private static async Task<PreviousRelease> FindOrBuildAsync()
     {
         string root = ConfigurationPagesTests.Root();
@@ -113,17 +120,23 @@ internal sealed class PreviousRelease
         return new PreviousRelease(folder);
     }
 
-    /// <summary>Extracts the release's sources, and returns their folder.</summary>
-    private static async Task<string> ExportAsync(string root, TemporaryDirectory home)
+    /// <summary>Returns the path of Git, or skips the calling test unless the history has the release.</summary>
+    private static async Task<string> FindGitAsync(string root)
     {
-        string need = $"This test builds Grid {Version} from commit {Commit[..7]} of the repository's history";
+        string need = $"This test needs Grid {Version} from commit {Commit[..7]} of the repository's history";
         string? git = Tool.Find("git");
         Assert.SkipWhen(git is null, $"{need}, but git is not installed.");
         CommandOutcome lookup = await RunAsync(root, git, ["cat-file", "-e", $"{Commit}^{{commit}}"]);
         Assert.SkipWhen(
             lookup.ExitCode != 0,
             $"{need}, which is missing here. Use a full clone, or run 'git fetch --unshallow'. Git reported: {lookup.Errors.Trim()}");
+        return git;
+    }
 
+    /// <summary>Extracts the release's sources, and returns their folder.</summary>
+    private static async Task<string> ExportAsync(string root, TemporaryDirectory home)
+    {
+        string git = await FindGitAsync(root);
         string archive = Path.Combine(home.Sub("archive"), "release.zip");
         string[] paths = ["src", "deploy", "silo.json", ".editorconfig"];
         (await RunAsync(root, git, ["archive", "-0", "--output", archive, Commit, .. paths])).Expect(0);
