@@ -2,7 +2,6 @@ using Grid.Client.Commands;
 using Grid.Client.Operations;
 using Grid.Client.Serialization;
 using Grid.Formats.Buffers;
-using Grid.Formats.Operations;
 
 namespace Grid.Client;
 
@@ -154,7 +153,7 @@ public static class GridProcedureExtensions
         ClusterChannel channel, string name, ReadOnlySpan<GridKey> keys, TArgument argument, in CallOptions options, CancellationToken token)
     {
         CommandBuilder command = CommandBuilder.Start("GRID.CALL"u8).Add(name).Add(keys[0].Bytes).AddValue(channel.FormOf<TArgument>(), argument);
-        command.Widen(OperationScope.Shard);
+        command.UsesUnnamedKeys();
         foreach (GridKey key in keys)
             command.Uses(new CallKey(channel.Keyspace, key.Bytes, IsWritten: true));
         return channel.SendAsync(

@@ -79,6 +79,8 @@ internal sealed partial class CommandContext
     private CommandSpec Admit(string keyspace, CommandArguments arguments)
     {
         CommandSpec spec = Find(arguments);
+        if (!spec.IsGroupable && transaction.Group is { } group)
+            throw group.Refuse();
         Demand(keyspace, spec.Access);
         if (spec.FormatLevel != 0)
             DemandFormatLevel(spec.FormatLevel, spec.Name);

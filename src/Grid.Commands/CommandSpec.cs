@@ -46,6 +46,9 @@ internal sealed record CommandSpec(string Name, int Arity, KeyAccess Access, Com
     /// <summary>How far a call may exceed a memory limit because it runs this command.</summary>
     public LimitExemption Exemption { get; } = LimitExemptions.Of(Name);
 
+    /// <summary>Whether the command is one of the <see cref="GroupableCommands"/>. Set it for one that only calls others.</summary>
+    public bool IsGroupable { get; init; } = GroupableCommands.Contains(Name);
+
     /// <summary>The indexes of the first and last key, and the distance between keys. A negative index counts from the end.</summary>
     public (int First, int Last, int Step) Keys { get; init; } = (1, 1, 1);
 

@@ -34,7 +34,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             Operation template = Describe(wait.Line is null ? CommandEffect.Read : CommandEffect.Take, command);
             (OperationKind kind, OperationFlags flags, byte[] encoded, int level) =
                 (template.Kind, template.Flags, template.Value.ToArray(), command.FormatLevel);
-            CallKey[]? keys = CallKey.ForOperation(Keyspace, wait.Keys[0], command.Keys);
+            OrderContext? order = command.OrderFor(Keyspace, wait.Keys[0]);
 
             // A pop that needs no replicas can succeed while one that needs them cannot.
             Durability durability = calls.Settings(options).Durability;
@@ -46,7 +46,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             {
                 Operation attempt = new() { Kind = kind, Flags = flags, Value = encoded };
                 ValueTask<GridValue<T>> call =
-                    calls.Command(wait.Keys[0], attempt, parser.ResultReader, state, options, default, level, ticket, keys);
+                    calls.Command(wait.Keys[0], attempt, parser.ResultReader, state, options, default, level, ticket, order);
                 calls.Near?.Cache.OnWritten(used);
                 return call;
             }
@@ -70,9 +70,9 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             if (effect == CommandEffect.Take && !token.IsCancellationRequested)
                 token = CancellationToken.None;
             IRecipient? recipient = effect == CommandEffect.Take ? SteadyRecipient.Instance : null;
-            CallKey[]? keys = CallKey.ForOperation(Keyspace, key, command.Keys);
-            ValueTask<T> call =
-                calls.Command(key, Describe(effect, command), parser.ResultReader, state, options, token, command.FormatLevel, recipient, keys);
+            OrderContext? order = command.OrderFor(Keyspace, key);
+            ValueTask<T> call = calls.Command(
+                key, Describe(effect, command), parser.ResultReader, state, options, token, command.FormatLevel, recipient, order);
             if (effect != CommandEffect.Read)
                 calls.Near?.Cache.OnWritten(command.Keys);
             return call;

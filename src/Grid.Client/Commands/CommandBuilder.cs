@@ -24,6 +24,7 @@ internal sealed class CommandBuilder : IDisposable
 
     /// <summary>The positions of the arguments that were added as a <see cref="CallKey"/>.</summary>
     private readonly List<int> _keyOffsets = [];
+    private bool _usesUnnamedKeys;
 
     /// <summary>The encoded command, which is valid until the builder is disposed.</summary>
     public ReadOnlySpan<byte> Written => _command.Buffer.Span;
@@ -34,7 +35,7 @@ internal sealed class CommandBuilder : IDisposable
     /// <inheritdoc cref="RecordedCommand.Newer"/>
     public byte[]? Newer { get; private set; }
 
-    /// <summary>The keys that the command may use. The client keeps it in order with all operations on them.</summary>
+    /// <summary>The keys that the command may use. The request states only this, and not the keys.</summary>
     public OperationScope Scope { get; private set; }
 
     /// <summary>The keys of a command with several. Empty if it has only the key with which it is sent.</summary>
@@ -46,6 +47,7 @@ internal sealed class CommandBuilder : IDisposable
         CommandBuilder builder = _idle ?? new();
         (_idle, builder.FormatLevel, builder.Scope) = (null, 0, OperationScope.Key);
         builder.Newer = null;
+        builder._usesUnnamedKeys = false;
         return builder.Add(name);
     }
 
@@ -86,6 +88,17 @@ internal sealed class CommandBuilder : IDisposable
         Scope = scope > Scope ? scope : Scope;
         return this;
     }
+
+    /// <summary>Records that the command can use any key.</summary>
+    public void UsesUnnamedKeys()
+    {
+        _usesUnnamedKeys = true;
+        Widen(OperationScope.Shard);
+    }
+
+    /// <summary>Returns the value of <see cref="PendingOperation.Order"/> for the command, if it is sent with the given key.</summary>
+    public OrderContext? OrderFor(string keyspace, ReadOnlySpan<byte> key) =>
+        Scope == OperationScope.Key ? null : OrderContext.ForKeys(keyspace, key, Keys, _usesUnnamedKeys);
 
     /// <summary>Records a key that the command uses, without adding an argument.</summary>
     public CommandBuilder Uses(CallKey key)

@@ -213,13 +213,13 @@ internal sealed class KeyspaceCalls
     /// <param name="token">Cancels the call.</param>
     /// <param name="formatLevel">See <see cref="CallSettings.FormatLevel"/>.</param>
     /// <param name="recipient">The caller, if the command must be withdrawn or resolved instead of being canceled.</param>
-    /// <param name="keys">See <see cref="PendingOperation.Keys"/>.</param>
+    /// <param name="order">See <see cref="PendingOperation.Order"/>.</param>
     public ValueTask<T> Command<T>(
         ReadOnlySpan<byte> key, Operation command, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
-        int formatLevel = 0, IRecipient? recipient = null, CallKey[]? keys = null)
+        int formatLevel = 0, IRecipient? recipient = null, OrderContext? order = null)
     {
         Checks.Command(command.Value);
-        return Call(key, ref command, reader, state, options, token, formatLevel, recipient, keys);
+        return Call(key, ref command, reader, state, options, token, formatLevel, recipient, order);
     }
 
     /// <summary>Starts a multi-key read or delete.</summary>
@@ -332,7 +332,7 @@ internal sealed class KeyspaceCalls
 
     private ValueTask<T> Call<T>(
         ReadOnlySpan<byte> key, ref Operation data, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
-        int formatLevel = 0, IRecipient? recipient = null, CallKey[]? keys = null)
+        int formatLevel = 0, IRecipient? recipient = null, OrderContext? order = null)
     {
         Checks.Key(key);
         data.Key = key;
@@ -341,8 +341,8 @@ internal sealed class KeyspaceCalls
             return ValueTask.FromCanceled<T>(token);
         var call = SingleOperation<T>.Rent(
             Dispatcher.Calls, Name, data.Kind, settings.ForPrimary, reader, state, token, recipient, GridSpans.CommandOf(data));
-        if (keys is not null)
-            call.Keys = keys;
+        if (order is not null)
+            call.Order = order;
         ValueTask<T> task = call.Task;
         bool isWrite = call.IsWrite;
         Dispatcher.Start(call, data);

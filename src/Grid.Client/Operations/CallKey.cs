@@ -1,5 +1,6 @@
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Operations;
 
@@ -9,6 +10,8 @@ namespace Grid.Client.Operations;
 /// <param name="IsWritten">Whether the command may change its entry.</param>
 internal readonly record struct CallKey(string Keyspace, byte[] Key, bool IsWritten)
 {
+    public Footprint Footprint => OrderContext.FootprintOf(Keyspace, Key, IsWritten);
+
     /// <summary>Returns the value of <see cref="PendingOperation.Keys"/> for a command.</summary>
     /// <param name="keyspace">The keyspace of the operation.</param>
     /// <param name="key">The key of the operation.</param>

@@ -47,7 +47,10 @@ internal abstract class PendingOperation
     /// <summary>
     /// The keys of a command that has several, starting with the operation's own. Null if they share a shard under any routing.
     /// </summary>
-    public CallKey[]? Keys { get; set; }
+    public CallKey[]? Keys => Order?.RoutedKeys;
+
+    /// <summary>The facts that narrow the scope of the request, or null.</summary>
+    public OrderContext? Order { get; set; }
 
     /// <summary>Whether the caller chose the shards, so that a change to the routing does not move the call.</summary>
     public bool IsShardBound { get; set; }
@@ -98,7 +101,7 @@ internal abstract class PendingOperation
         Keyspace = keyspace;
         Kind = kind;
         IsShardBound = false;
-        Keys = null;
+        Order = null;
         Settings = settings;
         State = state;
         _began = calls.Meter.Now();

@@ -1,6 +1,7 @@
 using Grid.Client.Operations;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
@@ -33,6 +34,9 @@ internal sealed class Batch
 
     private OperationWriter _writer;
     private BatchAddress _address;
+
+    /// <summary>By position, or null if no operation has had one. A context outlives its entry, whose call can be reused.</summary>
+    private OrderContext?[]? _contexts;
 
     /// <summary>The request buffer. The batch owns one reference.</summary>
     public PooledBuffer Request { get; private set; } = null!;
@@ -154,6 +158,8 @@ internal sealed class Batch
             FirstOperation = number;
         LastOperation = number;
         bool continuesCall = index > 0 && Count > 0 && Entries[Count - 1].Operation == operation;
+        if (operation.Order is not null || _contexts is not null)
+            SetContext(operation.Order);
         Entries[Count++] = new BatchEntry(operation, index);
         Bytes += SizeOf(data);
         HasLookups |= data.Flags.HasFlag(OperationFlags.OnlyLookUp);
@@ -168,6 +174,27 @@ internal sealed class Batch
         HasRecipients |= data.IsCommand && operation.Recipient is not null;
         EarliestDeadlineMs = Math.Min(EarliestDeadlineMs, operation.DeadlineMs);
         LatestDeadlineMs = Math.Max(LatestDeadlineMs, operation.DeadlineMs);
+    }
+
+    public bool HasContext(OrderContext context) => _contexts is not null && Array.IndexOf(_contexts, context, 0, Count) >= 0;
+
+    public OrderContext? ContextAt(int position) => _contexts?[position];
+
+    /// <summary>Describes the operation that was read from a position of the request.</summary>
+    public Footprint FootprintAt(int position, in Operation data) => OrderContext.FootprintOf(ContextAt(position), data);
+
+    /// <summary>Adds the operations to a set, except for those that were withdrawn.</summary>
+    public void AddTo(FootprintSet set, bool onlyWrites = false)
+    {
+        // A batch whose operations were all abandoned stays in the window, but its buffer is not a valid request.
+        if (Count == 0)
+            return;
+        OperationReader reader = new(Request.Span, Count);
+        for (int i = 0; reader.TryRead(out Operation data); i++)
+        {
+            if (!Entries[i].IsWithdrawn && (data.IsWrite || !onlyWrites))
+                set.Add(FootprintAt(i, data), data.Number);
+        }
     }
 
     /// <summary>Withdraws an operation. Its result is ignored, and it is removed if the batch has yet to be sent.</summary>
@@ -240,6 +267,7 @@ internal sealed class Batch
         }
 
         Array.Clear(Entries, Count, count - Count);
+        _contexts?.AsSpan(Count, count - Count).Clear();
         old.Release();
         return (count - Count, bytes - Bytes);
     }
@@ -274,6 +302,7 @@ internal sealed class Batch
 
         _writer = default;
         Array.Clear(Entries, 0, Count);
+        _contexts?.AsSpan(0, Count).Clear();
         Next = null;
         Number = 0;
         Count = Sends = Lent = AttemptsOut = TicksWaited = 0;
@@ -289,6 +318,13 @@ internal sealed class Batch
             if (Entries[i].Operation is not { IsOver: false })
                 reader.SetOnlyLookUp(Request.WritableSpan);
         }
+    }
+
+    private void SetContext(OrderContext? context)
+    {
+        if (_contexts is null || _contexts.Length <= Count)
+            Array.Resize(ref _contexts, Entries.Length);
+        _contexts[Count] = context;
     }
 
     private void Begin(PooledBuffer empty)

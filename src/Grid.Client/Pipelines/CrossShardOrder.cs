@@ -47,15 +47,16 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardSet s
         (operation.Keys is not null || Involves(slot)) && TryOrder(slot, operation, index, data);
 
     /// <summary>Claims the key of a read for <see cref="ReadDetours"/>, or returns null if the read must use its pipeline.</summary>
-    public KeyClaims.Claim? TryClaimRead(ShardFootprint read, bool isBusy)
+    public KeyClaims.Claim? TryClaimRead(int slot, string keyspace, ReadOnlySpan<byte> key, bool isBusy)
     {
-        // Two reads of one key keep their order too, or the earlier one could return the newer value.
-        ShardFootprint anyUse = read with { Footprint = read.Footprint with { Kind = OperationKind.Set } };
+        // The second session orders its reads itself, so they share their claims. Any earlier use of the key decides the session.
+        ShardFootprint read = new(slot, OrderContext.FootprintOf(keyspace, key, isWrite: false));
+        ShardFootprint anyUse = new(slot, OrderContext.FootprintOf(keyspace, key, isWrite: true));
         lock (dispatcher.Admission.Lock)
         {
             Advance();
             bool isNeeded = isBusy || _claims.Blocks([anyUse]);
-            return isNeeded && !_claims.Blocks([read]) && !shards.PipelineAt(read.Slot).HasEarlier([anyUse], closesGate: true, out _)
+            return isNeeded && !_claims.Blocks([read]) && !shards.PipelineAt(slot).HasEarlier([anyUse], closesGate: true, out _)
                 ? _claims.Add([read])
                 : null;
         }
@@ -123,10 +124,10 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardSet s
     private bool TryOrder(int slot, PendingOperation operation, int index, in Operation data)
     {
         bool crossesShards = shards.CrossesPipelines(operation.Keys);
-        if (!crossesShards && (!Involves(slot) || operation.Kind == OperationKind.Statistics))
+        if (!crossesShards && !Involves(slot))
             return false;
         ShardFootprint[]? keys = operation.Keys is null ? null : FootprintsOf(operation.Keys);
-        ReadOnlySpan<ShardFootprint> footprints = keys is not null ? keys : [new(slot, Footprint.Of(data, operation.Keyspace, number: 0))];
+        ReadOnlySpan<ShardFootprint> footprints = keys is not null ? keys : [new(slot, OrderContext.FootprintOf(operation, data))];
         KeyClaims.Claim claim;
         lock (dispatcher.Admission.Lock)
         {
@@ -152,7 +153,7 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardSet s
     {
         var footprints = new ShardFootprint[keys.Length];
         for (int i = 0; i < keys.Length; i++)
-            footprints[i] = new(shards.PipelineOf(keys[i]).Slot, Footprint.Of(keys[i]));
+            footprints[i] = new(shards.PipelineOf(keys[i]).Slot, keys[i].Footprint);
         Array.Sort(footprints, static (one, other) => one.Slot.CompareTo(other.Slot));
         return footprints;
     }

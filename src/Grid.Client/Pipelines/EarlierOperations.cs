@@ -1,5 +1,6 @@
 using Grid.Client.Operations;
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
@@ -17,12 +18,12 @@ internal sealed class EarlierOperations(PipelineState state, WriteParking parkin
     /// <param name="awaitsReads">Whether direct reads are in flight, whose keys the pipeline does not know.</param>
     public bool Conflict(ReadOnlySpan<ShardFootprint> keys, bool awaitsReads)
     {
-        KeyOrderTracker? tracker = null;
+        FootprintSet? later = null;
         long last = 0;
         foreach (Batch sent in state.Window.Pending)
-            last = Math.Max(last, LastConflict(sent, keys, ref tracker));
+            last = Math.Max(last, LastConflict(sent, keys, ref later));
         for (Batch? queued = state.Queue.Head; queued is not null; queued = queued.Next)
-            last = Math.Max(last, LastConflict(queued, keys, ref tracker));
+            last = Math.Max(last, LastConflict(queued, keys, ref later));
         if (last > 0 || awaitsReads || state.Window.HasAbandonedWrite)
         {
             _awaited = Math.Min(_awaited, last);
@@ -32,7 +33,7 @@ internal sealed class EarlierOperations(PipelineState state, WriteParking parkin
         // Parked operations are retried on a tick, and so is this search.
         foreach (ShardFootprint key in keys)
         {
-            if (parking.Blocks(key.Footprint with { Number = state.Queue.NextOperation }))
+            if (parking.Blocks(key.Footprint))
                 return true;
         }
 
@@ -48,7 +49,7 @@ internal sealed class EarlierOperations(PipelineState state, WriteParking parkin
         return true;
     }
 
-    private static long LastConflict(Batch batch, ReadOnlySpan<ShardFootprint> keys, ref KeyOrderTracker? tracker)
+    private static long LastConflict(Batch batch, ReadOnlySpan<ShardFootprint> keys, ref FootprintSet? later)
     {
         long last = 0;
         OperationReader reader = new(batch.Request.Span, batch.Count);
@@ -57,35 +58,24 @@ internal sealed class EarlierOperations(PipelineState state, WriteParking parkin
             // A resend marks an abandoned write as a lookup too, but the shard may still be executing the first attempt.
             bool isLookup = data.Flags.HasFlag(OperationFlags.OnlyLookUp) && batch.Entries[i].Operation is { IsOver: false };
 
-            // An earlier call on several shards has a claim, and a lookup changes nothing.
-            if (batch.Entries[i].IsWithdrawn || data.Scope == OperationScope.Independent || isLookup)
+            // A lookup changes nothing.
+            if (batch.Entries[i].IsWithdrawn || isLookup)
                 continue;
-            if (Conflicts(tracker ??= Track(keys), batch.Entries[i].Operation?.Keys, Footprint.Of(data)))
+
+            // Across shards, a procedure is ordered by the keys that it declares.
+            Footprint earlier = batch.ContextAt(i)?.RoutedKeys is { } named ? OrderContext.FootprintOf(named) : batch.FootprintAt(i, data);
+            if (!earlier.Uses.IsEmpty && (later ??= Track(keys)).HasLater(earlier, data.Number))
                 last = data.Number;
         }
 
         return last;
     }
 
-    private static bool Conflicts(KeyOrderTracker tracker, CallKey[]? keys, in Footprint operation)
+    private static FootprintSet Track(ReadOnlySpan<ShardFootprint> keys)
     {
-        if (keys is null)
-            return !operation.IsScan && tracker.HasEarlier(operation);
-        foreach (CallKey key in keys)
-        {
-            if (tracker.HasEarlier(Footprint.Of(key) with { Number = operation.Number }))
-                return true;
-        }
-
-        return false;
-    }
-
-    /// <summary>The keys have the number 0, so the tracker reports them as earlier than any operation that conflicts with them.</summary>
-    private static KeyOrderTracker Track(ReadOnlySpan<ShardFootprint> keys)
-    {
-        KeyOrderTracker tracker = new();
+        FootprintSet later = new();
         foreach (ShardFootprint key in keys)
-            tracker.Add(key.Footprint);
-        return tracker;
+            later.Add(key.Footprint, long.MaxValue);
+        return later;
     }
 }

@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>A key, a keyspace or all keys in one <see cref="ShardPipeline.Slot"/>, and whether a call writes there.</summary>
+/// <summary>The places that a call uses in one <see cref="ShardPipeline.Slot"/>.</summary>
 internal readonly record struct ShardFootprint(int Slot, Footprint Footprint);
 
 /// <summary>Grants claims on keys, keyspaces and shards in the order in which they were added.</summary>
@@ -16,30 +16,22 @@ internal readonly record struct ShardFootprint(int Slot, Footprint Footprint);
 internal sealed class KeyClaims(int slots)
 {
     private readonly Dictionary<Place, Line> _lines = [];
-    private readonly bool[] _isClaimed = new bool[slots];
-
-    internal enum Mode : byte
-    {
-        ReadsWithin,
-        WritesWithin,
-        Reads,
-        Writes,
-    }
+    private readonly int[] _linesInSlot = new int[slots];
 
     /// <summary>The claims that had to wait and have since been granted, in that order. The caller dequeues them.</summary>
     public Queue<Claim> Granted { get; } = new();
 
     /// <summary>Returns whether any claim involves a pipeline.</summary>
-    public bool IsClaimed(int slot) => Volatile.Read(ref _isClaimed[slot]);
+    public bool IsClaimed(int slot) => Volatile.Read(ref _linesInSlot[slot]) > 0;
 
     /// <summary>Returns whether a new claim would have to wait.</summary>
     public bool Blocks(ReadOnlySpan<ShardFootprint> footprints)
     {
         foreach (ShardFootprint used in footprints)
         {
-            for (OperationScope scope = used.Footprint.Scope; scope <= OperationScope.Shard; scope++)
+            foreach (PlaceUse use in used.Footprint.Uses)
             {
-                if (_lines.TryGetValue(Place.Of(used, scope), out Line? line) && !line.Admits(ModeOf(used.Footprint, scope)))
+                if (_lines.TryGetValue(new Place(used.Slot, use.Place), out Line? line) && !line.Admits(use.Role))
                     return true;
             }
         }
@@ -53,14 +45,15 @@ internal sealed class KeyClaims(int slots)
         Claim claim = new(footprints.Length);
         foreach (ShardFootprint used in footprints)
         {
-            Volatile.Write(ref _isClaimed[used.Slot], true);
-            for (OperationScope scope = used.Footprint.Scope; scope <= OperationScope.Shard; scope++)
+            foreach (PlaceUse use in used.Footprint.Uses)
             {
-                (Place place, Mode mode) = (Place.Of(used, scope), ModeOf(used.Footprint, scope));
-                Line line = CollectionsMarshal.GetValueRefOrAddDefault(_lines, place, out _) ??= new Line(place);
+                Place place = new(used.Slot, use.Place);
+                Line line = CollectionsMarshal.GetValueRefOrAddDefault(_lines, place, out bool exists) ??= new Line(place);
+                if (!exists)
+                    CountLine(used.Slot, 1);
                 if (line.Adding is null)
                     claim.Parts.Add(line.Adding = new Part(claim, line));
-                line.Adding.Mode = mode > line.Adding.Mode ? mode : line.Adding.Mode;
+                line.Adding.Role = line.Adding.Role.Union(use.Role);
             }
         }
 
@@ -79,21 +72,15 @@ internal sealed class KeyClaims(int slots)
             if (!line.IsEmpty)
                 continue;
             _lines.Remove(line.Place);
-            if (line.Place.Scope == OperationScope.Shard)
-                Volatile.Write(ref _isClaimed[line.Place.Slot], false);
+            CountLine(line.Place.Slot, -1);
         }
 
         claim.Parts.Clear();
     }
 
-    private static Mode ModeOf(in Footprint footprint, OperationScope scope) => scope == footprint.Scope
-        ? footprint.IsWrite ? Mode.Writes : Mode.Reads
-        : footprint.IsWrite ? Mode.WritesWithin : Mode.ReadsWithin;
+    private void CountLine(int slot, int change) => Volatile.Write(ref _linesInSlot[slot], _linesInSlot[slot] + change);
 
-    internal readonly record struct Place(int Slot, OperationScope Scope, ulong Hash)
-    {
-        public static Place Of(in ShardFootprint used, OperationScope scope) => new(used.Slot, scope, used.Footprint.HashOf(scope));
-    }
+    internal readonly record struct Place(int Slot, ulong Hash);
 
     /// <summary>One call's position in the lines of its places.</summary>
     internal sealed class Claim(int footprints)
@@ -114,16 +101,18 @@ internal sealed class KeyClaims(int slots)
 
         public Line Line => line;
 
-        public Mode Mode { get; set; }
+        public OrderRole Role { get; set; }
 
         /// <summary>The position among the line's waiting parts, or null if the part is granted.</summary>
         public LinkedListNode<Part>? Waiting { get; set; }
     }
 
-    /// <summary>The claims on one place: the number of granted ones in each mode, and the waiting ones in order.</summary>
+    /// <summary>The claims on one place: the number of granted ones with each access, and the waiting ones in order.</summary>
     internal sealed class Line(Place place)
     {
         private Counts _granted;
+        private PlaceAccess _grantedAccess;
+        private int _parts;
         private LinkedList<Part>? _waiting;
 
         public Place Place => place;
@@ -131,16 +120,17 @@ internal sealed class KeyClaims(int slots)
         /// <summary>The part of the claim that is being added, which has only one in each line.</summary>
         public Part? Adding { get; set; }
 
-        public bool IsEmpty => Admits(Mode.Writes);
+        public bool IsEmpty => _parts == 0;
 
-        public bool Admits(Mode mode) => _waiting is not { Count: > 0 } && IsCompatible(mode);
+        public bool Admits(OrderRole role) => _waiting is not { Count: > 0 } && IsCompatible(role);
 
         public void Join(Part part)
         {
             Adding = null;
-            if (Admits(part.Mode))
+            _parts++;
+            if (Admits(part.Role))
             {
-                _granted[(int)part.Mode]++;
+                CountGranted(part, 1);
                 return;
             }
 
@@ -150,31 +140,37 @@ internal sealed class KeyClaims(int slots)
 
         public void Leave(Part part, Queue<Claim> granted)
         {
+            _parts--;
             if (part.Waiting is { } node)
                 _waiting!.Remove(node);
             else
-                _granted[(int)part.Mode]--;
-            while (_waiting?.First?.Value is { } next && IsCompatible(next.Mode))
+                CountGranted(part, -1);
+            while (_waiting?.First?.Value is { } next && IsCompatible(next.Role))
             {
                 _waiting.RemoveFirst();
                 next.Waiting = null;
-                _granted[(int)next.Mode]++;
+                CountGranted(next, 1);
                 if (--next.Claim.WaitingParts == 0)
                     granted.Enqueue(next.Claim);
             }
         }
 
-        private bool IsCompatible(Mode mode) => !Has(Mode.Writes) && mode switch
+        private bool IsCompatible(OrderRole role) => !role.MustFollow(new OrderRole(_grantedAccess, PlaceAccess.None));
+
+        private void CountGranted(Part part, int change)
         {
-            Mode.ReadsWithin => true,
-            Mode.WritesWithin => !Has(Mode.Reads),
-            Mode.Reads => !Has(Mode.WritesWithin),
-            _ => !Has(Mode.Reads) && !Has(Mode.ReadsWithin) && !Has(Mode.WritesWithin),
-        };
+            _grantedAccess = PlaceAccess.None;
+            for (int flag = 0; flag < OrderRole.AccessCount; flag++)
+            {
+                var access = (PlaceAccess)(1 << flag);
+                if ((part.Role.Access & access) != 0)
+                    _granted[flag] += change;
+                if (_granted[flag] > 0)
+                    _grantedAccess |= access;
+            }
+        }
 
-        private bool Has(Mode mode) => _granted[(int)mode] > 0;
-
-        [InlineArray(4)]
+        [InlineArray(OrderRole.AccessCount)]
         private struct Counts
         {
             private int _first;

@@ -1,13 +1,17 @@
 using Grid.Client.Operations;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
 /// <summary>An operation that is known not to have been applied and waits for a retry. It owns its buffer and its reserved capacity.</summary>
-internal readonly record struct ParkedOperation(PendingOperation Operation, int Index, Footprint Footprint, PooledBuffer Request)
+internal readonly record struct ParkedOperation(
+    PendingOperation Operation, int Index, long Number, Footprint Footprint, PooledBuffer Request)
 {
     public Operation Data => new OperationReader(Request.Span, 1).TryRead(out Operation data) ? data : default;
+
+    public bool MustPrecede(FootprintSet others) => others.HasLater(Footprint, Number);
 }
 
 /// <summary>A pipeline's parked operations in the order of their numbers, and the later writes that may overtake them.</summary>
@@ -16,7 +20,7 @@ internal sealed class ParkedOperations
 {
     private readonly SortedDictionary<long, ParkedOperation> _operations = [];
     private readonly Dictionary<long, Footprint> _overtakers = [];
-    private KeyOrderTracker _conflicts = new();
+    private FootprintSet _conflicts = new();
 
     public bool IsEmpty => _operations.Count == 0;
 
@@ -29,27 +33,27 @@ internal sealed class ParkedOperations
     public long LastOvertaker => _overtakers.Keys.DefaultIfEmpty().Max();
 
     /// <summary>Returns whether an operation must not take effect before a parked one.</summary>
-    public bool Blocks(in Footprint operation) => _conflicts.HasEarlier(operation) || _conflicts.HasEarlierRead(operation);
+    public bool Blocks(in Footprint operation, long number) => _conflicts.HasEarlier(operation, number);
 
-    public void Add(PendingOperation operation, int index, in Operation data, in Footprint footprint)
+    public void Add(PendingOperation operation, int index, in Operation data, in Footprint footprint, long number)
     {
-        PooledBuffer request = Batch.Encode(operation.Keyspace, data);
-        _operations.Add(footprint.Number, new ParkedOperation(operation, index, footprint, request));
-        _conflicts.Add(footprint);
+        ParkedOperation parked = new(operation, index, number, footprint, Batch.Encode(operation.Keyspace, data));
+        _operations.Add(number, parked);
+        _conflicts.Add(footprint, number);
         EarliestDeadlineMs = Math.Min(EarliestDeadlineMs, operation.DeadlineMs);
     }
 
     /// <summary>Records a blocked write that cannot be held back. It counts as applied unless the shard rejects it too.</summary>
-    public void AddOvertaker(in Footprint write) => _overtakers[write.Number] = write;
+    public void AddOvertaker(in Footprint write, long number) => _overtakers[number] = write;
 
     public void RemoveOvertaker(long number) => _overtakers.Remove(number);
 
     /// <summary>Returns the writes that may have overtaken parked operations.</summary>
-    public KeyOrderTracker Overtakers()
+    public FootprintSet Overtakers()
     {
-        KeyOrderTracker writes = new();
-        foreach (Footprint write in _overtakers.Values)
-            writes.Add(write);
+        FootprintSet writes = new();
+        foreach ((long number, Footprint write) in _overtakers)
+            writes.Add(write, number);
         return writes;
     }
 
@@ -58,7 +62,7 @@ internal sealed class ParkedOperations
     {
         List<ParkedOperation> taken = [.. _operations.Values.Where(matches)];
         foreach (ParkedOperation operation in taken)
-            _operations.Remove(operation.Footprint.Number);
+            _operations.Remove(operation.Number);
         if (IsEmpty)
         {
             (_conflicts, EarliestDeadlineMs) = (new(), long.MaxValue);

@@ -20,7 +20,7 @@ internal sealed class ReadDetours(OperationDispatcher dispatcher)
     {
         if (operation is not { Kind: OperationKind.Get or OperationKind.Peek, CanCompleteInline: true })
             return false;
-        if (order.TryClaimRead(new ShardFootprint(slot, Footprint.Of(data, operation.Keyspace, number: 0)), isBusy) is not { } claim)
+        if (order.TryClaimRead(slot, operation.Keyspace, data.Key, isBusy) is not { } claim)
             return false;
 
         // The second session has its own limits.

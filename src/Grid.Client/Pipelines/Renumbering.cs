@@ -1,4 +1,6 @@
+using Grid.Client.Operations;
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
@@ -20,11 +22,12 @@ internal static class Renumbering
         if (!epoch.IsChangeOverdue(now) && window.HasAttemptAfter(now - state.Settings.ResendAfterMs))
             return;
 
-        KeyOrderTracker answered = window.AnsweredOperations();
+        FootprintSet answered = window.AnsweredOperations();
         foreach (Batch batch in window.Pending)
         {
             batch.Repeats = epoch.IsRepetition(batch);
-            if (!epoch.IsOutcomeUnknown(batch) && answered.Last <= batch.FirstOperation)
+            bool changesScopes = batch.Repeats && batch.HasContext(OrderContext.Independent);
+            if (!changesScopes && !epoch.IsOutcomeUnknown(batch) && answered.Last <= batch.FirstOperation)
                 state.Queue.Insert(batch);
             else
                 RequeueCopy(state, batch, answered);
@@ -43,7 +46,7 @@ internal static class Renumbering
     /// Copies the pending operations to a new batch, because attempts may still use the old one. An operation that precedes an
     /// answered one that conflicts with it is only looked up.
     /// </summary>
-    private static void RequeueCopy(PipelineState state, Batch batch, KeyOrderTracker answered)
+    private static void RequeueCopy(PipelineState state, Batch batch, FootprintSet answered)
     {
         Batch? copy = null;
         OperationReader reader = new(batch.Request.Span, batch.Count);
@@ -51,11 +54,13 @@ internal static class Renumbering
         {
             if (batch.Entries[i] is not ({ IsOver: false } operation, int index))
                 continue;
-
-            // A write on several shards has claimed its keys, so no answered operation shares one, however wide its scope.
-            bool hasClaim = operation is CrossShardCall { IsWrite: true };
-            if (!hasClaim && answered.HasLater(Footprint.Of(data)))
+            if (answered.HasLater(batch.FootprintAt(i, data), data.Number))
                 data.Flags |= OperationFlags.OnlyLookUp;
+
+            // The shard checks any other retry against approximate sets of keys. A first attempt keeps its scope, so that later wide
+            // calls wait for it, and their replies don't overtake those of its batch.
+            if (operation.Order == OrderContext.Independent)
+                data.Scope = OperationScope.Independent;
             state.CopyTo(ref copy, operation, index, data);
         }
 

@@ -1,6 +1,7 @@
 using Grid.Client.Operations;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
@@ -150,9 +151,9 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
     /// </summary>
     private void RequeueSkipped(Batch batch, ReadOnlySpan<byte> reply)
     {
-        KeyOrderTracker later = new();
+        FootprintSet later = new();
         foreach (Batch sent in state.Window.After(batch))
-            later.Add(sent);
+            sent.AddTo(later);
 
         // The shard skips only the end of a batch, and gives no reason. An operation that it rejected before that stays rejected.
         int firstSkipped = 1;
@@ -167,7 +168,9 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
         OperationReader operations = new(batch.Request.Span, batch.Count);
         for (int i = 0; operations.TryRead(out Operation data); i++)
         {
-            if (i < firstSkipped || batch.Entries[i] is not ({ IsOver: false } operation, int index) || later.HasLater(Footprint.Of(data)))
+            if (i < firstSkipped || batch.Entries[i] is not ({ IsOver: false } operation, int index))
+                continue;
+            if (later.HasLater(batch.FootprintAt(i, data), data.Number))
                 continue;
             state.CopyTo(ref copy, operation, index, data);
             batch.Withdraw(i);

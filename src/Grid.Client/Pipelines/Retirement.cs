@@ -1,4 +1,5 @@
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
@@ -15,7 +16,7 @@ internal static class Retirement
     /// <summary>Moves each pending operation to its key's pipeline in <paramref name="next"/>.</summary>
     public static void MoveAll(PipelineState state, WriteParking parking, ShardSet next)
     {
-        KeyOrderTracker answered = state.Window.AnsweredOperations();
+        FootprintSet answered = state.Window.AnsweredOperations();
         foreach (Batch batch in state.Window.Pending)
         {
             Move(state, batch, next, state.Epoch.IsOutcomeUnknown(batch), answered);
@@ -32,14 +33,15 @@ internal static class Retirement
         }
     }
 
-    private static void Move(PipelineState state, Batch batch, ShardSet next, bool unknown, KeyOrderTracker? answered)
+    private static void Move(PipelineState state, Batch batch, ShardSet next, bool unknown, FootprintSet? answered)
     {
         OperationReader reader = new(batch.Request.Span, batch.Count);
         for (int i = 0; reader.TryRead(out Operation data); i++)
         {
             if (batch.Entries[i] is not ({ IsOver: false } operation, int index))
                 continue;
-            if (unknown && operation.IsWrite && (!IsIdempotentWrite(data) || answered?.HasLater(Footprint.Of(data)) == true))
+            bool isOvertaken = answered?.HasLater(batch.FootprintAt(i, data), data.Number) == true;
+            if (unknown && operation.IsWrite && (!IsIdempotentWrite(data) || isOvertaken))
             {
                 state.Fail(operation, index, ClusterErrors.MayBeIn(operation, state.Shard));
                 continue;

@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
@@ -18,6 +19,9 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
 
     /// <summary>The number of the latest abandoned batch with a write, or 0 once a later batch was answered.</summary>
     private long _abandonedWrite;
+
+    /// <summary>The window takes no batch until those below this number are done.</summary>
+    private long _drainsBelow;
 
     /// <summary>The number of the oldest batch.</summary>
     public long Low { get; private set; } = 1;
@@ -48,7 +52,7 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
 
     public bool IsEmpty => Low == _next;
 
-    public bool IsFull => _next - Low >= capacity;
+    public bool IsFull => _next - Low >= capacity || Low < _drainsBelow;
 
     /// <summary>The batches that are not done, oldest first. A loop may mark them as done.</summary>
     public Enumerator Pending => new(this, Low, skipsDone: true);
@@ -66,6 +70,9 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
         if (batch.HasWrites)
             _unconfirmedWrite = batch.Number;
     }
+
+    /// <summary>Makes the window count as full until its current batches are done.</summary>
+    public void Drain() => _drainsBelow = _next;
 
     public void MarkAnswered(Batch batch)
     {
@@ -106,13 +113,13 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
     }
 
     /// <summary>Returns the operations that were answered while an earlier batch was still pending.</summary>
-    public KeyOrderTracker AnsweredOperations()
+    public FootprintSet AnsweredOperations()
     {
-        KeyOrderTracker answered = new();
+        FootprintSet answered = new();
         foreach (Batch batch in new Enumerator(this, Low, skipsDone: false))
         {
             if (batch.IsAnswered)
-                answered.Add(batch);
+                batch.AddTo(answered);
         }
 
         return answered;
@@ -133,6 +140,7 @@ internal sealed class SendWindow(BatchPool pool, int capacity)
         }
 
         PendingCount = 0;
+        _drainsBelow = 0;
         if (restartsNumbers)
             (Low, _next, _unconfirmedWrite, _abandonedWrite) = (1, 1, Math.Min(_unconfirmedWrite, 1), Math.Min(_abandonedWrite, 1));
     }

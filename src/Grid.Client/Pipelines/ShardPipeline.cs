@@ -20,8 +20,8 @@ namespace Grid.Client.Pipelines;
 /// Operations also have numbers, which they keep across batches. The shard and its later primaries remember the operations that took
 /// effect. An operation with an unknown outcome is resent and marked as a repeat, and the shard returns the original result or executes it
 /// now. To preserve the order on each key, the shard does not execute it if a later operation of this client that shares a key took effect,
-/// and the client requests only a lookup if a later one that conflicts with it (<see cref="KeyOrderTracker"/>) was answered. The shard
-/// therefore also records the result of an operation without effect before a write overtakes it.
+/// and the client requests only a lookup if a later one that conflicts with it (<see cref="Formats.Ordering.Footprint"/>) was answered.
+/// The shard therefore also records the result of an operation without effect before a write overtakes it.
 /// </para>
 /// <para>
 /// This class owns the lock that guards all those parts, and everything that must happen outside it: sending, and running the caller's

@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Client.Operations;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 
 namespace Grid.Client.Pipelines;
 
@@ -44,8 +45,8 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
 
     public bool IsEmpty => _parked.IsEmpty;
 
-    /// <inheritdoc cref="ParkedOperations.Blocks"/>
-    public bool Blocks(in Footprint operation) => !IsEmpty && _parked.Blocks(operation);
+    /// <summary>Returns whether a new operation must follow a parked one.</summary>
+    public bool Blocks(in Footprint operation) => !IsEmpty && _parked.Blocks(operation, state.Queue.NextOperation);
 
     /// <summary>Returns true, once, if operations were deferred and none is parked any longer.</summary>
     public bool TryEndDeferrals()
@@ -65,7 +66,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     public void ParkRejected(Batch batch, ReadOnlySpan<byte> reply)
     {
         long retryMs = NoteReasons(batch.Count, reply);
-        KeyOrderTracker effects = FindLaterEffects(batch);
+        FootprintSet effects = FindLaterEffects(batch);
         SpanReader results = new(reply[ReplyHeader.Length..]);
         OperationReader operations = new(batch.Request.Span, batch.Count);
         for (int i = 0; operations.TryRead(out Operation data); i++)
@@ -76,10 +77,14 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
                 continue;
             }
 
+            // The shard also rejects the operations that may have to follow this one, until a batch acknowledges all those rejections.
+            // If it orders more operations than this client holds back, a steady load would never let that happen.
+            if (_lacksReplicas || data.Scope != OperationScope.Key || batch.ContextAt(i) is not null)
+                state.Window.Drain();
             _parked.RemoveOvertaker(data.Number);
-            if (batch.Entries[i] is ({ IsOver: false } operation, int index) && effects.HasLater(Footprint.Of(data)))
+            if (batch.Entries[i] is ({ IsOver: false } operation, int index) && effects.HasLater(batch.FootprintAt(i, data), data.Number))
             {
-                state.Fail(operation, index, Overtaken(operation, Footprint.Of(data)));
+                state.Fail(operation, index, Overtaken(operation));
                 batch.Withdraw(i);
             }
             else
@@ -102,17 +107,18 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     /// <summary>Orders a new operation after the parked ones. Returns true if it was parked.</summary>
     public bool TryPark(PendingOperation operation, int index, in Operation data)
     {
-        Footprint footprint = Footprint.Of(data, operation.Keyspace, state.Queue.NextOperation);
-        if (!_parked.Blocks(footprint))
+        Footprint footprint = OrderContext.FootprintOf(operation, data);
+        long number = state.Queue.NextOperation;
+        if (!Blocks(footprint))
             return false;
-        if (footprint.IsWrite && MustNotWait(operation.Settings))
+        if (data.IsWrite && MustNotWait(operation.Settings))
         {
-            MakeWayFor(footprint);
+            MakeWayFor(footprint, number);
             return false;
         }
 
         state.Queue.ReserveNumbers(1);
-        _parked.Add(operation, index, data, footprint);
+        _parked.Add(operation, index, data, footprint, number);
         return true;
     }
 
@@ -125,7 +131,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
             {
                 GridException error = _deferral is not null
                     ? PipelineErrors.Deferred(late.Operation, state.Shard, _deferral, hasTimedOut: true)
-                    : late.Footprint.IsWrite ? PipelineErrors.TooFewReplicas(late.Operation, state.Shard, isOvertaken: false)
+                    : late.Operation.IsWrite ? PipelineErrors.TooFewReplicas(late.Operation, state.Shard, isOvertaken: false)
                     : PipelineErrors.WaitedForWrite(late.Operation, state.Shard);
                 FailParked(late, error);
             }
@@ -162,9 +168,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         _retryAtMs = 0;
         _hasTimerElapsed = false;
         StopTimer();
-        KeyOrderTracker overtakers = _parked.Overtakers();
+        FootprintSet overtakers = _parked.Overtakers();
         foreach (ParkedOperation parked in _parked.Take(static _ => true))
-            Unpark(parked, !overtakers.HasLater(parked.Footprint));
+            Unpark(parked, !parked.MustPrecede(overtakers));
     }
 
     /// <summary>Records why a reply's operations were rejected, and returns the shortest delay that its deferrals suggest.</summary>
@@ -195,9 +201,9 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     /// </summary>
     private bool MustNotWait(in CallSettings write) => write.Durability == Durability.Primary && _deferral is null;
 
-    private GridException Overtaken(PendingOperation operation, in Footprint footprint) =>
+    private GridException Overtaken(PendingOperation operation) =>
         _deferral is not null ? PipelineErrors.Deferred(operation, state.Shard, _deferral, hasTimedOut: false)
-        : footprint.IsWrite ? PipelineErrors.TooFewReplicas(operation, state.Shard, isOvertaken: true)
+        : operation.IsWrite ? PipelineErrors.TooFewReplicas(operation, state.Shard, isOvertaken: true)
         : PipelineErrors.OvertakenWhileWaiting(operation, state.Shard);
 
     /// <summary>A running timer is replaced only by a much shorter one, so that a slow key does not delay the others.</summary>
@@ -223,13 +229,13 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     }
 
     /// <summary>Finds the operations after a batch that were answered already, or that do not wait for replicas.</summary>
-    private KeyOrderTracker FindLaterEffects(Batch batch)
+    private FootprintSet FindLaterEffects(Batch batch)
     {
-        KeyOrderTracker effects = new();
+        FootprintSet effects = new();
         foreach (Batch sent in state.Window.After(batch))
         {
             if (sent.IsAnswered)
-                effects.Add(sent);
+                sent.AddTo(effects);
             else
                 AddUnreplicatedWrites(effects, sent);
         }
@@ -239,15 +245,10 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
         return effects;
     }
 
-    private void AddUnreplicatedWrites(KeyOrderTracker effects, Batch batch)
+    private void AddUnreplicatedWrites(FootprintSet effects, Batch batch)
     {
-        if (batch.Count == 0 || !MustNotWait(batch.Settings))
-            return;
-        for (OperationReader operations = new(batch.Request.Span, batch.Count); operations.TryRead(out Operation data);)
-        {
-            if (Footprint.Of(data) is { IsWrite: true } write)
-                effects.Add(write);
-        }
+        if (MustNotWait(batch.Settings))
+            batch.AddTo(effects, onlyWrites: true);
     }
 
     private void ParkBlocked(Batch batch, bool isSent)
@@ -262,12 +263,12 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     /// <summary>Parks a blocked operation, or records it as an overtaker. A read can be parked until its result is delivered.</summary>
     private void ParkIfBlocked(Batch batch, int position, in Operation data, bool isSent)
     {
-        Footprint footprint = Footprint.Of(data);
-        if (batch.Entries[position].IsWithdrawn || !_parked.Blocks(footprint))
+        Footprint footprint = batch.FootprintAt(position, data);
+        if (batch.Entries[position].IsWithdrawn || !_parked.Blocks(footprint, data.Number))
             return;
         bool isLookup = data.Flags.HasFlag(OperationFlags.OnlyLookUp);
-        if (footprint.IsWrite && (isSent || MustNotWait(batch.Settings) || isLookup))
-            _parked.AddOvertaker(footprint);
+        if (data.IsWrite && (isSent || MustNotWait(batch.Settings) || isLookup))
+            _parked.AddOvertaker(footprint, data.Number);
         else if (!batch.IsDone && !isLookup)
             Park(batch, position, data);
     }
@@ -277,7 +278,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     {
         if (batch.Entries[position] is ({ IsOver: false } operation, int index))
         {
-            _parked.Add(operation, index, data, Footprint.Of(data));
+            _parked.Add(operation, index, data, batch.FootprintAt(position, data), data.Number);
             state.Dispatcher.Capacity.Add(1, Batch.SizeOf(data));
         }
 
@@ -285,12 +286,12 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
     }
 
     /// <summary>Fails the parked operations that a new write overtakes. A read of one key then waits for nothing, and runs first.</summary>
-    private void MakeWayFor(in Footprint write)
+    private void MakeWayFor(in Footprint write, long number)
     {
-        KeyOrderTracker later = new(), overtakers = _parked.Overtakers();
-        later.Add(write);
-        foreach (ParkedOperation parked in _parked.Take(parked => later.HasLater(parked.Footprint)))
-            Unpark(parked, parked.Footprint is { IsWrite: false, Scope: OperationScope.Key } && !overtakers.HasLater(parked.Footprint));
+        FootprintSet later = new(), overtakers = _parked.Overtakers();
+        later.Add(write, number);
+        foreach (ParkedOperation parked in _parked.Take(parked => parked.MustPrecede(later)))
+            Unpark(parked, parked.Data is { IsWrite: false, Scope: OperationScope.Key } && !parked.MustPrecede(overtakers));
     }
 
     private void Unpark(in ParkedOperation parked, bool isInOrder)
@@ -302,7 +303,7 @@ internal sealed class WriteParking(PipelineState state, UnresolvedCommands unres
             return;
         }
 
-        FailParked(parked, Overtaken(parked.Operation, parked.Footprint));
+        FailParked(parked, Overtaken(parked.Operation));
     }
 
     private void FailParked(in ParkedOperation parked, GridException error)

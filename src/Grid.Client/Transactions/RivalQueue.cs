@@ -15,7 +15,7 @@ internal sealed class RivalQueue
     /// <param name="turn">Completes when it is the transaction's turn. Null if that is now.</param>
     public KeyClaims.Claim Enter(IEnumerable<CallKey> keys, out Task? turn)
     {
-        ShardFootprint[] footprints = [.. keys.Select(static key => new ShardFootprint(0, Footprint.Of(key)))];
+        ShardFootprint[] footprints = [.. keys.Select(static key => new ShardFootprint(0, key.Footprint))];
         lock (_lock)
         {
             KeyClaims.Claim claim = _claims.Add(footprints);

@@ -46,8 +46,10 @@ internal static class ScanCursor
         if (cursor <= 0)
             return 0;
         long code = cursor >> HashBits, rank = code < ExactRanks ? code : ExactRanks + ((code - ExactRanks) * RankStep);
-        if (!transaction.Bookmarks.TryTake(IdOf(entry), cursor, out byte[]? key))
+        ulong id = IdOf(entry);
+        if (!transaction.Bookmarks.TryTake(id, cursor, out byte[]? key) && !transaction.UsedBookmarks.TryTake(id, cursor, out key))
             return rank < length && CursorOf(rank, items[rank].Key) == cursor ? rank : 0;
+        transaction.UsedBookmarks.Add(id, cursor, key);
         items.Find(key, out rank);
         return Math.Min(rank, length);
     }

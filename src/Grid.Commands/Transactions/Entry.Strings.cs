@@ -63,6 +63,8 @@ internal sealed partial class Entry
     public void WriteString(int offset, ReadOnlySpan<byte> bytes, bool beginsPatch)
     {
         int length = StringLength;
+        if (offset - length > GroupGuard.MaxBytes && transaction.Group is { } group)
+            throw group.Refuse();
         if (beginsPatch || _change == KeyChangeKind.Patch)
         {
             // The zeros before the part are not logged, but they need memory.

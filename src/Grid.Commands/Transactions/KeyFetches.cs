@@ -98,7 +98,8 @@ internal static class KeyFetches
         }
 
         bool isKnown = entry.Version == request.KnownVersion;
-        bool hasValue = type == EntryType.String && !(isKnown && request.Flags.HasFlag(FetchFlags.HasValue))
+        bool isRationed = request.Flags.HasFlag(FetchFlags.ForGroup) && entry.StoredBytes > GroupGuard.MaxBytes;
+        bool hasValue = type == EntryType.String && !isRationed && !(isKnown && request.Flags.HasFlag(FetchFlags.HasValue))
             && (request.Flags.HasFlag(FetchFlags.WantsValue)
                 ? reply.Length < FullReplyBytes
                 : TakesUnrequested(request, reply) && entry.StringLength <= MaxUnrequestedStringBytes);
@@ -111,7 +112,10 @@ internal static class KeyFetches
             reply.WriteVarLong(LastFieldExpiry(entry.Find(type)!));
         if (type != EntryType.String)
         {
-            WriteCollection(entry.Find(type)!, type, request, isKnown, reply);
+            ItemLimits limits = isRationed
+                ? new ItemLimits(Math.Min(FullReplyBytes, reply.Length + GroupGuard.MaxBytes), MaxUnrequestedValueBytes)
+                : new ItemLimits(FullReplyBytes, Item.MaxValueBytes);
+            WriteCollection(entry.Find(type)!, type, request, isKnown, limits, reply);
             return;
         }
 
@@ -127,58 +131,65 @@ internal static class KeyFetches
     private static bool TakesUnrequested(in Reader request, PooledBuffer reply) =>
         reply.Length < LargeReplyBytes && !request.Flags.HasFlag(FetchFlags.OnlyRequested);
 
-    private static void WriteCollection(Collection items, EntryType type, in Reader request, bool isKnown, PooledBuffer reply)
+    private static void WriteCollection(
+        Collection items, EntryType type, in Reader request, bool isKnown, ItemLimits limits, PooledBuffer reply)
     {
         reply.WriteVarLong(items.Count);
         reply.WriteByte(items.IsTree ? (byte)1 : (byte)0);
         if (!isKnown && TakesUnrequested(request, reply))
-            WriteLikelyItems(items, type, reply);
+            WriteLikelyItems(items, type, limits, reply);
         SpanReader requests = new(request.ItemRequests);
         int neighbors = request.ItemRequestCount <= MaxRequestsWithNeighbors ? NeighborItems / 2 : 1;
-        for (int index = 0; index < request.ItemRequestCount && reply.Length < FullReplyBytes; index++)
+        for (int index = 0; index < request.ItemRequestCount && reply.Length < limits.ReplyBytes; index++)
         {
             bool isSearch = ItemRequest.Read(ref requests, out long start, out long end, out ReadOnlySpan<byte> key);
             if (isKnown && index < request.AnsweredCount)
                 continue;
             if (!isSearch)
             {
-                WriteItems(items, start, end, Item.MaxValueBytes, reply);
+                WriteItems(items, start, end, limits, reply);
                 continue;
             }
 
             // The items on both sides prove where the key is, even if it does not exist.
             items.Find(key, out long rank);
-            WriteItems(items, rank - neighbors, rank + neighbors, MaxUnrequestedValueBytes, reply);
+            WriteItems(items, rank - neighbors, rank + neighbors, limits.Unrequested, reply);
         }
 
         reply.WriteByte(0);
     }
 
     /// <summary>Writes a small collection whole, and otherwise the items that queues use: both ends, and a sorted set's lowest scores.</summary>
-    private static void WriteLikelyItems(Collection items, EntryType type, PooledBuffer reply)
+    private static void WriteLikelyItems(Collection items, EntryType type, ItemLimits limits, PooledBuffer reply)
     {
         int end = type == EntryType.List && items[0].Value.Length <= MaxSmallValueBytes ? SmallListItems : NeighborItems;
         if (items.Count <= (items.IsTree ? 3 * end : MaxWholeItems))
         {
-            WriteItems(items, 0, items.Count, items.IsTree ? MaxUnrequestedValueBytes : Item.MaxValueBytes, reply);
+            WriteItems(items, 0, items.Count, items.IsTree ? limits.Unrequested : limits, reply);
             return;
         }
 
-        WriteItems(items, 0, end, MaxUnrequestedValueBytes, reply);
+        WriteItems(items, 0, end, limits.Unrequested, reply);
         if (type == EntryType.SortedSet)
-            WriteItems(items, (items.Count / 2) - 1, (items.Count / 2) + NeighborItems, MaxUnrequestedValueBytes, reply);
-        WriteItems(items, items.Count - end, items.Count, MaxUnrequestedValueBytes, reply);
+            WriteItems(items, (items.Count / 2) - 1, (items.Count / 2) + NeighborItems, limits.Unrequested, reply);
+        WriteItems(items, items.Count - end, items.Count, limits.Unrequested, reply);
     }
 
-    private static void WriteItems(Collection items, long start, long end, int maxValueBytes, PooledBuffer reply)
+    private static void WriteItems(Collection items, long start, long end, ItemLimits limits, PooledBuffer reply)
     {
-        for (long rank = Math.Max(0, start); rank < Math.Min(end, items.Count) && reply.Length < FullReplyBytes; rank++)
+        for (long rank = Math.Max(0, start); rank < Math.Min(end, items.Count) && reply.Length < limits.ReplyBytes; rank++)
         {
             Item item = items[rank];
-            bool hasValue = item.Value.Length <= maxValueBytes;
+            bool hasValue = item.Value.Length <= limits.ValueBytes;
             reply.WriteVarLong((2 * (rank + 1)) + (hasValue ? 1 : 0));
             new Item(item.Key, hasValue ? item.Value : default).Write(reply);
         }
+    }
+
+    /// <summary>The size of a reply from which it gets no more items of a collection, and the size of the largest value.</summary>
+    private readonly record struct ItemLimits(int ReplyBytes, int ValueBytes)
+    {
+        public ItemLimits Unrequested => this with { ValueBytes = MaxUnrequestedValueBytes };
     }
 
     /// <summary>Reads a request key by key.</summary>
@@ -238,6 +249,7 @@ internal enum FetchFlags : byte
     HasValue = 4,
     OnlyRequested = 8,
     IgnoresExpiry = 16,
+    ForGroup = 32,
 }
 
 /// <summary>What a reply has for a key. The numbers are part of the protocol.</summary>

@@ -60,6 +60,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         {
             if (_value is { } value)
                 return value.Span;
+            GuardGroup(missesValue: true);
             _wantsValue = true;
             view.Miss(this);
             return default;
@@ -114,9 +115,19 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         view.NoteNewKey();
     }
 
+    /// <summary>Keeps a group from copying a large entry. Call this before reporting a miss of its contents.</summary>
+    /// <param name="missesValue">Whether the miss is of a value that the shard has left out for its size.</param>
+    /// <exception cref="CommandException">The call must run alone.</exception>
+    public void GuardGroup(bool missesValue)
+    {
+        if (view.Group is { } group && StoredBytes > GroupGuard.MaxBytes && (missesValue || FetchedBytes >= GroupGuard.MaxBytes))
+            throw group.Refuse();
+    }
+
     /// <summary>Reports a miss of the items around a key.</summary>
     public void MissKey(ReadOnlySpan<byte> itemKey)
     {
+        GuardGroup(missesValue: false);
         view.Miss(this);
         _requests.Add(new ItemRequest(0, 0, itemKey.ToArray()));
 
@@ -152,7 +163,7 @@ internal sealed class RemoteEntry(RemoteView view, string keyspace, byte[] key, 
         PartKey.Write(request, keyspace, key, ref previousKeyspace);
         request.WriteByte((byte)((WasWritten ? FetchFlags.Written : 0) | (_wantsValue ? FetchFlags.WantsValue : 0)
             | (_value is not null ? FetchFlags.HasValue : 0) | (_mayNeedContents || view.HasFewKeys ? 0 : FetchFlags.OnlyRequested)
-            | (IgnoresExpiry ? FetchFlags.IgnoresExpiry : 0)));
+            | (IgnoresExpiry ? FetchFlags.IgnoresExpiry : 0) | (view.Group is null ? 0 : FetchFlags.ForGroup)));
         request.WriteUInt64(Version);
         request.WriteVarInt(_answeredRequests);
         request.WriteVarInt(_sentRequests = _requests.Count);

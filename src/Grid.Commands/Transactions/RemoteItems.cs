@@ -29,6 +29,7 @@ internal sealed class RemoteItems(RemoteEntry entry, long count, bool isTree)
 
         // A large value is fetched without neighbors. Elsewhere, the nearest item is the most likely to have the layout of the missing one.
         (long start, long end) = isListed ? (rank, rank + 1) : GapBefore(index);
+        entry.GuardGroup(missesValue: isListed);
         entry.MissRank(rank, start, end);
         bool takesPrevious = !isListed && index > 0 && (index == _items.Count || rank - start < end - rank);
         return _items.Count == 0 ? default : _items[takesPrevious ? index - 1 : index].Item;

@@ -55,6 +55,9 @@ internal sealed class RemoteView(ulong seed)
 
     public CallMemoryPool Memory { get; init; } = CallMemoryPool.OfProcess;
 
+    /// <inheritdoc cref="Transaction.Group"/>
+    public GroupGuard? Group { get; set; }
+
     /// <summary>The shards of the keys that the call uses.</summary>
     public IEnumerable<int> Shards => _entries.Select(static entry => entry.Shard).Distinct();
 

@@ -127,6 +127,7 @@ internal sealed partial class Transaction
     private RemoteEntry FindRemote(int shard, string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
         Remote ??= _work.Observer!.CreateRemoteView();
+        Remote.Group = Group;
         RemoteEntry entry = Remote.Open(shard, keyspace, key, hash, out bool isNew);
         if (isNew && Remote.MayReadLocally && !IsReplay && keyspace != StagingKeyspace.Name)
             rules.ReadLocalCopy(entry);

@@ -72,13 +72,13 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     /// <summary>The recorder of the running call, if it needs one.</summary>
     public EventRecorder? Events { get; set; }
 
-    /// <summary>Whether the call has recorded events for a key without a net change. Those are not logged.</summary>
-    public bool WouldDropEvents => Events is not null && AllEntries.Any(static entry => entry.IsWritten && !entry.IsChanged);
-
     public Scratch Scratch { get; } = new();
 
     /// <summary>The positions of unfinished scans. They outlive the call.</summary>
     public ScanBookmarks Bookmarks => field ??= new ScanBookmarks();
+
+    /// <summary>The latest positions at which scans have resumed. A call that waits for a lock or a fetch needs its own again.</summary>
+    public ScanBookmarks UsedBookmarks => field ??= new ScanBookmarks();
 
     /// <summary>The clients that wait for the elements of keys. They outlive the call.</summary>
     public WaitingLines Lines => field ??= new WaitingLines();
@@ -238,6 +238,7 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
         _moves.Clear();
         (Reservation, PriorityMs, _listing) = (null, null, null);
         Misses = null;
+        Group = null;
         StoreRequest = null;
         _moves.Capacity = Math.Min(_moves.Capacity, EntryPool.Capacity);
         _written = default;

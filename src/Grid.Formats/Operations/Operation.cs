@@ -58,6 +58,9 @@ public ref struct Operation
     /// <summary>Whether the operation runs a command.</summary>
     public readonly bool IsCommand => Kind >= OperationKind.ReadCommand;
 
+    /// <summary>Whether the operation can change data.</summary>
+    internal readonly bool IsWrite => Kind is (>= OperationKind.Set and <= OperationKind.Clear) or OperationKind.WriteCommand;
+
     /// <summary>The keys that the operation may use. Only a command's scope can be set.</summary>
     internal OperationScope Scope
     {

@@ -43,6 +43,7 @@ internal sealed class BackgroundWrites(
         long end = term.LogEnd;
         if (!handOver.IsSealed)
             executor.Retained.Tick(now.MonotonicMs);
+        executor.Rejected.Prune(now.MonotonicMs);
         if (term.LogEnd == end)
             return;
         Replicate(now);

@@ -70,11 +70,14 @@ internal sealed partial class Coordinator
     /// <summary>Ends a call whose rejection has been written.</summary>
     private void Abort(CrossShardCall call)
     {
-        if (Obstacle.IsDeferralAt(call.Run.Reply.Span))
+        bool isDeferred = Obstacle.IsDeferralAt(call.Run.Reply.Span);
+        if (isDeferred)
             term.Stores?.Gate.Deferred.Add(call.Run.Header, call.Operation, call.Run.Now.MonotonicMs);
         else
             Counts.Aborted++;
         call.Run.LacksReplicas = (OperationStatus)call.Run.Reply.Span[0] == OperationStatus.NotEnoughReplicas;
+        if (call.Run.LacksReplicas && !isDeferred && call is { IsWide: true, IsIndependent: false })
+            executor.Rejected.Add(call.Run.Header, call.Operation, call.Run.Now.MonotonicMs);
         End(call, isCommitted: false);
     }
 

@@ -142,8 +142,8 @@ internal sealed class TransactionRun
     /// <summary>A watched key's version doesn't show the earlier writes of a group, so a transaction with one runs alone.</summary>
     private void PrepareForGroup(ShardCall call)
     {
-        call.IsGroupable = _watched is null;
-        foreach (Step step in _steps.Where(step => step.IsAtShard && call.IsGroupable))
+        call.IsGroupable = _watched is null && _steps.TrueForAll(static step => !step.IsAtShard || step.Command.Spec!.IsGroupable);
+        foreach (Step step in _steps.Where(static step => step.IsAtShard))
         {
             foreach (int index in ShardCommands.FindKeys(step.Command.Spec!, step.Request.Arguments))
                 call.AddKey(step.Keyspace, step.Request.Arguments[index]);

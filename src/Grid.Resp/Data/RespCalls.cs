@@ -79,6 +79,7 @@ internal sealed class RespCalls(
         CallSettings settings = _call with { FormatLevel = call.FormatLevel, TimeoutMs = timeoutMs };
         string? command = call.Command.Length > 0 ? call.Command : GridSpans.CommandOf(operation);
         pending.Begin(dispatcher.Calls, call.Keyspace, operation.Kind, settings, null, CancellationToken.None, command: command);
+        pending.Order = call.IsIndependent ? OrderContext.Independent : call.Session.State.Order;
         if (!CallMemoryPool.OfProcess.HasRoomFor(RequestCopies * (long)operation.Value.Length))
         {
             pending.Fail(0, new GridOverloadedException("The silo has no memory left for a command of this size. Nothing was changed."));

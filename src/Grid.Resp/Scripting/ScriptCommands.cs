@@ -58,6 +58,7 @@ internal sealed class ScriptCommands
         new(name, -FirstKey, KeyAccess.None, (context, arguments) => Evaluate(context, arguments, canWrite, form))
         {
             CanWrite = canWrite,
+            IsGroupable = true,
             FormatLevel = form == ScriptForm.Library ? FormatLevels.Extended : 0,
             KeyFinder = ArgumentParsing.CountedKeys(countIndex: 2),
         };

@@ -36,10 +36,16 @@ internal sealed class CallGroup : ShardCall
     /// <summary>The largest number of keys that a call may name. A command with more needs a turn.</summary>
     public const int MaxKeysPerCall = BulkAdmission.MinKeys - 1;
 
+    /// <summary>The number of rejected groups after which a call runs alone.</summary>
+    public const int MaxAttempts = 3;
+
     /// <summary>A transaction waits for the commit of its prepare records, and then for that of its decision.</summary>
     private const int CommitsOfTransaction = 2;
 
     private volatile GroupOutcome _outcome;
+
+    /// <summary>The indexes of the calls that have caused a rejection, or null if the shard has named none.</summary>
+    private int[]? _refused;
 
     private CallGroup(HeldCall[] members, HeldCall home)
         : base(home.Call.Session, home.Call.Keyspace, home.Call.Shard, home.Key, isWrite: true)
@@ -61,7 +67,9 @@ internal sealed class CallGroup : ShardCall
     /// <summary>The session is resumed when this has changed.</summary>
     public GroupOutcome Outcome => _outcome;
 
-    /// <summary>Returns whether a call would have the same result in a group, and could gain from one.</summary>
+    public override bool IsIndependent => true;
+
+    /// <summary>Returns whether a call can gain from a group, and is likely to pass the checks of its home.</summary>
     public static bool Accepts(ShardCall call)
     {
         RespServer server = call.Session.Server;
@@ -84,10 +92,13 @@ internal sealed class CallGroup : ShardCall
         HeldCall first = held.First();
         HeldCall[] members = [.. held.Take(MaxCalls).TakeWhile(next =>
             next.MayJoin && next.Principal == first.Principal && next.Call.IsResp3 == first.Call.IsResp3 && isFree(next.Call))];
-        return CountSerialCommits(members) > CommitsOfTransaction
+        return members.Any(static member => member.Call.IsBarrier) && CountSerialCommits(members) > CommitsOfTransaction
             ? new CallGroup(members, members.First(static member => member.Call.IsWrite))
             : null;
     }
+
+    /// <summary>Returns whether a call of a rejected group must not join another one.</summary>
+    public bool MustRunAlone(HeldCall member) => _refused?.Contains(Array.IndexOf(Members, member)) != false;
 
     public void Send()
     {
@@ -112,12 +123,13 @@ internal sealed class CallGroup : ShardCall
         }
     }
 
-    /// <summary>An error of the shard has changed nothing. That includes the error of version 0.4.0, which lacks the command.</summary>
+    /// <summary>An error of the shard has changed nothing.</summary>
     public override void Complete(ReadOnlySpan<byte> reply)
     {
         RespReader replies = new(reply);
         if (replies.Read().Type == RespType.Error)
         {
+            _refused = GroupCommand.ReadRefused(reply);
             OnError(reply, RespErrors.IsIndeterminate(reply));
             return;
         }
@@ -152,7 +164,7 @@ internal sealed class CallGroup : ShardCall
     }
 
     private static bool AwaitsReply(ShardCall call, ShardCall previous) =>
-        !call.HasSameRoute(previous) && (call.IsBarrier ? !call.SharesPipelineWith(previous) : previous.IsBarrier);
+        !call.HasSameRoute(previous) && call.MustFollow(previous) && !(call.IsBarrier && call.SharesPipelineWith(previous));
 
     private void OnError(ReadOnlySpan<byte> error, bool mayBeApplied)
     {

@@ -1,9 +1,14 @@
+using Grid.Client.Operations;
+
 namespace Grid.Resp.Sessions;
 
 /// <summary>The settings of one connection. Only its current command changes them; other connections may read them for display.</summary>
 internal sealed class ClientState(long id, string keyspace, long createdAt)
 {
     public long Id => id;
+
+    /// <summary>Keeps the order of this connection apart from that of the others, which share its client.</summary>
+    public OrderContext Order { get; } = OrderContext.ForConnection(id);
 
     public long CreatedAt { get; } = createdAt;
 

@@ -1,3 +1,5 @@
+using Grid.Formats.Ordering;
+
 namespace Grid.Resp.Sessions;
 
 /// <summary>When a call can start without overtaking a call that it must follow.</summary>
@@ -13,9 +15,8 @@ internal enum CallStart
 
 /// <summary>Tracks a connection's calls in flight, and decides whether the next one can start.</summary>
 /// <remarks>
-/// Calls with the same routing key take effect in order. All connections share one client, so a call normally states only that key as its
-/// scope: a wider one holds up other connections while it waits. A call must follow an earlier one with another routing key if they may
-/// share a key, or if both write and it may tell another client of the earlier one. Not thread-safe.
+/// <see cref="ShardCall.MustFollow"/> decides which calls are ordered, and this type decides who keeps that order. The shard keeps it
+/// for calls with one route, and for a call that states a wide scope. Any other call waits here. Not thread-safe.
 /// </remarks>
 /// <param name="unordered">Counts the connection while its writes can overtake each other.</param>
 internal sealed class CommandOrder(UnorderedWriters unordered)
@@ -54,15 +55,14 @@ internal sealed class CommandOrder(UnorderedWriters unordered)
         CallStart start = CallStart.Now;
         foreach (ShardCall earlier in _calls)
         {
-            if ((!call.IsWrite && !earlier.IsWrite) || call.HasSameRoute(earlier))
+            if (call.HasSameRoute(earlier))
                 continue;
-            bool overlaps = call.Overlaps(earlier);
-            bool isLaterWrite = followsWrites && earlier.IsWrite && (ordersAllWrites || MayWriteValueFor(earlier, call));
-            if (!overlaps && !isLaterWrite)
+            bool isLaterWrite = followsWrites && (ordersAllWrites || MayWriteValueFor(earlier, call));
+            if (!call.MustFollow(earlier, isLaterWrite ? PlaceAccess.Writes : PlaceAccess.None))
                 continue;
 
             // Named keys of two commands often span shards, and a transaction with a wide scope would hold up its whole shard.
-            if (!call.SharesPipelineWith(earlier) || (!call.IsBarrier && (overlaps || call.IsWide)))
+            if (!call.SharesPipelineWith(earlier) || (!call.IsBarrier && (call.IsWide || call.MustFollow(earlier))))
                 return CallStart.Later;
             start = CallStart.InShardOrder;
         }

@@ -17,8 +17,10 @@ internal sealed class HeldCall(ShardCall call, in Operation operation)
 
     public ulong Principal { get; } = operation.Principal;
 
-    /// <summary>Whether the call may join a <see cref="CallGroup"/>. It can do so only once.</summary>
-    public bool MayJoin { get; set; }
+    /// <summary>The number of <see cref="CallGroup">groups</see> that the call may still join.</summary>
+    public int GroupsLeft { get; set; }
+
+    public bool MayJoin => GroupsLeft > 0;
 
     public Operation Operation => new() { Kind = _kind, Flags = _flags, Principal = Principal, Key = Key, Value = _value };
 

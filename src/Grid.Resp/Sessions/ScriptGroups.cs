@@ -216,6 +216,8 @@ internal sealed class ScriptGroups(IRespData data, TimeProvider time)
     private sealed class GroupCall(ScriptGroups groups, Line line, List<Member> members)
         : ShardCall(members[0].Call.Session, line.Name.Keyspace, members[0].Call.Shard, line.Key, isWrite: true)
     {
+        public override bool IsIndependent => true;
+
         public override void Complete(ReadOnlySpan<byte> reply)
         {
             RespReader reader = new(reply);

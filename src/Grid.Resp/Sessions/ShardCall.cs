@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using Grid.Client.Operations;
 using Grid.Formats.Commands;
+using Grid.Formats.Ordering;
 
 namespace Grid.Resp.Sessions;
 
@@ -39,8 +40,11 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>Whether it suits a <see cref="CallGroup"/>: a client's own command on few keys, none of them watched.</summary>
     public bool IsGroupable { get; set; }
 
-    /// <summary>Whether it is a script or a transaction that names keys of several shards.</summary>
+    /// <summary>Whether it names keys of several shards.</summary>
     public bool SpansShards { get; private set; }
+
+    /// <summary>Whether the connection alone orders it, by holding back every call that must precede or follow it.</summary>
+    public virtual bool IsIndependent => SpansShards && CanWiden;
 
     /// <summary>
     /// Whether it writes a key that a group in flight may read without it. The connection's later calls then follow it, so that the group
@@ -98,6 +102,8 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>The hash of the routing key.</summary>
     public ulong KeyHash { get; } = XxHash3.HashToUInt64(key);
 
+    private OrderRole RoleInConnection => IsBarrier || MayBeOvertaken ? OrderRole.All(isWrite) : OrderRole.Part(isWrite);
+
     /// <summary>Records the keys of a command with several.</summary>
     public void AddKeys(CommandArguments arguments, ReadOnlySpan<int> indexes)
     {
@@ -112,24 +118,33 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
         if (XxHash3.HashToUInt64(named) is var hash && hash != KeyHash)
             (_otherKeys ??= []).Add(hash);
         IsGroupable &= (_otherKeys?.Count ?? 0) < CallGroup.MaxKeysPerCall && keyspaceOfKey == keyspace;
-        SpansShards = SpansShards || (IsBarrier && session.Server.Data.ShardOf(keyspaceOfKey, named) != shard);
+        SpansShards = SpansShards || session.Server.Data.ShardOf(keyspaceOfKey, named) != shard;
     }
 
     /// <summary>Returns whether two calls take effect in the order in which they are sent.</summary>
-    public bool HasSameRoute(ShardCall other) => KeyHash == other.KeyHash && Keyspace == other.Keyspace && Line == other.Line;
+    public bool HasSameRoute(ShardCall other) => KeyHash == other.KeyHash
+        && Keyspace == other.Keyspace
+        && Line == other.Line
+        && (Line is not null || !(IsIndependent || other.IsIndependent));
 
-    /// <summary>Returns whether the shard's pipeline can order this call after an earlier one. A line's calls wait outside it.</summary>
+    /// <summary>Returns whether the shard's pipeline can order this call after an earlier one.</summary>
     public bool SharesPipelineWith(ShardCall earlier) =>
-        CanWiden && Shard == earlier.Shard && Keyspace == earlier.Keyspace && Line is null && earlier.Line is null;
+        CanWiden && Shard == earlier.Shard && Keyspace == earlier.Keyspace && !IsIndependent && !earlier.IsIndependent;
 
-    /// <summary>Returns whether two calls with different routes may touch the same key.</summary>
-    public bool Overlaps(ShardCall other) =>
-        IsBarrier || other.IsBarrier || other.MayBeOvertaken || _otherKeys?.Contains(other.KeyHash) == true
-        || (other._otherKeys is { } keys && (keys.Contains(KeyHash) || _otherKeys?.Overlaps(keys) == true));
+    /// <summary>Returns whether this call must take effect after an earlier one of its connection.</summary>
+    /// <param name="earlier">The earlier call.</param>
+    /// <param name="onAnyKey">The kinds of earlier calls that it follows even if they share no key.</param>
+    public bool MustFollow(ShardCall earlier, PlaceAccess onAnyKey = PlaceAccess.None) =>
+        RoleInConnection.After(onAnyKey).MustFollow(earlier.RoleInConnection)
+        || (OrderRole.All(IsWrite).MustFollow(OrderRole.All(earlier.IsWrite)) && SharesKeyWith(earlier));
 
     /// <summary>Delivers the reply, which may be an error. Call this once, on any thread, without holding a lock.</summary>
     public virtual void Complete(ReadOnlySpan<byte> reply) => session.OnCompleted(this, session.DeliverScriptMessages(reply));
 
     /// <summary>Like <see cref="Complete"/>, for an error that is not the command's own reply.</summary>
     public virtual void Fail(ReadOnlySpan<byte> error) => Complete(error);
+
+    private bool SharesKeyWith(ShardCall other) => (KeyHash == other.KeyHash && Keyspace == other.Keyspace)
+        || _otherKeys?.Contains(other.KeyHash) == true
+        || (other._otherKeys is { } keys && (keys.Contains(KeyHash) || _otherKeys?.Overlaps(keys) == true));
 }

@@ -169,13 +169,13 @@ internal static class ShardCommands
         {
             Command = command.Name,
             FormatLevel = command.Spec.FormatLevel,
-            IsGroupable = keys.Length <= CallGroup.MaxKeysPerCall,
+            IsGroupable = command.Spec.IsGroupable && keys.Length <= CallGroup.MaxKeysPerCall,
             IsInsertion = command.Has(CommandTraits.Insertion),
             IsBarrier = command.Has(CommandTraits.Barrier) || (keys.Length > MaxQuickKeys && SpansShards(session, command.Spec, arguments)),
         };
         if (keys.Length > 1)
             call.AddKeys(arguments, keys);
-        if (keys.Length >= BulkAdmission.MinKeys && !call.IsBarrier && SpansShards(session, command.Spec, arguments))
+        if (keys.Length >= BulkAdmission.MinKeys && !call.IsBarrier && call.SpansShards)
             call.BulkCost = BulkAdmission.CostOf(keys.Length);
         return call;
     }

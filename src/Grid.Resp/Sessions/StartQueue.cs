@@ -44,7 +44,7 @@ internal sealed class StartQueue(RespServer server, CommandOrder order)
             return;
         }
 
-        _calls.AddLast(new HeldCall(call, operation) { MayJoin = CallGroup.Accepts(call) });
+        _calls.AddLast(new HeldCall(call, operation) { GroupsLeft = CallGroup.Accepts(call) ? CallGroup.MaxAttempts : 0 });
         CountHeld(call, 1);
     }
 
@@ -149,18 +149,18 @@ internal sealed class StartQueue(RespServer server, CommandOrder order)
             return false;
         _group = null;
         if (group.Outcome == GroupOutcome.Rejected)
-            PutBack(group.Members);
+            PutBack(group);
         else if (group.Outcome == GroupOutcome.Unknown)
             (_unknown ??= new UnknownWrites()).Add(group);
         return true;
     }
 
-    private void PutBack(HeldCall[] members)
+    private void PutBack(CallGroup group)
     {
-        foreach (HeldCall member in Enumerable.Reverse(members))
+        foreach (HeldCall member in Enumerable.Reverse(group.Members))
         {
             Untrack(member.Call);
-            member.MayJoin = false;
+            member.GroupsLeft = group.MustRunAlone(member) ? 0 : member.GroupsLeft - 1;
             _calls.AddFirst(member);
             CountHeld(member.Call, 1);
         }

@@ -111,6 +111,21 @@ public sealed class CrossShardOrderTests
     }
 
     [Fact]
+    public void A_read_on_several_shards_is_retried_although_later_calls_on_its_home_were_answered()
+    {
+        FakeShard home = _cluster.Shards[0];
+        home.DropsReplies = true;
+        Task read = ReadLastAsync(A, B);
+        _cluster.Run(20);
+
+        home.DropsReplies = false;
+        Task[] later = [Keyspace.GetAsync(A).AsTask(), Write("2", KeyOn(0, 1), KeyOn(0, 2))];
+        _cluster.Run(20);
+        home.ChangeEpoch(1);
+        Succeed([read, .. later]);
+    }
+
+    [Fact]
     public void Clears_and_procedures_keep_their_order_with_calls_on_several_shards()
     {
         GridProcedureReference<string, string> procedure = new("p", static _ => [A, B]);

@@ -245,7 +245,7 @@ internal sealed class FakeShard(int number, TimeProvider time)
         // Like the real primary, after the lookup: a repeated write that was applied succeeds.
         if (keyspace == ChangedKeyspace && header.RoutingVersion == KeyspaceRouting.InitialVersion)
             return Status(OperationStatus.RoutingChanged);
-        if (LacksReplicas && Footprint.Of(operation).IsWrite && header.Durability == WriteDurability.Replicated)
+        if (LacksReplicas && operation.IsWrite && header.Durability == WriteDurability.Replicated)
             return Status(OperationStatus.NotEnoughReplicas);
         int before = Applied.Count + Clears.Count;
         OperationResult result = operation.IsCommand ? FakeCommand.Execute(operation.Value, this) : Execute(operation);

@@ -75,7 +75,7 @@ public sealed class OperationOrderTests
     }
 
     [Fact]
-    public void A_batch_that_waits_for_replicas_delays_only_its_keyspace()
+    public void A_batch_that_waits_for_replicas_delays_only_its_keys()
     {
         Array.ForEach(_cluster.Shards, static shard => shard.LacksReplicas = true);
         Task batch = Batch("1", (Keyspace, "{t}a"), (Keyspace, "{t}b")).AsTask();
@@ -83,6 +83,7 @@ public sealed class OperationOrderTests
         Task<GridValue<string>> get = Keyspace.GetAsync("{t}b").AsTask();
         Task<int> scan = CountAsync(Keyspace);
         Assert.False(_cluster.Get(Other.GetAsync("{t}b")).Found);
+        Assert.False(_cluster.Get(Keyspace.DeleteAsync("{t}c", options: new() { Durability = Durability.Primary })));
 
         Array.ForEach(_cluster.Shards, static shard => shard.LacksReplicas = false);
         Succeed(batch, get, scan);

@@ -1,6 +1,7 @@
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Operations;
+using Grid.Formats.Ordering;
 using Xunit;
 
 namespace Grid.Tests.Client;
@@ -37,7 +38,7 @@ public sealed class RepeatedBatchTests
         batch.Address(epoch: 1, acknowledgedBelow: 1, settledBelow: 1, timeoutMs: 1);
 
         EarlierOperations earlier = new(_state, new WriteParking(_state, unresolved: null!, static () => { }));
-        Assert.True(earlier.Conflict([new ShardFootprint(Slot: 0, Footprint.Of(set with { Number = 0 }))], awaitsReads: false));
+        Assert.True(earlier.Conflict([new ShardFootprint(Slot: 0, Footprint.Of(set))], awaitsReads: false));
     }
 
     private sealed class Unanswered : PendingOperation

@@ -59,7 +59,7 @@ public sealed class ScanTests : IDisposable
         {
             if (++pages != 5)
                 return;
-            _rig.Run(context => Flood(context.Transaction.Bookmarks));
+            _rig.Run(context => Flood(context.Transaction));
             if (ranksShift)
                 _rig.Run("SREM", "c", page[0]);
         });
@@ -80,7 +80,7 @@ public sealed class ScanTests : IDisposable
             cursor = long.Parse(Reply.Parse(_rig.Run("SSCAN", "c", $"{cursor}", "COUNT", "99999", "MATCH", "")).Items![0].Text!);
             Assert.InRange(cursor, 0, (1L << 53) - 1);
             Assert.InRange(++pages, 1, 22);
-            _rig.Run(context => Flood(context.Transaction.Bookmarks));
+            _rig.Run(context => Flood(context.Transaction));
         }
         while (cursor != 0);
         Assert.Equal(22, pages);
@@ -92,6 +92,7 @@ public sealed class ScanTests : IDisposable
             Collection items = entry.Find(EntryType.Set)!;
             cursor = ScanCursor.Save(context.Transaction, entry, items, Members - 1);
             context.Reply.Integer(ScanCursor.Resume(context.Transaction, entry, items, Members, cursor));
+            Flood(context.Transaction);
             context.Reply.Integer(ScanCursor.Resume(context.Transaction, entry, items, Members, cursor));
         }));
         Assert.InRange(cursor, 1, (1L << 53) - 1);
@@ -101,6 +102,16 @@ public sealed class ScanTests : IDisposable
             for (int i = first; i < first + count; i++)
                 items.Insert(i, [(byte)(i >> 16), (byte)(i >> 8), (byte)i], []);
         }
+    }
+
+    [Fact]
+    public void A_page_that_is_evaluated_again_continues_at_the_same_element()
+    {
+        _rig.Run(["SADD", "c", .. Enumerable.Range(1, Size).Select(Name)]);
+        string cursor = Reply.Parse(_rig.Run("SSCAN", "c", "0")).Items![0].Text!;
+        _rig.Run("SADD", "c", Name(0));
+        string first = _rig.Run("SSCAN", "c", cursor);
+        Assert.Equal(first, _rig.Run("SSCAN", "c", cursor));
     }
 
     [Fact]
@@ -184,10 +195,13 @@ public sealed class ScanTests : IDisposable
     /// <summary>Returns a name with a common prefix that is too long for a cursor.</summary>
     private static string Name(int number) => $"a-long-common-prefix:{number:D4}";
 
-    private static void Flood(ScanBookmarks bookmarks)
+    private static void Flood(Transaction transaction)
     {
         for (int cursor = 1; cursor <= 3; cursor++)
-            bookmarks.Add(0, cursor, new byte[ScanBookmarks.GenerationBytes]);
+        {
+            transaction.Bookmarks.Add(0, cursor, new byte[ScanBookmarks.GenerationBytes]);
+            transaction.UsedBookmarks.Add(0, cursor, new byte[ScanBookmarks.GenerationBytes]);
+        }
     }
 
     private List<string> Scan(string command, Action<string[]> afterPage)

@@ -126,6 +126,20 @@ public sealed class PrimaryCommitTests
     }
 
     [Fact]
+    public void A_write_that_was_sent_before_its_client_knew_of_a_rejection_does_not_overtake_it()
+    {
+        PrimaryRig rig = new(new PrimaryOptions { Replicas = 2, MinInSync = 1 });
+        rig.Do(WriteDurability.Primary, Op.Set("k"));
+        Assert.Equal(OperationStatus.NotEnoughReplicas, rig.DoInOrder(1, Op.Set("k")).Done.Only.Status);
+        rig.With("b");
+        Ticket[] later =
+            [rig.DoInOrder(2, Op.Set("k")), rig.DoInOrder(3, Op.Set("l")), rig.DoInOrder(4, Op.Set("k"), acknowledgedBelow: 3)];
+        rig.Acknowledge("b");
+        Assert.Equal(
+            [OperationStatus.NotEnoughReplicas, OperationStatus.Ok, OperationStatus.Ok], later.Select(static one => one.Done.Only.Status));
+    }
+
+    [Fact]
     public void Too_few_members_refuse_a_replicated_write_before_anything_changes()
     {
         PrimaryRig rig = new(new PrimaryOptions { Replicas = 2, MinInSync = 1 });

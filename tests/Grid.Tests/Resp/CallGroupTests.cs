@@ -72,6 +72,21 @@ public sealed class CallGroupTests : IDisposable
         Assert.Equal(":1 :1 :2 $1 2", _client.Call());
     }
 
+    [Theory]
+    [InlineData("SSCAN d 0", false)]
+    [InlineData("MULTI\r\nSSCAN d 0\r\nEXEC", false)]
+    [InlineData("EVAL \"return redis.call('SSCAN',KEYS[1],0)\" 1 d", true)]
+    public void The_neighbors_of_a_call_that_must_run_alone_still_form_groups(string scan, bool isFoundByHome)
+    {
+        Release(Add("a"), Add("b"), Add("c"), scan, Add("a"), Add("b"), Add("c"));
+        if (isFoundByHome)
+            _rig.Run("GROUP 7");
+        _rig.Run("GROUP 3");
+        _rig.Run(Assert.Single(_rig.InFlight));
+        _rig.Run("GROUP 3");
+        Assert.Matches("^:1 :1 :1 .* :2 :2 :2$", _client.Read());
+    }
+
     [Fact]
     public void After_a_group_with_an_unknown_outcome_only_its_keys_wait_for_its_home()
     {

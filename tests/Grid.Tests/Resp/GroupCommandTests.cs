@@ -10,7 +10,7 @@ namespace Grid.Tests.Resp;
 /// <summary>Tests the cases in which sharing a transaction would change the effects of a command.</summary>
 public sealed class GroupCommandTests : IDisposable
 {
-    private readonly CommandRig _rig = new() { RecordsEvents = true };
+    private readonly CommandRig _rig = new();
 
     public GroupCommandTests()
     {
@@ -20,7 +20,7 @@ public sealed class GroupCommandTests : IDisposable
             time.AdvanceTo(time.NowMs + (long)GroupCommand.MaxEvaluationTime.TotalMilliseconds + 1);
             context.Reply.Ok();
         });
-        CommandTable table = CommandTable.Standard.With([GroupCommand.Define(time), slow]);
+        CommandTable table = CommandTable.Standard.With([GroupCommand.Define(time), slow with { IsGroupable = true }]);
         _rig.Host = _rig.Host with { Commands = () => table };
     }
 
@@ -29,8 +29,8 @@ public sealed class GroupCommandTests : IDisposable
     [Theory]
     [InlineData("SET a 1; SET b 1", "*2", 1)]
     [InlineData("SET a 1; SLOW; SET b 1", "-LIMIT", 0)]
-    [InlineData("SETRANGE a 2000000 x; GET a", "-LIMIT", 0)]
-    [InlineData("SET a 1; SET b 1; DEL b", "-ERR The group would lose the events", 0)]
+    [InlineData("SETRANGE a 30000 x; SETRANGE a 60000 x; GET a; SSCAN b 0", "-ALONE 2 3\r", 0)]
+    [InlineData("SET a 1; SET b 1; DEL b", "-ALONE 2\r", 0)]
     public void A_group_that_is_slow_or_large_or_would_lose_events_changes_nothing(string commands, string reply, int keys)
     {
         string[] arguments = [.. Encode(commands).SelectMany(static command => (string[])["default", Encoding.Latin1.GetString(command)])];

@@ -34,7 +34,9 @@ public sealed class RespOrderTests : IDisposable
     [InlineData("SET e 1", "RENAME a e")]
     [InlineData("GET e", "RENAME a e")]
     [InlineData("SMOVE a e x", "SMOVE i e x")]
-    public void A_command_waits_for_one_with_another_first_key_if_they_share_a_key(string first, string second)
+    [InlineData("MGET a c", "SET a 1")]
+    [InlineData("SET a 1", "MSET a 2 c 2")]
+    public void A_command_waits_for_one_with_another_route_if_they_share_a_key(string first, string second)
     {
         _rig.Connect().Send(first, second, "GET b");
         _rig.Run(Assert.Single(_rig.InFlight));

@@ -64,6 +64,9 @@ internal sealed partial class BatchExecutor
 
     public RetainedResults Retained { get; }
 
+    /// <summary>The writes that lacked replicas. Their clients send them again, so later writes must not overtake them.</summary>
+    public DeferredOperations Rejected { get; } = new();
+
     public KeyspaceTable Keyspaces { get; }
 
     public EntryWriter Entries { get; }
@@ -216,6 +219,7 @@ internal sealed partial class BatchExecutor
     {
         executed = reader.IsAtSet(out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> operations)
             && Keyspaces.Find(name) is { } keyspace && _term.Stores?.Gate.Deferred.Concern(run.Header) is not true
+            && !Rejected.Concern(run.Header)
             ? new OperationRun(keyspace.Data, OperationKind.Set, OperationStatus.Ok, PlainSets.Execute(ref run, ref reader, keyspace, operations))
             : default;
         return executed.Count > 0;
@@ -314,13 +318,32 @@ internal sealed partial class BatchExecutor
                 run.Answer(OperationStatus.Invalid);
                 break;
             default:
-                ExecuteWrite(ref run, keyspace, backing, operation);
+                ExecuteWriteInOrder(ref run, keyspace, backing, operation);
                 keyspace ??= Keyspaces.Find(operation.Keyspace);
                 Limits.NoteChanged(keyspace, run.Now);
                 break;
         }
 
         return keyspace;
+    }
+
+    private void ExecuteWriteInOrder(ref BatchRun run, PrimaryKeyspace? keyspace, BackedShard? backing, in Operation operation)
+    {
+        bool needsReplicas = run.Durability != WriteDurability.Primary;
+        bool isBlocked = needsReplicas && Rejected.Blocks(run.Header, operation);
+        if (isBlocked)
+        {
+            run.MeansToWrite = true;
+            run.LacksReplicas = true;
+            run.Answer(OperationStatus.NotEnoughReplicas);
+        }
+        else
+        {
+            ExecuteWrite(ref run, keyspace, backing, operation);
+        }
+
+        if (isBlocked || (needsReplicas && run.EnoughToWrite == false))
+            Rejected.Add(run.Header, operation, run.Now.MonotonicMs);
     }
 
     /// <summary>Returns whether a reply can take more bytes. A buffer grows to at most twice its contents.</summary>
