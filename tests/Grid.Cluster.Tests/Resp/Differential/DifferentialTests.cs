@@ -65,7 +65,7 @@ public sealed class DifferentialTests(StableSilos live)
     }
 
     /// <summary>The connections block, so they get a thread of their own instead of one that the silos need.</summary>
-    private static Task OnOwnThreadAsync(Action calls) =>
+    internal static Task OnOwnThreadAsync(Action calls) =>
         Task.Factory.StartNew(calls, TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     /// <summary>The seed selects the protocol, and a database that no other round or test uses.</summary>
@@ -138,19 +138,23 @@ public sealed class DifferentialTests(StableSilos live)
         foreach (string key in server.Send("KEYS", "*").Texts)
         {
             Compare(server, grid, ["PEXPIRETIME", key]);
-            Compare(server, grid, server.Send("TYPE", key).Text switch
-            {
-                "string" => [key is ['p', _] ? "PFCOUNT" : "GET", key],
-                "hash" => ["HGETALL", key],
-                "list" => ["LRANGE", key, "0", "-1"],
-                "set" => ["SMEMBERS", key],
-                _ => ["ZRANGE", key, "0", "-1", "WITHSCORES"],
-            });
+            Compare(server, grid, ReadOf(server, key));
         }
     }
 
+    /// <summary>Returns the command that reads all of a key.</summary>
+    internal static string[] ReadOf(RespConnection server, string key) => server.Send("TYPE", key).Text switch
+    {
+        "string" => [key is ['p', _] ? "PFCOUNT" : "GET", key],
+        "hash" => ["HGETALL", key],
+        "list" => ["LRANGE", key, "0", "-1"],
+        "set" => ["SMEMBERS", key],
+        "stream" => ["XINFO", "STREAM", key, "FULL", "COUNT", "0"],
+        _ => ["ZRANGE", key, "0", "-1", "WITHSCORES"],
+    };
+
     /// <summary>Removes what is unspecified: the order of hashes and sets, random choices, the time, and the notation of scores.</summary>
-    private static Reply Normalize(string name, Reply reply) => name switch
+    internal static Reply Normalize(string name, Reply reply) => name switch
     {
         "KEYS" or "SMEMBERS" or "SUNION" or "SINTER" or "SDIFF" or "HKEYS" or "HVALS" => Sort(reply, 1),
         "HGETALL" => Sort(reply, 2),

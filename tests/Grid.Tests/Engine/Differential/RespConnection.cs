@@ -24,10 +24,16 @@ internal sealed class RespConnection : IDisposable
 
     public Version Version { get; }
 
-    public Reply Send(params string[] command)
+    public Reply Send(params string[] command) => SendAll(command)[0];
+
+    /// <summary>Sends a pipeline in one write.</summary>
+    public Reply[] SendAll(params string[][] commands)
     {
-        _socket.Send(Encoding.Latin1.GetBytes($"*{command.Length}\r\n{string.Concat(command.Select(static word => $"${word.Length}\r\n{word}\r\n"))}"));
-        return Reply.Read(_replies);
+        _socket.Send(Encoding.Latin1.GetBytes(string.Concat(commands.Select(Encode))));
+        return [.. commands.Select(_ => Reply.Read(_replies))];
+
+        static string Encode(string[] words) =>
+            $"*{words.Length}\r\n{string.Concat(words.Select(static word => $"${word.Length}\r\n{word}\r\n"))}";
     }
 
     /// <summary>Reads a message of a subscription.</summary>

@@ -40,7 +40,7 @@ public sealed class ShardEquivalenceTests
     public void Stream_commands(int seed)
     {
         Random random = new(seed);
-        StreamDifferentialTests.Generator generator = new(random);
+        StreamGenerator generator = new(random);
         generator.Reset();
         using Pair pair = new(seed, static (_, key) => key == "s0" ? 1 : 2);
         for (int call = 0; call < 1500; call++)

@@ -57,7 +57,7 @@ public sealed class RedisCollectionsTests
         return
         [
             server.Send("DEBUG", "DIGEST").Text!,
-            .. RedisSamples.Streams.Select(key => StreamDifferentialTests.Normalize(server.Send("XINFO", "STREAM", key, "FULL", "COUNT", "0"))),
+            .. RedisSamples.Streams.Select(key => StreamReplies.Normalize(server.Send("XINFO", "STREAM", key, "FULL", "COUNT", "0"))),
         ];
     }
 

@@ -107,7 +107,7 @@ public sealed class RedisStreamsTests
     }
 
     private static string Describe(RespConnection server, string key) =>
-        StreamDifferentialTests.Normalize(server.Send("XINFO", "STREAM", key, "FULL", "COUNT", "0"));
+        StreamReplies.Normalize(server.Send("XINFO", "STREAM", key, "FULL", "COUNT", "0"));
 
     private static string[] Command(Random random, string key, int id) => (random.Next(12) switch
     {
