@@ -40,3 +40,9 @@ public sealed record JobInfo
     /// <summary>The serialized value.</summary>
     public required ReadOnlyMemory<byte> Payload { get; init; }
 }
+
+/// <summary>A job that a worker holds.</summary>
+/// <param name="Job">The job.</param>
+/// <param name="Worker">The worker's name, which starts with its machine name and its process ID.</param>
+/// <param name="Duration">The time since the worker received the job, or read it again after an outage.</param>
+public sealed record RunningJob(JobInfo Job, string Worker, TimeSpan Duration);

@@ -13,6 +13,12 @@ public sealed record JobSchedule(string Cron)
 
     /// <summary>The rule for occurrences that pass while no worker runs or the queue is paused.</summary>
     public MissedOccurrences Missed { get; init; }
+
+    /// <summary>
+    /// Whether an occurrence waits while an earlier job of the schedule is ready, running or awaiting a retry. The default is false.
+    /// <see cref="Missed"/> applies to the occurrences that have waited. Workers older than version 0.6.0 ignore this option.
+    /// </summary>
+    public bool PreventOverlap { get; init; }
 }
 
 /// <summary>Specifies what happens to the occurrences of a schedule that are more than a minute late.</summary>
@@ -33,4 +39,8 @@ public enum MissedOccurrences
 /// <param name="Schedule">The schedule.</param>
 /// <param name="NextAt">The first occurrence that has not been enqueued.</param>
 /// <param name="Payload">The serialized value of each job.</param>
-public sealed record RecurringJob(string Name, JobSchedule Schedule, DateTimeOffset NextAt, ReadOnlyMemory<byte> Payload);
+public sealed record RecurringJob(string Name, JobSchedule Schedule, DateTimeOffset NextAt, ReadOnlyMemory<byte> Payload)
+{
+    /// <summary>The last 10 finished jobs, latest first. Workers older than version 0.6.0 record none.</summary>
+    public IReadOnlyList<JobRun> LastRuns { get; init; } = [];
+}

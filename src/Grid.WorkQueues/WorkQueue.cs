@@ -18,7 +18,7 @@ public class WorkQueue
     private const int MaxNameLength = 100;
     private const int MaxKeyLength = 1000;
 
-    private readonly JobSearch _search;
+    private readonly JobCanceler _canceler;
 
     internal WorkQueue(IGrid grid, string name, WorkQueueOptions options)
     {
@@ -29,7 +29,7 @@ public class WorkQueue
         // The client's default read mode could return a stale lease or guard.
         KeyspaceOptions calls = new() { Durability = options.Durability, ReadMode = ReadMode.Linearizable };
         Store = new QueueStore(grid.GetKeyspace(KeyspaceName, calls), name, grid.TimeProvider, options.DeduplicationPeriod);
-        _search = new JobSearch(grid, Store);
+        _canceler = new JobCanceler(grid, Store);
     }
 
     /// <summary>Gets the queue's name.</summary>
@@ -78,21 +78,45 @@ public class WorkQueue
     public Guid GetJobId(string key)
     {
         ValidateKey(key, nameof(key));
-        return JobKeys.IdOf(Name, key);
+        Guid id = JobKeys.IdOf(Name, key);
+        RecentKeyIds.Add(id);
+        return id;
     }
 
     /// <summary>Finds an unfinished job or a dead letter.</summary>
-    /// <remarks>It searches the queue, so its time grows with the queue's length, except for a delayed job that has a key.</remarks>
+    /// <remarks>
+    /// To find a job by its key, pass the result of <see cref="GetJobId"/> directly. For other IDs, it can read the whole queue.
+    /// </remarks>
     /// <param name="id">The job's ID.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>Null if the job has completed, was canceled or never existed.</returns>
-    public Task<JobInfo?> GetJobAsync(Guid id, CancellationToken cancellationToken = default) => _search.GetAsync(id, cancellationToken);
+    public async Task<JobInfo?> GetJobAsync(Guid id, CancellationToken cancellationToken = default) =>
+        (await Store.Search.FindAsync(id, cancellationToken).ConfigureAwait(false))?.ToInfo();
 
     /// <summary>Deletes a ready or delayed job, and frees its key. It finds the job as <see cref="GetJobAsync"/> does.</summary>
     /// <param name="id">The job's ID.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>True if no worker will receive the job. False if it is running, is a dead letter or does not exist.</returns>
-    public Task<bool> CancelJobAsync(Guid id, CancellationToken cancellationToken = default) => _search.CancelAsync(id, cancellationToken);
+    public async Task<bool> CancelJobAsync(Guid id, CancellationToken cancellationToken = default) =>
+        await _canceler.CancelAsync(id, includesRunning: false, cancellationToken).ConfigureAwait(false) is not null;
+
+    /// <summary>Cancels a job as <see cref="CancelJobAsync"/> does, even if it is running. It gets no further attempt.</summary>
+    /// <remarks>The handler's token is canceled within about a second. The handler may have done some or all of its work.</remarks>
+    /// <param name="id">The job's ID.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>The state in which the job was deleted, or null if it is a dead letter or does not exist.</returns>
+    /// <exception cref="GridConflictException">A worker older than version 0.6.0 is running the job. Nothing was changed.</exception>
+    public Task<JobState?> AbortJobAsync(Guid id, CancellationToken cancellationToken = default) =>
+        _canceler.CancelAsync(id, includesRunning: true, cancellationToken);
+
+    /// <summary>Lists the jobs that workers hold, oldest first, including those of a lost worker until they are recovered.</summary>
+    /// <param name="count">The maximum number of jobs, at least 1.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    public Task<IReadOnlyList<RunningJob>> GetRunningJobsAsync(int count = 100, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
+        return JobListing.GetRunningAsync(Store, count, cancellationToken);
+    }
 
     /// <summary>Lists the ready jobs and then the delayed ones, in order. A job that moves during the call can be missing.</summary>
     /// <param name="count">The maximum number of jobs, at least 1.</param>
@@ -100,7 +124,7 @@ public class WorkQueue
     public Task<IReadOnlyList<JobInfo>> GetWaitingJobsAsync(int count = 100, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
-        return _search.GetWaitingAsync(count, cancellationToken);
+        return JobListing.GetWaitingAsync(Store, count, cancellationToken);
     }
 
     /// <summary>Stops workers from receiving jobs, and schedules from adding them. Running jobs and producers continue.</summary>
@@ -115,6 +139,17 @@ public class WorkQueue
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public Task<IReadOnlyList<RecurringJob>> GetRecurringJobsAsync(CancellationToken cancellationToken = default) =>
         Store.Schedules.GetAllAsync(cancellationToken);
+
+    /// <summary>Adds a job of a schedule now, also to a paused queue. The next occurrence does not change.</summary>
+    /// <param name="name">The recurring job's name.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>The job's ID, or null if the recurring job does not exist.</returns>
+    /// <exception cref="GridConflictException">The schedule prevents overlap, and has an unfinished job.</exception>
+    public Task<Guid?> TriggerRecurringJobAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ValidateKey(name, nameof(name));
+        return Store.Schedules.TriggerAsync(name, cancellationToken);
+    }
 
     /// <summary>Deletes a recurring job. The jobs that it has already added stay.</summary>
     /// <param name="name">The recurring job's name.</param>

@@ -141,7 +141,7 @@ public sealed class WorkQueue<T> : WorkQueue
     }
 
     /// <summary>Creates or replaces a recurring job. The queue's workers add one job for each occurrence.</summary>
-    /// <remarks>Every process can call this method when it starts. An unchanged schedule keeps its next occurrence.</remarks>
+    /// <remarks>Every process can call this method when it starts. Occurrences that are already due stay due.</remarks>
     /// <param name="name">Identifies the recurring job in this queue: 1 to 1,000 characters.</param>
     /// <param name="value">The value of each job.</param>
     /// <param name="schedule">The schedule.</param>
@@ -178,7 +178,7 @@ public sealed class WorkQueue<T> : WorkQueue
         return Task.Run(() => Worker.RunAsync(context, runner, stoppingToken), CancellationToken.None);
 
         Task InvokeAsync(StoredJob job, CancellationToken token) =>
-            handler(new Job<T>(job.Id, Deserialize(job), job.Attempts + 1, job.EnqueuedAt), token);
+            handler(new Job<T>(job.Id, Deserialize(job), job.Attempts + 1, job.EnqueuedAt) { IdempotencyKey = job.IdempotencyKey }, token);
     }
 
     private void Add(IGridTransaction transaction, StoredJob job, TimeSpan delay)
@@ -223,6 +223,7 @@ public sealed class WorkQueue<T> : WorkQueue
         Activity? parent = Activity.Current is { IdFormat: ActivityIdFormat.W3C } current ? current : null;
         return new StoredJob(id, now, Serialize(value))
         {
+            Tag = keyedId is null ? default : new JobTag(JobTag.Keyed, Random.Shared.NextInt64()),
             TraceParent = parent?.Id ?? "",
             TraceState = parent?.TraceStateString is { Length: <= StoredJob.MaxTraceStateLength } state ? state : "",
         };

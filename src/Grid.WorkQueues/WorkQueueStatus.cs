@@ -1,7 +1,9 @@
 namespace Grid.WorkQueues;
 
 /// <summary>The contents of a queue at one moment.</summary>
-/// <param name="Ready">The number of jobs that wait for a worker, including delayed jobs that are due. This is the queue's lag.</param>
+/// <param name="Ready">
+/// The number of jobs that wait for a worker, including due delayed jobs and one for each due schedule. This is the queue's lag.
+/// </param>
 /// <param name="Running">The number of jobs that workers hold, including those of a lost worker until they are recovered.</param>
 /// <param name="Delayed">The number of delayed jobs and retries that are not due yet.</param>
 /// <param name="DeadLetters">The number of dead letters.</param>

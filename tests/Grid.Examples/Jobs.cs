@@ -53,7 +53,7 @@ public sealed class Jobs(RunningGrid running) : IReceiptSender
         Assert.Equal((JobState.Delayed, true), (job?.State, canceled));
 
         #region jobs-recurring
-        JobSchedule monthly = new("0 9 1 * *") { TimeZone = "Europe/Paris" };
+        JobSchedule monthly = new("0 9 1 * *") { TimeZone = "Europe/Paris", PreventOverlap = true };
         await receipts.SetRecurringJobAsync("rent", new Receipt("bob@example.com", 900m), monthly);
         #endregion
         Assert.Single(await receipts.GetRecurringJobsAsync());
@@ -79,6 +79,6 @@ public sealed record Receipt(string Address, decimal Total);
 public sealed class ReceiptHandler(IReceiptSender sender) : IJobHandler<Receipt>
 {
     public Task HandleAsync(Job<Receipt> job, CancellationToken cancellationToken) =>
-        sender.SendAsync(job.Value, idempotencyKey: job.Id, cancellationToken);
+        sender.SendAsync(job.Value, job.IdempotencyKey, cancellationToken);
 }
 #endregion

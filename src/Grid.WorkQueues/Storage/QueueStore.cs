@@ -12,6 +12,11 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
 
     public const int MaxGuardAttempts = 100;
 
+    public const string LeaseField = "held";
+
+    /// <summary>The value of <see cref="LeaseField"/> for a worker that observes <see cref="AbortedOf"/>.</summary>
+    public const string SupportsAborts = "aborts";
+
     public string Name => name;
 
     public TimeProvider Time => time;
@@ -34,12 +39,28 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
 
     public ScheduleStore Schedules => field ??= new ScheduleStore(keyspace, this);
 
+    public ScheduleRuns Runs => field ??= new ScheduleRuns(keyspace, this);
+
+    public JobSearch Search => field ??= new JobSearch(this);
+
+    public MoveGuard RecoveryGuard => GuardOf("recovery");
+
     public MoveGuard DelayedGuard => GuardOf("delayed");
 
     public GridConsumerGroup<byte[]> Group => Jobs.GetGroup(GroupName);
 
     /// <summary>Rounds up, so that a job is never early.</summary>
     public static double ScoreOf(DateTimeOffset due) => due.AddTicks(TimeSpan.TicksPerMillisecond - 1).ToUnixTimeMilliseconds();
+
+    /// <summary>Returns the last entry that a worker has received from <see cref="Jobs"/>, which a transaction can enlist.</summary>
+    public static async Task<StreamEntryId> ReadLastDeliveredAsync(GridStream<byte[]> jobs, CancellationToken token)
+    {
+        GridConsumerGroupInfo[] groups = await jobs.GetGroupsAsync(default, token).ConfigureAwait(false);
+        return Array.Find(groups, static group => group.Name == GroupName).LastDeliveredId;
+    }
+
+    /// <summary>Returns the entries that were removed while a worker held them. It settles nothing until it has emptied the set.</summary>
+    public GridSet<string> AbortedOf(string consumer) => keyspace.GetSet<string>($"{{{name}}}:aborted:{consumer}");
 
     /// <summary>Returns a worker's lease: a key that expires unless it is renewed, and is never created again.</summary>
     public GridHash<string, string> LeaseOf(string consumer) => keyspace.GetHash<string, string>($"{{{name}}}:lease:{consumer}");
@@ -58,11 +79,34 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         batch.Add(Jobs, jobs => jobs.RemoveManyAsync(entries));
         foreach ((_, JobOutcome outcome, StoredJob job, DateTimeOffset due) in settlements)
         {
-            if (outcome == JobOutcome.Retried)
-                batch.Add(Delayed, delayed => delayed.AddAsync(job.Encode(), ScoreOf(due)));
-            else if (outcome != JobOutcome.Completed)
-                batch.Add(outcome == JobOutcome.Requeued ? Jobs : DeadLetters, stream => stream.AppendAsync(job.Encode()));
+            switch (outcome)
+            {
+                case JobOutcome.Completed:
+                    Runs.OnFinished(batch, job, JobRunOutcome.Completed);
+                    break;
+                case JobOutcome.Retried:
+                    batch.Add(Delayed, delayed => delayed.AddAsync(job.Encode(), ScoreOf(due)));
+                    Keys.Track(batch, job.Id, JobStage.Queued, due);
+                    break;
+                case JobOutcome.Requeued:
+                    Append(batch, job.Encode());
+                    break;
+                case JobOutcome.DeadLettered:
+                    batch.Add(DeadLetters, dead => dead.AppendAsync(job.Encode()));
+                    Keys.Track(batch, job.Id, JobStage.DeadLetter, time.GetUtcNow());
+                    Runs.OnFinished(batch, job, JobRunOutcome.Failed);
+                    break;
+            }
         }
+    }
+
+    /// <summary>Adds the steps that put an encoded job at the end of the queue, and that record it for its key or schedule.</summary>
+    public void Append(GridBatch batch, byte[] encoded)
+    {
+        StoredJob job = StoredJob.FromBytes(encoded);
+        batch.Add(Jobs, jobs => jobs.AppendAsync(encoded));
+        Keys.Track(batch, job.Id, JobStage.Queued, time.GetUtcNow());
+        Runs.OnQueued(batch, job);
     }
 
     /// <summary>Moves one batch of due jobs to the end of the queue.</summary>
@@ -84,7 +128,7 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         GridBatch move = new();
         move.Add(Delayed, delayed => delayed.RemoveManyAsync(members));
         foreach (byte[] member in members)
-            move.Add(Jobs, jobs => jobs.AppendAsync(member));
+            Append(move, member);
         await guard.TryCommitAsync(move, version.Value, token).ConfigureAwait(false);
         return now;
     }
@@ -104,7 +148,7 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
             GridBatch move = new();
             move.Add(DeadLetters, dead => dead.RemoveManyAsync([id]));
             if (replay)
-                move.Add(Jobs, jobs => jobs.AppendAsync(StoredJob.From(entry).EncodeForReplay()));
+                Append(move, StoredJob.From(entry).EncodeForReplay());
             else
                 Keys.Release(move, StoredJob.From(entry).Id);
             if (await guard.TryCommitAsync(move, version.Value, token).ConfigureAwait(false))
@@ -134,6 +178,8 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
         GridBatchValue<long> delayed = read.Add(Delayed, static set => set.CountAsync());
         GridBatchValue<long> due = read.Add(Delayed, set => set.CountByScoreAsync(new ScoreRange(Max: nowMs)));
         GridBatchValue<ScoredMember<byte[]>[]> firstDelayed = read.Add(Delayed, static set => set.RangeByRankAsync(0, 0));
+        GridBatchValue<long> dueSchedules = read.Add(Schedules.Next, set => set.CountByScoreAsync(new ScoreRange(Max: nowMs)));
+        GridBatchValue<ScoredMember<string>[]> firstSchedule = read.Add(Schedules.Next, static set => set.RangeByRankAsync(0, 0));
         GridBatchValue<long> dead = read.Add(DeadLetters, static letters => letters.CountAsync());
         GridBatchValue<bool> isPaused = read.Add(Paused, static paused => paused.ExistsAsync());
 
@@ -151,7 +197,9 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
             oldestMs = Math.Min(oldestMs, (long)entry.Id.Milliseconds);
         if (firstDelayed.Value is [var member])
             oldestMs = Math.Min(oldestMs, (long)member.Score);
-        long ready = length.Value - running + due.Value;
+        if (firstSchedule.Value is [var schedule])
+            oldestMs = Math.Min(oldestMs, (long)schedule.Score);
+        long ready = length.Value - running + due.Value + dueSchedules.Value;
         return new WorkQueueStatus(ready, running, delayed.Value - due.Value, dead.Value, TimeSpan.FromMilliseconds(nowMs - oldestMs))
         {
             IsPaused = isPaused.Value,

@@ -13,6 +13,9 @@ internal enum JobOutcome
     Requeued,
 
     DeadLettered,
+
+    /// <summary>A caller has removed the running job, so the attempt's result is not stored.</summary>
+    Canceled,
 }
 
 /// <summary>The step that removes a delivered entry from the queue.</summary>

@@ -27,6 +27,13 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
     /// <summary>Whether the entry could not be decoded. The payload is then the whole entry, which a replay restores.</summary>
     public bool IsCorrupt { get; init; }
 
+    public JobTag Tag { get; init; }
+
+    /// <summary>Differs for each use of a key. Handlers store it, so this function must not change.</summary>
+    public Guid IdempotencyKey => JobKeys.HasMarker(Id)
+        ? JobKeys.IdOf($"{Id:N}", FormattableString.Invariant($"{EnqueuedAt.ToUnixTimeMilliseconds()}/{Tag.Number}"))
+        : Id;
+
     public string TraceParent { get; init; } = "";
 
     public string TraceState { get; init; } = "";
@@ -51,6 +58,9 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
         }
     }
 
+    /// <summary>Returns the first bytes of a job without flags, which order the delayed jobs that have the same due time.</summary>
+    public static byte[] PrefixOf(Guid id) => [Version, 0, .. id.ToByteArray(bigEndian: true)];
+
     public StoredJob WithError(string error, string details = "") => this with
     {
         Error = error[..Math.Min(error.Length, MaxErrorLength)].Replace(DetailsSeparator, ' '),
@@ -71,7 +81,7 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
         writer.Write(EnqueuedAt.ToUnixTimeMilliseconds());
         writer.Write(Attempts);
         writer.Write(TraceParent);
-        writer.Write(TraceState);
+        writer.Write(Tag.Join(TraceState, Id));
         writer.Write(ErrorDetails.Length == 0 ? Error : $"{Error}{DetailsSeparator}{ErrorDetails}");
         writer.Write(Payload.Span);
         return bytes.ToArray();
@@ -94,13 +104,14 @@ internal sealed record StoredJob(Guid Id, DateTimeOffset EnqueuedAt, ReadOnlyMem
         if (attempts is < 0 or int.MaxValue)
             throw new FormatException($"Its number of attempts is {attempts}.");
         string traceParent = reader.ReadString();
-        string traceState = reader.ReadString();
+        (JobTag tag, string traceState) = JobTag.Split(reader.ReadString(), id);
         string[] error = reader.ReadString().Split(DetailsSeparator, 2);
         return new StoredJob(id, enqueuedAt, bytes.AsMemory((int)reader.BaseStream.Position))
         {
             Attempts = attempts,
             IsIsolated = (flags & IsolatedFlag) != 0,
             IsCorrupt = (flags & CorruptFlag) != 0,
+            Tag = tag,
             TraceParent = traceParent,
             TraceState = traceState,
             Error = error[0],

@@ -64,6 +64,7 @@ internal sealed class QueueTelemetry
             JobOutcome.Completed => "completed",
             JobOutcome.Retried => "retried",
             JobOutcome.Requeued => "requeued",
+            JobOutcome.Canceled => "canceled",
             _ => "dead_lettered",
         };
         _settled.Add(1, _queue, new KeyValuePair<string, object?>("grid.outcome", name));

@@ -31,15 +31,19 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
     /// <param name="entry">The delivered entry.</param>
     /// <param name="job">The job.</param>
     /// <param name="settle">Receives the outcome, once.</param>
-    /// <param name="interrupted">Canceled when the worker loses its lease or its shutdown times out.</param>
-    public void Start(StreamEntryId entry, StoredJob job, Action<Settlement> settle, CancellationToken interrupted)
+    /// <param name="session">Canceled when the worker loses its lease or its shutdown times out.</param>
+    /// <param name="aborted">Canceled when a caller has aborted the job.</param>
+    public void Start(StreamEntryId entry, StoredJob job, Action<Settlement> settle, CancellationToken session, CancellationToken aborted)
     {
         Interlocked.Increment(ref _running);
-        _ = RunAsync(entry, job, settle, interrupted);
+        _ = RunAsync(entry, job, settle, session, aborted);
     }
 
-    private async Task RunAsync(StreamEntryId entry, StoredJob job, Action<Settlement> settle, CancellationToken interrupted)
+    private async Task RunAsync(
+        StreamEntryId entry, StoredJob job, Action<Settlement> settle, CancellationToken session, CancellationToken aborted)
     {
+        using CancellationTokenSource interruption = CancellationTokenSource.CreateLinkedTokenSource(session, aborted);
+        CancellationToken interrupted = interruption.Token;
         using Activity? span = context.Telemetry.StartProcess(job);
         long start = context.Time.GetTimestamp();
         TimeSpan? limit = context.Options.JobTimeout;

@@ -75,7 +75,7 @@ internal sealed class QueueMaintenance(WorkerContext context) : IDisposable
     /// <returns>Whether the worker may have more jobs.</returns>
     private async Task<bool> RecoverBatchAsync(string consumer, CancellationToken token)
     {
-        MoveGuard guard = Store.GuardOf("recovery");
+        MoveGuard guard = Store.RecoveryGuard;
         GridBatch read = new();
         read.RequireAbsent(Store.LeaseOf(consumer));
         GridBatchValue<GridStreamEntry<byte[]>[]> pending =

@@ -3,6 +3,14 @@ using Grid.WorkQueues.Storage;
 
 namespace Grid.WorkQueues.Workers;
 
+/// <summary>Whether a worker's batch was applied, or why not.</summary>
+internal enum LeaseResult
+{
+    Applied,
+    HasAbortedJobs,
+    Paused,
+}
+
 /// <summary>A worker's right to its jobs: one expiring key, which every batch of the worker requires. Not thread-safe.</summary>
 /// <remarks>
 /// Other workers recover the jobs only once the key is absent, and it is never created again. A stale worker therefore cannot complete,
@@ -23,6 +31,9 @@ internal sealed class WorkerLease(WorkerContext context) : IDisposable
 
     public bool IsRenewalDue => context.Time.GetElapsedTime(RenewedAt) >= context.RenewalInterval;
 
+    /// <inheritdoc cref="QueueStore.AbortedOf"/>
+    public GridSet<string> Aborted => field ??= Store.AbortedOf(Name);
+
     private QueueStore Store => context.Store;
 
     private GridHash<string, string> Key => field ??= Store.LeaseOf(Name);
@@ -34,7 +45,7 @@ internal sealed class WorkerLease(WorkerContext context) : IDisposable
         long sentAt = context.Time.GetTimestamp();
         GridBatch batch = new();
         batch.Add(Store.Jobs, jobs => jobs.GetGroup(QueueStore.GroupName).ReadPendingAsync(Name, count: 1));
-        batch.Add(Key, static key => key.SetAsync("held", ""));
+        batch.Add(Key, static key => key.SetAsync(QueueStore.LeaseField, QueueStore.SupportsAborts));
         batch.Add(Key, key => key.ExpireAsync(context.Options.VisibilityTimeout));
         await batch.ExecuteAsync(default, token).ConfigureAwait(false);
         OnRenewed(sentAt);
@@ -44,13 +55,13 @@ internal sealed class WorkerLease(WorkerContext context) : IDisposable
     /// <param name="batch">A batch without conditions.</param>
     /// <param name="receives">Whether the batch receives jobs.</param>
     /// <param name="token">Cancels the call.</param>
-    /// <returns>False if the batch was not applied, because it receives jobs and the queue is paused.</returns>
     /// <exception cref="OperationCanceledException">The lease is lost, or the token was canceled.</exception>
-    public async Task<bool> ExecuteAsync(GridBatch batch, bool receives, CancellationToken token)
+    public async Task<LeaseResult> ExecuteAsync(GridBatch batch, bool receives, CancellationToken token)
     {
         long sentAt = context.Time.GetTimestamp();
         bool renews = IsRenewalDue;
         batch.RequirePresent(Key);
+        batch.RequireAbsent(Aborted);
         if (receives)
             batch.RequireAbsent(Store.Paused);
         if (renews)
@@ -62,9 +73,11 @@ internal sealed class WorkerLease(WorkerContext context) : IDisposable
             throw new OperationCanceledException(Lost);
         }
 
-        if (renews && result.Applied)
+        if (!result.Applied)
+            return result.FailedCondition == 1 ? LeaseResult.HasAbortedJobs : LeaseResult.Paused;
+        if (renews)
             OnRenewed(sentAt);
-        return result.Applied;
+        return LeaseResult.Applied;
     }
 
     /// <summary>Deletes the lease. The next recovery removes its consumer.</summary>

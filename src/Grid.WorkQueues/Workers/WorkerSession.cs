@@ -6,16 +6,19 @@ using Grid.WorkQueues.Telemetry;
 namespace Grid.WorkQueues.Workers;
 
 /// <summary>Receives and settles jobs under one lease. One batch stores the finished jobs' outcomes and fills their slots.</summary>
-internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, JobRunner runner, Action onRetryStored) : IDisposable
+internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, JobRunner runner, Action wakeMaintenance) : IDisposable
 {
     private static readonly TimeSpan WatchTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PausePollInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>Follows the system's clock, so that a test can abort a job under a fake one.</summary>
+    private static readonly TimeSpan AbortPollInterval = TimeSpan.FromSeconds(1);
+
     private readonly WakeSignal _wake = new(context.Time);
     private readonly ConcurrentQueue<Settlement> _finished = new();
 
-    /// <summary>The entries that are pending for this lease, as far as it knows.</summary>
-    private readonly HashSet<StreamEntryId> _held = [];
+    /// <summary>The entries that are pending for this lease, as far as it knows, and the sources that abort their jobs.</summary>
+    private readonly Dictionary<StreamEntryId, CancellationTokenSource> _held = [];
 
     /// <summary>The settlements of the current batch. They stay here until it is known whether the batch was applied.</summary>
     private readonly List<Settlement> _sending = [];
@@ -29,6 +32,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
     private bool _isInDoubt;
 
     private volatile bool _mayHaveJobs = true;
+    private volatile bool _mayHaveAborts;
     private volatile bool _isWatching;
     private volatile bool _isPaused;
     private CancellationToken _interrupted;
@@ -42,6 +46,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         using CancellationTokenSource interrupted = CancellationTokenSource.CreateLinkedTokenSource(ended.Token, shutdown.CancelJobs);
         using CancellationTokenRegistration onEnded = ended.Token.Register(_wake.Set);
         using CancellationTokenRegistration onStopping = shutdown.Stopping.Register(_wake.Set);
+        using Timer abortPoll = new(_ => RequestAbortCheck(), null, AbortPollInterval, AbortPollInterval);
         _interrupted = interrupted.Token;
         runner.SlotFreed += _wake.Set;
         await ServeAsync(shutdown.Stopping, ended.Token).ConfigureAwait(false);
@@ -67,6 +72,8 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
             {
                 if (_isInDoubt)
                     await ReconcileAsync(ended).ConfigureAwait(false);
+                if (_mayHaveAborts && _held.Count > 0)
+                    await TakeAbortsAsync(ended).ConfigureAwait(false);
                 if (stopping.IsCancellationRequested && _held.Count == 0)
                 {
                     await lease.ReleaseAsync(ended).ConfigureAwait(false);
@@ -100,7 +107,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
 
         int unsettled = _held.Count - _sending.Count;
         int free = Math.Min(runner.FreeSlots, context.Options.MaxConcurrency - unsettled);
-        bool isIsolating = _isolated.Count > 0 || (_runningAlone is { } alone && _held.Contains(alone));
+        bool isIsolating = _isolated.Count > 0 || (_runningAlone is { } alone && _held.ContainsKey(alone));
         bool startsAlone = _isolated.Count > 0 && unsettled == _isolated.Count && runner.FreeSlots > 0;
 
         // Check this after counting the slots, so that one that is freed after the stop request isn't filled.
@@ -112,6 +119,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
             return false;
         }
 
+        DiscardAbortedResults();
         GridBatch batch = new();
         Store.Settle(batch, _sending);
         await Store.Keys.ReleaseCompletedAsync(batch, _sending, token).ConfigureAwait(false);
@@ -125,26 +133,71 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         if (startsAlone)
             RecordIsolation(batch, _isolated.Peek().Entry);
         GridBatchValue<GridPendingEntry[]>? pending = lease.IsRenewalDue ? ListPending(batch, _held.Count + wanted + 1) : null;
-        if (!await lease.ExecuteAsync(batch, receives: wanted > 0, token).ConfigureAwait(false))
-        {
-            _ = PauseAsync();
+        if (!await TryExecuteAsync(batch, receives: wanted > 0, token).ConfigureAwait(false))
             return true;
-        }
 
         _sending.ForEach(OnSettled);
         _sending.Clear();
         Array.ForEach(received?.Value ?? [], OnReceived);
-        _isInDoubt = pending is not null && Array.Exists(pending.Value, entry => !_held.Contains(entry.Id));
+        _isInDoubt = pending is not null && Array.Exists(pending.Value, entry => !_held.ContainsKey(entry.Id));
         if (startsAlone)
         {
             (StreamEntryId entry, StoredJob job) = _isolated.Dequeue();
             _runningAlone = entry;
-            runner.Start(entry, job, OnFinished, _interrupted);
+            runner.Start(entry, job, OnFinished, _interrupted, _held[entry].Token);
         }
 
         // Let short handlers finish first, so that their outcomes share the next batch.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         return true;
+    }
+
+    /// <summary>Executes a batch, or handles the reason why it was not applied.</summary>
+    private async Task<bool> TryExecuteAsync(GridBatch batch, bool receives, CancellationToken token)
+    {
+        switch (await lease.ExecuteAsync(batch, receives, token).ConfigureAwait(false))
+        {
+            case LeaseResult.HasAbortedJobs:
+                _mayHaveJobs = true;
+                await TakeAbortsAsync(token).ConfigureAwait(false);
+                return false;
+            case LeaseResult.Paused:
+                _ = PauseAsync();
+                return false;
+            default:
+                return true;
+        }
+    }
+
+    private void RequestAbortCheck()
+    {
+        _mayHaveAborts = true;
+        _wake.Set();
+    }
+
+    /// <summary>Cancels the handlers of aborted jobs. It removes the notices last, so that a failed call loses none.</summary>
+    private async Task TakeAbortsAsync(CancellationToken token)
+    {
+        _mayHaveAborts = false;
+        string[] notices = await lease.Aborted.GetAllAsync(default, token).ConfigureAwait(false);
+        foreach (string notice in notices)
+        {
+            if (StreamEntryId.TryParse(notice, out StreamEntryId entry) && _held.TryGetValue(entry, out CancellationTokenSource? abort))
+                _ = abort.CancelAsync();
+        }
+
+        if (notices.Length > 0)
+            await lease.Aborted.RemoveManyAsync(notices, default, token).ConfigureAwait(false);
+    }
+
+    /// <summary>An aborted job must not be retried, and its key may already belong to another job.</summary>
+    private void DiscardAbortedResults()
+    {
+        for (int i = 0; i < _sending.Count; i++)
+        {
+            if (_held[_sending[i].Entry].IsCancellationRequested)
+                _sending[i] = _sending[i] with { Outcome = JobOutcome.Canceled };
+        }
     }
 
     /// <summary>
@@ -175,9 +228,10 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
             GridBatch batch = new();
             GridBatchValue<GridStreamEntry<byte[]>[]> page =
                 batch.Add(Store.Jobs, jobs => GroupOf(jobs).ReadPendingAsync(lease.Name, after, QueueStore.MaxBatchJobs));
-            await lease.ExecuteAsync(batch, receives: false, token).ConfigureAwait(false);
+            if (!await TryExecuteAsync(batch, receives: false, token).ConfigureAwait(false))
+                continue;
             pending.UnionWith(page.Value.Select(static entry => entry.Id));
-            unknown.AddRange(page.Value.Where(entry => !_held.Contains(entry.Id)));
+            unknown.AddRange(page.Value.Where(entry => !_held.ContainsKey(entry.Id)));
             if (page.Value.Length < QueueStore.MaxBatchJobs)
                 break;
             after = page.Value[^1].Id;
@@ -195,13 +249,13 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         _mayHaveJobs = true;
 
         // If the cluster has lost recent writes, it can deliver a running job again, or hold more jobs for the lease than it has slots.
-        if (!_held.Add(entry.Id))
+        if (!_held.TryAdd(entry.Id, new CancellationTokenSource()))
             return;
         StoredJob job = StoredJob.From(entry);
         if (job.IsIsolated)
             _isolated.Enqueue((entry.Id, job));
         else if (runner.FreeSlots > 0)
-            runner.Start(entry.Id, job, OnFinished, _interrupted);
+            runner.Start(entry.Id, job, OnFinished, _interrupted, _held[entry.Id].Token);
         else
             OnFinished(new Settlement(entry.Id, JobOutcome.Requeued, job));
     }
@@ -216,8 +270,8 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
     {
         _held.Remove(settlement.Entry);
         context.Telemetry.OnSettled(settlement.Outcome);
-        if (settlement.Outcome == JobOutcome.Retried)
-            onRetryStored();
+        if (settlement.Outcome == JobOutcome.Retried || settlement.Job.Tag.IsRecurring)
+            wakeMaintenance();
     }
 
     /// <summary>Stops receiving for a moment. It uses the system's clock, so that a test can resume a queue under a fake one.</summary>
@@ -236,8 +290,7 @@ internal sealed class WorkerSession(WorkerContext context, WorkerLease lease, Jo
         _isWatching = true;
         try
         {
-            GridConsumerGroupInfo[] groups = await Store.Jobs.GetGroupsAsync(default, _interrupted).ConfigureAwait(false);
-            StreamEntryId delivered = Array.Find(groups, static group => group.Name == QueueStore.GroupName).LastDeliveredId;
+            StreamEntryId delivered = await QueueStore.ReadLastDeliveredAsync(Store.Jobs, _interrupted).ConfigureAwait(false);
             await Store.Jobs.WaitAndReadAsync(delivered, WatchTimeout, count: 1, cancellationToken: _interrupted).ConfigureAwait(false);
         }
         catch (Exception error)

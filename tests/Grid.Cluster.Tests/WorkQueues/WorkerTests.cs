@@ -52,7 +52,7 @@ public sealed class WorkerTests : QueueTest
         Attempt stale = await NextAsync();
         await (await GetLeaseAsync()).DeleteAsync(cancellationToken: Token);
         stale.Outcome.SetException(new IOException());
-        await stale.UntilCanceledAsync();
+        await Until.TrueAsync("the loss is noticed", () => Log.Any(static line => line.Contains("lost its", StringComparison.Ordinal)));
         Assert.Empty(await Queue.GetDeadLettersAsync(cancellationToken: Token));
 
         Time.Advance(TimeSpan.FromSeconds(10));
