@@ -45,7 +45,12 @@ public sealed class DurableStreamAdmin
             partitions.Sum(static partition => partition.Lag),
             partitions.Max(static partition => partition.OldestAge),
             await _store.DeadLetters.CountAsync(default, cancellationToken).ConfigureAwait(false),
-            partitions.Max(static partition => partition.BacklogBytes));
+            partitions.Max(static partition => partition.BacklogBytes))
+        {
+            QuotaUsage = partitions.Max(static partition => partition.QuotaUsage),
+            AbandonedSubscriptions = partitions.Sum(static partition => partition.AbandonedSubscriptions),
+            SetAsideSubscriptions = partitions.Sum(static partition => partition.SetAsideSubscriptions),
+        };
     }
 
     /// <summary>Lists dead letters, oldest first.</summary>
@@ -117,7 +122,7 @@ public sealed class DurableStreamAdmin
         DateTimeOffset now = _grid.TimeProvider.GetUtcNow();
         return await SubscriptionDirectory.ListAsync(_store, stream, cancellationToken)
             .Select(listed => listed.ToStatus(now))
-            .OrderByDescending(static status => (status.OldestAge, status.Lag, status.Id))
+            .OrderByDescending(static status => (status.OldestAge, status.Lag, status.SetAsideAt, status.Id))
             .Take(count)
             .ToListAsync(cancellationToken)
             .ConfigureAwait(false);
@@ -140,6 +145,7 @@ public sealed class DurableStreamAdmin
     }
 
     /// <summary>Delivers a subscription's retained events again from a time on, with new attempts. It skips no undelivered event.</summary>
+    /// <remarks>It restores a subscription that was set aside. See also <see cref="HasTrimmedEventsAsync"/>.</remarks>
     /// <param name="id">The subscription's ID.</param>
     /// <param name="time">The time of publishing from which to start.</param>
     /// <param name="stream">Its stream, or null to search all. An implicit subscription without undelivered events needs it.</param>
@@ -152,12 +158,25 @@ public sealed class DurableStreamAdmin
         if (await FindAsync(id, stream, cancellationToken).ConfigureAwait(false) is not { } found)
             return false;
         RequireCurrentOwner(found);
-        EventPosition requested = new((ulong)Math.Max(0, time.ToUnixTimeMilliseconds()), 0, 0);
-        EventPosition start = requested < found.Next ? requested : found.Next;
-        await found.Partition.Subscriptions.RewindAsync(found.Subscription, start, keepsFailures: false, cancellationToken)
-            .ConfigureAwait(false);
+        SubscriptionStore store = found.Partition.Subscriptions;
+        Task rewinding = found.SetAside is null
+            ? store.RewindAsync(found.Subscription, found.StartOfRewind(time), keepsFailures: false, cancellationToken)
+            : store.AddAsync(found.Subscription, found.StartOfRewind(time)).WaitAsync(cancellationToken);
+        await rewinding.ConfigureAwait(false);
         return true;
     }
+
+    /// <summary>Checks whether a rewind to a time would be incomplete, because some of its events are no longer retained.</summary>
+    /// <param name="id">The subscription's ID.</param>
+    /// <param name="time">The time of publishing from which to start.</param>
+    /// <param name="stream">Its stream, or null to search all. An implicit subscription without undelivered events needs it.</param>
+    /// <param name="cancellationToken">A token to cancel the call.</param>
+    /// <returns>False if all the events are retained, or the subscription does not exist.</returns>
+    public async Task<bool> HasTrimmedEventsAsync(
+        Guid id, DateTimeOffset time, StreamId? stream = null, CancellationToken cancellationToken = default) =>
+        await FindAsync(id, stream, cancellationToken).ConfigureAwait(false) is { } found
+        && await found.Partition.TrimMarks.HasGapAsync(found.Subscription.Stream, found.StartOfRewind(time), cancellationToken)
+            .ConfigureAwait(false);
 
     /// <summary>Discards a subscription's undelivered events and ends it. An implicit subscription continues with new events.</summary>
     /// <param name="id">The subscription's ID.</param>

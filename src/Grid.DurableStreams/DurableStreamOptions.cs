@@ -60,6 +60,13 @@ public sealed class DurableStreamOptions
     /// </summary>
     public TimeSpan UnreadableEventTimeout { get; set; } = TimeSpan.FromMinutes(15);
 
+    /// <summary>
+    /// Gets or sets the time for which events wait for a grain to resume its explicit subscription, from zero to 100 years. After that
+    /// time, or at half of <see cref="MaxBacklogBytes"/>, the subscription is set aside: it receives and retains no events until it is
+    /// resumed or rewound, and ends after 7 days. With null (the default), each event uses its attempts and becomes a dead letter.
+    /// </summary>
+    public TimeSpan? AbandonedSubscriptionTimeout { get; set; }
+
     /// <exception cref="OrleansConfigurationException">An option is invalid.</exception>
     internal void Validate(string provider)
     {
@@ -71,6 +78,7 @@ public sealed class DurableStreamOptions
         Check(MaxBacklogBytes, 1024, long.MaxValue, nameof(MaxBacklogBytes));
         Check(RetentionBytes, 0, MaxBacklogBytes / 2, $"{nameof(RetentionBytes)}, which is limited by {nameof(MaxBacklogBytes)},");
         Check(UnreadableEventTimeout, TimeSpan.Zero, GridLimits.TimeToLiveMax, nameof(UnreadableEventTimeout));
+        Check(AbandonedSubscriptionTimeout ?? default, TimeSpan.Zero, GridLimits.TimeToLiveMax, nameof(AbandonedSubscriptionTimeout));
         Check(MaxDeadLetters, 0, int.MaxValue, nameof(MaxDeadLetters));
         if (Durability is not (Durability.Replicated or Durability.Persisted))
             throw Invalid($"{nameof(Durability)} must be Replicated or Persisted, so that a failover loses no event.");

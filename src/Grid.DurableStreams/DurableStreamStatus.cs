@@ -7,4 +7,14 @@ namespace Grid.DurableStreams;
 /// <param name="BacklogBytes">
 /// The largest backlog of a stream plus the unread events of its partition. <see cref="DurableStreamOptions.MaxBacklogBytes"/> limits both.
 /// </param>
-public readonly record struct DurableStreamStatus(long Lag, TimeSpan OldestAge, long DeadLetters, long BacklogBytes);
+public readonly record struct DurableStreamStatus(long Lag, TimeSpan OldestAge, long DeadLetters, long BacklogBytes)
+{
+    /// <summary>The highest ratio of a backlog to its limit. At 1, producers are refused. Silos before version 0.6.0 report 0.</summary>
+    public double QuotaUsage { get; init; }
+
+    /// <summary>The number of subscriptions whose events wait because the consumer has not resumed them.</summary>
+    public long AbandonedSubscriptions { get; init; }
+
+    /// <summary>The number of subscriptions that <see cref="DurableStreamOptions.AbandonedSubscriptionTimeout"/> has set aside.</summary>
+    public long SetAsideSubscriptions { get; init; }
+}

@@ -26,4 +26,7 @@ public sealed record StreamSubscriptionStatus
 
     /// <summary>The reason why that event failed or has to wait, cut to 400 characters, or null.</summary>
     public string? LastError { get; init; }
+
+    /// <summary>The time at which <see cref="DurableStreamOptions.AbandonedSubscriptionTimeout"/> set it aside, or null.</summary>
+    public DateTimeOffset? SetAsideAt { get; init; }
 }

@@ -49,7 +49,7 @@ internal sealed class Subscriber(
         }
     }
 
-    /// <summary>Attaches an observer. Without a token, it continues with the first undelivered event and sends no request.</summary>
+    /// <summary>Attaches an observer. Without a token, it continues with the first undelivered event.</summary>
     public Task ResumeAsync(Subscription subscription, EventObserver observer, StreamSequenceToken? token)
     {
         SubscriptionEndpoint endpoint = FindEndpoint(subscription) ?? throw new InvalidOperationException(
@@ -58,7 +58,8 @@ internal sealed class Subscriber(
         if (token is null)
         {
             endpoint.SetObserver(observer);
-            return Task.CompletedTask;
+            bool mayBeSetAside = subscription.CanBeAbandoned && context.Options.AbandonedSubscriptionTimeout is not null;
+            return mayBeSetAside ? RestoreAsync(subscription, endpoint) : Task.CompletedTask;
         }
 
         // As with Orleans' providers, an implicit subscription continues after its token, and an explicit one starts at it.
@@ -71,10 +72,11 @@ internal sealed class Subscriber(
         return endpoint.MoveAsync(observer, start, async () =>
         {
             PartitionStore partition = await OpenAsync(subscription.Stream, position, allowsGap: isActivating);
-            return await partition.Subscriptions.ExistsAsync(subscription)
-                ? await partition.Subscriptions.RewindAsync(subscription, start, keepsFailures)
-                : throw new InvalidOperationException(
-                    $"Subscription {subscription.Id} to stream {subscription.Stream} has ended. Subscribe again.");
+            if (await partition.Subscriptions.ExistsAsync(subscription))
+                return await partition.Subscriptions.RewindAsync(subscription, start, keepsFailures);
+            return await FindSetAsideAsync(partition, subscription) is { } record
+                ? await partition.Subscriptions.AddAsync(record.Subscription, start)
+                : throw new InvalidOperationException(DescribeEnd(subscription));
         });
     }
 
@@ -109,6 +111,33 @@ internal sealed class Subscriber(
 
     public async Task<Subscription[]> GetAllAsync(StreamId stream) =>
         [.. implicitSubscribers.Of(stream), .. await (await OpenAsync(stream)).Subscriptions.GetAsync(stream)];
+
+    private static string DescribeEnd(Subscription subscription) =>
+        $"Subscription {subscription.Id} to stream {subscription.Stream} has ended. Subscribe again.";
+
+    private static async Task<SetAsideSubscription?> FindSetAsideAsync(PartitionStore partition, Subscription subscription) =>
+        (await partition.Subscriptions.SetAside.GetAsync(subscription.Id)).Value is { } bytes ? SetAsideSubscription.Decode(bytes) : null;
+
+    /// <summary>Restores a subscription if it was set aside, so that a late observer does not wait for events in vain.</summary>
+    private async Task RestoreAsync(Subscription subscription, SubscriptionEndpoint endpoint)
+    {
+        StreamId stream = subscription.Stream;
+        PartitionStore partition = await OpenAsync(stream);
+        if (await partition.Subscriptions.ExistsAsync(subscription))
+            return;
+        if (await FindSetAsideAsync(partition, subscription) is not { } record)
+        {
+            await endpoint.ReportAsync(new FaultedSubscriptionException(DescribeEnd(subscription)), stream);
+            return;
+        }
+
+        await partition.Subscriptions.AddAsync(record.Subscription, record.Next);
+
+        // The partition's owner reports a longer gap. It assumes that the consumer has seen the event at which a rewind starts.
+        TrimMarks marks = partition.TrimMarks;
+        if (await marks.HasGapAsync(stream, record.Next, default) && !await marks.HasGapAsync(stream, record.Next.Next(), default))
+            await endpoint.ReportAsync(new DataNotAvailableException($"An undelivered event of stream {stream} has been trimmed."), stream);
+    }
 
     private Subscription? FindImplicit(StreamId stream, GrainId grain) =>
         Array.Find(implicitSubscribers.Of(stream), subscription => subscription.Consumer == grain);

@@ -28,8 +28,7 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
     private bool _isBusy;
     private (long Delivery, DeliveryResult Result)? _lastFailure;
 
-    public static DeliveryResult NoObserver => DeliveryResult.Fail(
-        "The consumer has no observer for its subscription. Resume it in OnActivateAsync, or implement IStreamSubscriptionObserver.");
+    public static DeliveryResult NoObserver => DeliveryResult.Fail(FailureHistory.NoObserver);
 
     public bool IsAttached
     {

@@ -10,10 +10,11 @@ namespace Grid.DurableStreams.Delivery;
 internal sealed class CheckpointPlanner(DurableStreamOptions options, Checkpoint recovered, int maxCursorBytes = 16 << 20)
 {
     private const int FixedCursorBytes = 80;
-    private const long MinSharedBytes = 128 << 20;
 
     private readonly CheckpointDetails _details = (recovered.Details ?? new()) with { UnmarkedThrough = recovered.UnmarkedThrough };
     private StreamEntryId _watermark = recovered.Watermark;
+
+    public BacklogQuota Quota => new(options.MaxBacklogBytes);
 
     public Checkpoint CreateCheckpoint(TableSnapshot snapshot)
     {
@@ -39,7 +40,7 @@ internal sealed class CheckpointPlanner(DurableStreamOptions options, Checkpoint
     public FullStreams FindFullStreams(TableSnapshot snapshot)
     {
         DetailedCursor[] streams = [.. snapshot.Cursors.DistinctBy(static cursor => cursor.Stored.Subscription.Stream)];
-        double budget = Math.Max(MinSharedBytes, 2.0 * options.MaxBacklogBytes);
+        double budget = Quota.SharedBytes;
         double quota = options.MaxBacklogBytes;
         if (streams.Sum(static stream => stream.Details.StreamBytes) >= budget)
             quota = Math.Min(quota, budget / streams.Length);

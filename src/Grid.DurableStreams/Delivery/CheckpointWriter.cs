@@ -63,7 +63,7 @@ internal sealed class CheckpointWriter(ProviderContext context, PartitionStore p
     public Task ReleaseAsync(int siloCrashes, CancellationToken token)
     {
         TableSnapshot snapshot = table.TakeSnapshot(siloCrashes);
-        CheckpointWrite write = new(_planner.CreateCheckpoint(snapshot), _planner.FindFullStreams(snapshot), Trim: null);
+        CheckpointWrite write = new(_planner.CreateCheckpoint(snapshot), _planner.FindFullStreams(snapshot), Trim: null, _planner.Quota);
         return partition.TrySaveAsync(claim, write, release: true, token);
     }
 
@@ -78,7 +78,7 @@ internal sealed class CheckpointWriter(ProviderContext context, PartitionStore p
         TableSnapshot snapshot = table.TakeSnapshot();
         Checkpoint checkpoint = _planner.CreateCheckpoint(snapshot);
         TrimPlan trim = _trimmer.Plan(checkpoint);
-        CheckpointWrite write = new(checkpoint, _planner.FindFullStreams(snapshot), trim);
+        CheckpointWrite write = new(checkpoint, _planner.FindFullStreams(snapshot), trim, _planner.Quota);
         if (!await context.RetryAsync("store a checkpoint", () => partition.TrySaveAsync(claim, write, release: false, token), token)
             .ConfigureAwait(false))
         {

@@ -5,13 +5,16 @@ using Grid.DurableStreams.Telemetry;
 
 namespace Grid.DurableStreams.Delivery;
 
-/// <summary>Sends the calls of one pump, turns their errors into results, and removes a client that is gone. Not thread-safe.</summary>
+/// <summary>Sends the calls of one pump, turns their errors into results, and removes a consumer that is gone. Not thread-safe.</summary>
 internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition partition, Cursor cursor)
 {
     private long _deliveryId = Random.Shared.NextInt64();
 
     /// <summary>The time from which a client has been unreachable.</summary>
     private long? _unreachableSince;
+
+    /// <summary>The time from which a grain has had no observer for its subscription.</summary>
+    private long? _abandonedSince;
 
     /// <summary>The cursor's subscription, with its grain's key once that is known.</summary>
     public Subscription Subscription { get; set; } = cursor.Subscription;
@@ -44,7 +47,7 @@ internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition par
         };
         try
         {
-            bool isBehind = Deferrals > 0 || work.StreamBytes >= Context.Options.MaxBacklogBytes / 2;
+            bool isBehind = Deferrals > 0 || IsHalfFull(work);
             DeliveryResult result = await services.Calls.DeliverAsync(Subscription.Consumer, delivery, isBehind).ConfigureAwait(false);
             if (!result.IsDeferred || result.Handled > 0)
             {
@@ -56,7 +59,7 @@ internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition par
 
             // A reentrant grain defers a call without a reason while its handler is still running.
             partition.Table.SetCall(cursor, result == DeliveryResult.Deferred ? work.Call : null);
-            return result;
+            return await CheckAbandonedAsync(work, result, token).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
@@ -64,6 +67,31 @@ internal sealed class ConsumerLink(DeliveryServices services, OwnedPartition par
             return await OnErrorAsync(work, failure, token).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Applies <see cref="DurableStreamOptions.AbandonedSubscriptionTimeout"/>, which replaces the attempts.</summary>
+    private async ValueTask<DeliveryResult> CheckAbandonedAsync(CursorWork work, DeliveryResult result, CancellationToken token)
+    {
+        bool isAbandoned = result.Failure == FailureHistory.NoObserver && Subscription.CanBeAbandoned;
+        if (!isAbandoned || Context.Options.AbandonedSubscriptionTimeout is not { } timeout)
+        {
+            _abandonedSince = null;
+            return result;
+        }
+
+        _abandonedSince ??= Context.Time.GetTimestamp();
+        if (Context.Time.GetElapsedTime(_abandonedSince.Value) >= timeout || IsHalfFull(work))
+        {
+            SetAsideSubscription record = new(Subscription, work.Next, Context.Time.GetUtcNow());
+            Task<bool> storing =
+                Context.RetryAsync("set a subscription aside", () => partition.Store.Subscriptions.TrySetAsideAsync(record, token), token);
+            if (await storing.ConfigureAwait(false))
+                Context.Logger.SubscriptionSetAside(Subscription.Id, Subscription.Consumer, Subscription.Stream);
+        }
+
+        return DeliveryResult.Deferred with { Details = FailureHistory.NoObserver };
+    }
+
+    private bool IsHalfFull(CursorWork work) => work.StreamBytes >= Context.Options.MaxBacklogBytes / 2;
 
     private async Task<DeliveryResult> OnErrorAsync(CursorWork work, Exception failure, CancellationToken token)
     {

@@ -91,7 +91,7 @@ internal readonly record struct StoredCursor(Subscription Subscription, EventPos
 internal readonly record struct DetailedCursor(StoredCursor Stored, CursorDetails Details);
 
 /// <summary>A checkpoint, and the changes that are stored in the same step.</summary>
-internal sealed record CheckpointWrite(Checkpoint Checkpoint, FullStreams Full, TrimPlan? Trim)
+internal sealed record CheckpointWrite(Checkpoint Checkpoint, FullStreams Full, TrimPlan? Trim, BacklogQuota Quota = default)
 {
     public byte[] Encoded { get; } = Checkpoint.Encode();
 }

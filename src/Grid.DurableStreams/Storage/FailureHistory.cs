@@ -3,6 +3,10 @@ namespace Grid.DurableStreams.Storage;
 /// <summary>The failures of the event that blocks a subscription. They belong to its position, so a rewind does not reset them.</summary>
 internal sealed record FailureHistory
 {
+    /// <summary>The error of an abandoned subscription. Silos of all versions send and store this text, so it must not change.</summary>
+    public const string NoObserver =
+        "The consumer has no observer for its subscription. Resume it in OnActivateAsync, or implement IStreamSubscriptionObserver.";
+
     /// <summary>A crash ends many calls. After this many, each event is sent alone, and only further crashes are blamed on it.</summary>
     private const int SharedCrashes = 2;
     private const int MaxOwnCrashes = 2;

@@ -7,6 +7,20 @@ namespace Grid.DurableStreams.Storage;
 /// <param name="Full">The streams that have used up their quota.</param>
 internal sealed record PartitionLoad(long UnreadBytes, FullStreams Full);
 
+/// <summary>The limits of a partition's backlogs.</summary>
+/// <param name="StreamBytes"><see cref="DurableStreamOptions.MaxBacklogBytes"/>, or 0 if no owner has stored it.</param>
+internal readonly record struct BacklogQuota(long StreamBytes)
+{
+    private const long MinSharedBytes = 128 << 20;
+
+    /// <summary>The limit for the backlogs of all streams together.</summary>
+    public double SharedBytes => Math.Max(MinSharedBytes, 2.0 * StreamBytes);
+
+    /// <summary>Returns the highest ratio of a backlog to its limit.</summary>
+    public double GetUsage(long unreadBytes, long[] backlogs) =>
+        StreamBytes == 0 ? 0 : Math.Max((double)backlogs.Append(unreadBytes).Max() / StreamBytes, backlogs.Sum() / SharedBytes);
+}
+
 /// <summary>An immutable set of streams that have used up their quota, by <see cref="ProviderStore.HashOf"/>.</summary>
 internal sealed class FullStreams
 {

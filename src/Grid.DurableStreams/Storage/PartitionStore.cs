@@ -15,6 +15,7 @@ internal sealed class PartitionStore
     private const string ReadsField = "reads";
     private const string FullField = "full";
     private const string ClaimField = "claim";
+    private const string QuotaField = "quota";
 
     private readonly IKeyspace<string, byte[]> _values;
     private readonly GridStream<byte[]> _log;
@@ -193,6 +194,7 @@ internal sealed class PartitionStore
         batch.Set(_values, _fullKey, write.Full.Encode());
         batch.Add(_counters, counters => counters.SetManyAsync(
             [new(DeliveredField, write.Checkpoint.CoveredBytes), new(FullField, write.Full.Digest), new(ClaimField, (long)claim)]));
+        batch.Add(_counters, counters => counters.SetAsync(QuotaField, write.Quota.StreamBytes));
         if (release)
             Owner.Release(batch);
         return (await batch.ExecuteAsync(default, token).ConfigureAwait(false)).Applied;
@@ -222,6 +224,7 @@ internal sealed class PartitionStore
         GridBatch batch = new();
         GridBatchValue<GridValue<long>[]> values = batch.Add(_counters, ReadCounters);
         GridBatchValue<GridValue<byte[]>> stored = batch.Get(_values, _checkpointKey);
+        GridBatchValue<long> setAside = batch.Add(Subscriptions.SetAside, static all => all.CountAsync());
         await batch.ExecuteAsync(default, token).ConfigureAwait(false);
         Counters counters = new(values.Value);
         var checkpoint = Checkpoint.Decode(stored.Value);
@@ -233,12 +236,21 @@ internal sealed class PartitionStore
         else if (unread > 0 && await _log.ReadAsync(checkpoint.Read.Entry, 1, default, token).ConfigureAwait(false) is [var first])
             oldestMs = (long)first.Id.Milliseconds;
         TimeSpan age = TimeSpan.FromMilliseconds(Math.Max(0, nowMs - oldestMs));
-        long largest = checkpoint.DetailedCursors.Select(static cursor => cursor.Details.StreamBytes).DefaultIfEmpty().Max();
-        return new DurableStreamStatus(unread + checkpoint.PendingEvents, age, DeadLetters: 0, counters.UnreadBytes + largest);
+        long[] backlogs = [.. checkpoint.DetailedCursors
+            .DistinctBy(static cursor => cursor.Stored.Subscription.Stream)
+            .Select(static cursor => cursor.Details.StreamBytes)];
+        long largest = backlogs.DefaultIfEmpty().Max();
+        return new DurableStreamStatus(unread + checkpoint.PendingEvents, age, DeadLetters: 0, counters.UnreadBytes + largest)
+        {
+            QuotaUsage = counters.Quota.GetUsage(counters.UnreadBytes, backlogs),
+            AbandonedSubscriptions = checkpoint.DetailedCursors.Count(static one =>
+                one.Details.Failures.Error == FailureHistory.NoObserver),
+            SetAsideSubscriptions = setAside.Value,
+        };
     }
 
     private static ValueTask<GridValue<long>[]> ReadCounters(GridHash<string, long> counters) =>
-        counters.GetManyAsync([BytesField, EventsField, DeliveredField, FullField, ClaimField]);
+        counters.GetManyAsync([BytesField, EventsField, DeliveredField, FullField, ClaimField, QuotaField]);
 
     private void Count(GridBatch batch, long bytes, long events)
     {
@@ -255,6 +267,8 @@ internal sealed class PartitionStore
         public long FullDigest => values[3].OrElse(0);
 
         public ulong Claim => (ulong)values[4].OrElse(0);
+
+        public BacklogQuota Quota => new(values[5].OrElse(0));
 
         public long UnreadBytes => Math.Max(0, Bytes - values[2].OrElse(0));
     }

@@ -20,6 +20,9 @@ internal sealed record Subscription(Guid Id, StreamId Stream, GrainId Consumer)
 
     public bool IsImplicit => Id.Version == ImplicitVersion;
 
+    /// <summary>Whether a grain has subscribed explicitly, and must resume the subscription in each activation.</summary>
+    public bool CanBeAbandoned => !IsImplicit && !Consumer.IsClient();
+
     /// <summary>Whether the consumer is a client that replies while its handler runs. A client of version 0.4.0 does not.</summary>
     public bool AnswersWhileBusy => Id.Version == ClientVersion;
 

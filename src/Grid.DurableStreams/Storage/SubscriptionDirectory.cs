@@ -31,6 +31,12 @@ internal static class SubscriptionDirectory
 
             foreach (Subscription subscription in idle.Values)
                 yield return new ListedSubscription(subscription, partition, checkpoint, Cursor: null);
+            await foreach ((_, byte[] bytes) in partition.Subscriptions.SetAside.ScanAsync(cancellationToken: token).ConfigureAwait(false))
+            {
+                var record = SetAsideSubscription.Decode(bytes);
+                if (stream is null || record.Subscription.Stream == stream)
+                    yield return new ListedSubscription(record.Subscription, partition, checkpoint, Cursor: null) { SetAside = record };
+            }
         }
 
         async Task<IEnumerable<Subscription>> FindImplicitAsync(StreamId id) =>
@@ -49,13 +55,23 @@ internal static class SubscriptionDirectory
 /// <summary>A subscription, its partition's checkpoint, and its cursor there if it has undelivered events.</summary>
 internal sealed record ListedSubscription(Subscription Subscription, PartitionStore Partition, Checkpoint Checkpoint, DetailedCursor? Cursor)
 {
+    public SetAsideSubscription? SetAside { get; init; }
+
     /// <summary>A position before which all events are done.</summary>
-    public EventPosition Next => Cursor?.Stored.Next ?? EventPosition.At(EventPosition.After(Checkpoint.Watermark));
+    public EventPosition Next => Cursor?.Stored.Next ?? SetAside?.Next ?? EventPosition.At(EventPosition.After(Checkpoint.Watermark));
+
+    /// <summary>Returns the position at which a rewind to a time starts, which skips no undelivered event.</summary>
+    public EventPosition StartOfRewind(DateTimeOffset time)
+    {
+        EventPosition requested = new((ulong)Math.Max(0, time.ToUnixTimeMilliseconds()), 0, 0);
+        return requested < Next ? requested : Next;
+    }
 
     public StreamSubscriptionStatus ToStatus(DateTimeOffset now)
     {
         long oldestMs = Math.Max((long)Next.Milliseconds, Checkpoint.OldestPendingMs);
         FailureHistory failures = Cursor?.Details.Failures ?? FailureHistory.None;
+        string error = SetAside is null ? failures.Error : $"Set aside at {SetAside.Time.UtcDateTime:s}Z. {FailureHistory.NoObserver}";
         return new StreamSubscriptionStatus
         {
             Id = Subscription.Id,
@@ -65,7 +81,8 @@ internal sealed record ListedSubscription(Subscription Subscription, PartitionSt
             Lag = Cursor?.Details.Lag ?? 0,
             OldestAge = TimeSpan.FromMilliseconds(Cursor is null ? 0 : Math.Max(0, now.ToUnixTimeMilliseconds() - oldestMs)),
             Attempts = failures.Attempts,
-            LastError = failures.Error.Length == 0 ? null : failures.Error,
+            LastError = error.Length == 0 ? null : error,
+            SetAsideAt = SetAside?.Time,
         };
     }
 }

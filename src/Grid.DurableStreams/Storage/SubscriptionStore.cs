@@ -9,7 +9,10 @@ internal sealed class SubscriptionStore(IKeyspace keyspace, string tag, Partitio
     private readonly GridHash<Guid, byte[]> _subscriptions = keyspace.GetHash<Guid, byte[]>($"{tag}:subscriptions");
     private readonly byte[] _streamPrefix = Encoding.UTF8.GetBytes($"{tag}:subscribers:");
 
-    /// <summary>Stores a subscription.</summary>
+    /// <summary>The encoded <see cref="SetAsideSubscription"/> records, by ID.</summary>
+    public GridHash<Guid, byte[]> SetAside { get; } = keyspace.GetHash<Guid, byte[]>($"{tag}:set-aside");
+
+    /// <summary>Stores a subscription that is new or was set aside.</summary>
     /// <param name="subscription">The subscription.</param>
     /// <param name="start">The position of its first event, or null for the end of the log.</param>
     /// <returns>The ID of the last log entry that this call has appended.</returns>
@@ -19,6 +22,7 @@ internal sealed class SubscriptionStore(IKeyspace keyspace, string tag, Partitio
         GridBatch batch = new();
         batch.Add(_subscriptions, all => all.SetAsync(subscription.Id, subscription.Encode()));
         batch.Add(IdsOf(subscription.Stream), ids => ids.AddAsync(subscription.Id));
+        batch.Add(SetAside, all => all.RemoveAsync(subscription.Id));
         GridBatchValue<StreamEntryId> last = partition.Append(batch, LogEntry.For(LogEntryKind.Subscribe, subscription).Encode());
         if (start is { } position)
             last = partition.Append(batch, RewindOf(subscription, position, keepsFailures: false));
@@ -39,11 +43,21 @@ internal sealed class SubscriptionStore(IKeyspace keyspace, string tag, Partitio
     /// <summary>Removes a subscription if it exists.</summary>
     public async Task RemoveAsync(Subscription subscription, CancellationToken token = default)
     {
-        GridBatch batch = new();
-        batch.Add(_subscriptions, all => all.RemoveAsync(subscription.Id));
-        batch.Add(IdsOf(subscription.Stream), ids => ids.RemoveAsync(subscription.Id));
-        partition.Append(batch, LogEntry.For(LogEntryKind.Unsubscribe, subscription).Encode());
+        GridBatch batch = StartRemoval(subscription);
+        batch.Add(SetAside, all => all.RemoveAsync(subscription.Id));
         await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Replaces a subscription with a record from which <see cref="AddAsync"/> can restore it.</summary>
+    /// <returns>False if the subscription has already ended.</returns>
+    public async Task<bool> TrySetAsideAsync(SetAsideSubscription record, CancellationToken token)
+    {
+        if (!await ExistsAsync(record.Subscription, token).ConfigureAwait(false))
+            return false;
+        GridBatch batch = StartRemoval(record.Subscription);
+        batch.Add(SetAside, all => all.SetWithExpiryAsync(record.Subscription.Id, record.Encode(), SetAsideSubscription.Lifetime));
+        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>Returns whether a subscription is implicit or stored.</summary>
@@ -68,6 +82,15 @@ internal sealed class SubscriptionStore(IKeyspace keyspace, string tag, Partitio
 
     private static EncodedEntry RewindOf(Subscription subscription, EventPosition start, bool keepsFailures) =>
         (LogEntry.For(LogEntryKind.Rewind, subscription) with { Start = start, KeepsFailures = keepsFailures }).Encode();
+
+    private GridBatch StartRemoval(Subscription subscription)
+    {
+        GridBatch batch = new();
+        batch.Add(_subscriptions, all => all.RemoveAsync(subscription.Id));
+        batch.Add(IdsOf(subscription.Stream), ids => ids.RemoveAsync(subscription.Id));
+        partition.Append(batch, LogEntry.For(LogEntryKind.Unsubscribe, subscription).Encode());
+        return batch;
+    }
 
     /// <summary>Appends even to a full keyspace, whose backlog may drain only after the change.</summary>
     private async Task<StreamEntryId> AppendAsync(EncodedEntry change, CancellationToken token)

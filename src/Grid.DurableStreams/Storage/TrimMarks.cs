@@ -33,7 +33,7 @@ internal sealed class TrimMarks(IKeyspace keyspace, string tag, PartitionStore p
         if (await partition.ReadFirstIdAsync(token).ConfigureAwait(false) is { } first && first <= start.Entry)
             return false;
         Checkpoint checkpoint = await partition.ReadCheckpointAsync(token).ConfigureAwait(false);
-        return start.Entry <= checkpoint.UnmarkedThrough;
+        return checkpoint.UnmarkedThrough != default && start.Entry <= checkpoint.UnmarkedThrough;
     }
 
     private static byte[] Encode(EventPosition end) => RecordFormat.Encode(end, RecordFormat.WritePosition, capacity: 16);

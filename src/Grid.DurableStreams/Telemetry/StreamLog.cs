@@ -52,4 +52,11 @@ internal static partial class StreamLog
     [LoggerMessage(
         EventId = 6511, Level = LogLevel.Error, Message = "{Consumer} misses events of stream {Stream}, because its token has been trimmed.")]
     public static partial void EventsTrimmed(this ILogger logger, GrainId consumer, StreamId stream);
+
+    [LoggerMessage(
+        EventId = 6512,
+        Level = LogLevel.Error,
+        Message = "Set aside subscription {Subscription} of {Consumer} to stream {Stream}, because the grain did not resume it. " +
+            "On activation, resume the handles from GetAllSubscriptionHandles instead of subscribing again.")]
+    public static partial void SubscriptionSetAside(this ILogger logger, Guid subscription, GrainId consumer, StreamId stream);
 }
