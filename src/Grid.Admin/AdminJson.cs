@@ -50,7 +50,12 @@ internal sealed partial class AdminJson : JsonSerializerContext;
 internal sealed record ApiError(string Error);
 
 /// <summary>The result of an action. <see cref="Problem"/> is null on success.</summary>
-internal sealed record ActionAnswer(string? Problem);
+internal sealed record ActionAnswer(string? Problem)
+{
+    /// <summary>The part of the expected effect that a successful action does not have.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+}
 
 /// <summary>A request to advance the move of a shard's primary to a silo by one step.</summary>
 /// <remarks>In all requests, the shard is nullable so that an omitted value is not mistaken for shard 0.</remarks>

@@ -31,6 +31,7 @@ internal static class ChangingCommands
         ["queue unsubscribe"] = "Check with 'grid queue subscriptions'",
         ["queue retire"] = "Run it again",
         ["queue cancel"] = "Check with 'grid queue jobs'",
+        ["queue trigger"] = "Check with 'grid queue jobs' and 'grid queue history' before you repeat it",
         ["queue unschedule"] = "Check with 'grid queue schedules'",
         ["queue pause"] = "Run it again",
         ["queue resume"] = "Run it again",

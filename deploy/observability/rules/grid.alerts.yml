@@ -323,6 +323,36 @@ groups:
           description: "Jobs or events have failed permanently, and stay until they are replayed or discarded. Run 'grid queue dead-letters'."
           runbook_url: deploy/README.md#gridqueuedeadletters
 
+      - alert: GridStreamQuotaFilling
+        expr: max by (job, grid_queue) (grid_queue_quota_usage) > 0.25
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A stream of provider {{ $labels.grid_queue }} has used over a quarter of its quota"
+          description: "Producers are refused when the quota is full. Run 'grid queue subscriptions' to find the slowest subscriber."
+          runbook_url: deploy/README.md#gridstreamquotafilling
+
+      - alert: GridSubscriptionAbandoned
+        expr: max by (job, grid_queue) (max_over_time(grid_queue_abandoned[2m])) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Provider {{ $labels.grid_queue }} has a subscription that its grain does not resume"
+          description: "Its events fill the stream's quota and become dead letters. Run 'grid queue subscriptions'."
+          runbook_url: deploy/README.md#gridsubscriptionabandoned
+
+      - alert: GridSubscriptionSetAside
+        expr: max by (job, grid_queue) (grid_queue_set_aside) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Provider {{ $labels.grid_queue }} has set a subscription aside"
+          description: "It receives no events, and ends after 7 days. Run 'grid queue subscriptions'."
+          runbook_url: deploy/README.md#gridsubscriptionsetaside
+
       - alert: GridStoreFailing
         expr: sum by (job, grid_keyspace) (rate(grid_store_calls_total{grid_store_outcome=~"failed|timeout"}[2m])) > 0.1 * sum by (job, grid_keyspace) (rate(grid_store_calls_total[2m]))
         for: 5m

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Admin.Queues;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Queries;
@@ -93,15 +94,16 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         Change("unsubscribe", static queue => queue.UnsubscribeAsync());
         Change("retire", static queue => queue.RetireAsync());
         Change("cancel", static queue => queue.CancelAsync());
+        Change("trigger", static queue => queue.TriggerAsync());
         Change("unschedule", static queue => queue.UnscheduleAsync());
         Change("pause", static queue => queue.PauseAsync());
         Change("resume", static queue => queue.ResumeAsync());
 
-        void Change(string name, Func<QueueEditor, Task> change) =>
+        void Change(string name, Func<QueueEditor, Task<QueueChange>> change) =>
             Post(actions, name, AdminDataAccess.Write, json.ActionAnswer, async (_, request, token) =>
             {
-                await change(new QueueEditor(Grid, request, token));
-                return new ActionAnswer(null);
+                QueueChange result = await change(new QueueEditor(Grid, request, token));
+                return new ActionAnswer(null) { Warning = result.Warning };
             });
     }
 

@@ -3,8 +3,8 @@ using Grid.Client;
 
 namespace Grid.Admin.Data;
 
-/// <summary>The first waiting jobs of a queue, and its recurring jobs.</summary>
-internal sealed record JobPage(ShownJob[] Jobs, ShownSchedule[] Schedules);
+/// <summary>The first waiting and running jobs of a queue, and its recurring jobs.</summary>
+internal sealed record JobPage(ShownJob[] Jobs, ShownSchedule[] Schedules, ShownRunningJob[] Running);
 
 /// <summary>Lists and changes the subscriptions or jobs of the queue that a request's keyspace belongs to.</summary>
 internal sealed class QueueEditor(IGrid grid, DataRequest request, CancellationToken token)
@@ -17,23 +17,29 @@ internal sealed class QueueEditor(IGrid grid, DataRequest request, CancellationT
 
     public Task<ShownSubscription[]> ListSubscriptionsAsync() => Subscriptions.ListAsync(request.PageSize);
 
-    public Task SkipAsync() => Subscriptions.SkipAsync(Id);
+    public Task<QueueChange> SkipAsync() => Subscriptions.SkipAsync(Id);
 
-    public Task RewindAsync() => Subscriptions.RewindAsync(Id, request.Time ?? throw new ArgumentException("the time is missing"));
+    public Task<QueueChange> RewindAsync() =>
+        Subscriptions.RewindAsync(Id, request.Time ?? throw new ArgumentException("the time is missing"));
 
-    public Task UnsubscribeAsync() => Subscriptions.RemoveAsync(Id);
+    public Task<QueueChange> UnsubscribeAsync() => Subscriptions.RemoveAsync(Id);
 
-    public Task RetireAsync() => Subscriptions.RetireAsync(Id);
+    public Task<QueueChange> RetireAsync() => Subscriptions.RetireAsync(Id);
 
-    public async Task<JobPage> ListJobsAsync() => new(await Jobs.ListAsync(request.Id, request.PageSize), await Jobs.ListSchedulesAsync());
+    public async Task<JobPage> ListJobsAsync() => new(
+        await Jobs.ListAsync(request.Id, request.PageSize),
+        await Jobs.ListSchedulesAsync(),
+        request.Id is null ? await Jobs.ListRunningAsync(request.PageSize) : []);
 
-    public Task CancelAsync() => Jobs.CancelAsync(Id);
+    public Task<QueueChange> TriggerAsync() => Jobs.TriggerAsync(Id);
 
-    public Task UnscheduleAsync() => Jobs.UnscheduleAsync(Id);
+    public Task<QueueChange> CancelAsync() => Jobs.CancelAsync(Id);
 
-    public Task PauseAsync() => Jobs.PauseAsync();
+    public Task<QueueChange> UnscheduleAsync() => Jobs.UnscheduleAsync(Id);
 
-    public Task ResumeAsync() => Jobs.ResumeAsync();
+    public Task<QueueChange> PauseAsync() => Jobs.PauseAsync();
+
+    public Task<QueueChange> ResumeAsync() => Jobs.ResumeAsync();
 
     private string NameOf(string kind, string description) => QueueName.Of(request.Keyspace!) is { } queue && queue.Kind == kind
         ? queue.Name

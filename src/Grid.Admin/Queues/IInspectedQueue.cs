@@ -27,7 +27,22 @@ internal interface IInspectedQueue
 /// <param name="Delayed">For a work queue, the jobs that are not due yet.</param>
 /// <param name="IsPaused">For a work queue, whether it is paused.</param>
 internal sealed record QueueStatus(
-    long Lag, double OldestAgeSeconds, long DeadLetters, long? Running = null, long? Delayed = null, bool? IsPaused = null);
+    long Lag, double OldestAgeSeconds, long DeadLetters, long? Running = null, long? Delayed = null, bool? IsPaused = null)
+{
+    /// <summary>For streams, the highest ratio of a backlog to its limit.</summary>
+    public double? QuotaUsage { get; init; }
+
+    /// <summary>For streams, the subscriptions that their consumers have not resumed.</summary>
+    public long? AbandonedSubscriptions { get; init; }
+
+    /// <summary>For streams, the abandoned subscriptions that no longer receive events.</summary>
+    public long? SetAsideSubscriptions { get; init; }
+}
+
+/// <summary>The result of an operator's change.</summary>
+/// <param name="Warning">The part of the expected effect that the change does not have, or null.</param>
+/// <param name="Id">The ID of a job that the change has added, or null.</param>
+internal sealed record QueueChange(string? Warning = null, Guid? Id = null);
 
 /// <summary>
 /// A job or event that is not delivered again until it is replayed. The subject, the error and the payload are user data.

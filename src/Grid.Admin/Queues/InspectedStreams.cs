@@ -11,7 +11,12 @@ internal sealed class InspectedStreams(DurableStreamAdmin streams) : IInspectedQ
     public async Task<QueueStatus> GetStatusAsync(CancellationToken token)
     {
         DurableStreamStatus status = await streams.GetStatusAsync(token);
-        return new QueueStatus(status.Lag, status.OldestAge.TotalSeconds, status.DeadLetters);
+        return new QueueStatus(status.Lag, status.OldestAge.TotalSeconds, status.DeadLetters)
+        {
+            QuotaUsage = status.QuotaUsage,
+            AbandonedSubscriptions = status.AbandonedSubscriptions,
+            SetAsideSubscriptions = status.SetAsideSubscriptions,
+        };
     }
 
     public async Task<IReadOnlyList<QueueDeadLetter>> GetDeadLettersAsync(StreamEntryId after, int count, CancellationToken token)

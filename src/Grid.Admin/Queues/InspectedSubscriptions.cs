@@ -5,7 +5,10 @@ namespace Grid.Admin.Queues;
 
 /// <summary>A subscription as the admin page and <c>grid queue</c> show it. Its names and its error are user data.</summary>
 internal sealed record ShownSubscription(
-    Guid Id, string Stream, string Consumer, string? ImplicitType, long Lag, double OldestAgeSeconds, int Attempts, string? LastError);
+    Guid Id, string Stream, string Consumer, string? ImplicitType, long Lag, double OldestAgeSeconds, int Attempts, string? LastError)
+{
+    public DateTimeOffset? SetAsideAt { get; init; }
+}
 
 /// <summary>The subscriptions of a provider, as the admin page and <c>grid queue</c> use them.</summary>
 /// <remarks>Invalid input throws <see cref="ArgumentException"/>, and an impossible change <see cref="GridConflictException"/>.</remarks>
@@ -28,20 +31,38 @@ internal sealed class InspectedSubscriptions(IGrid grid, string provider, string
         return [.. found.OrderByDescending(static one => (one.OldestAge, one.Lag)).Take(count).Select(Show)];
     }
 
-    public Task SkipAsync(string id) =>
-        ChangeAsync(of => Admin.SkipEventAsync(Parse(id), of, token), "the subscription does not exist, or has no undelivered event");
-
-    public Task RewindAsync(string id, DateTimeOffset time) => time <= grid.TimeProvider.GetUtcNow()
-        ? ChangeAsync(of => Admin.RewindSubscriptionAsync(Parse(id), time, of, token), Missing)
-        : throw new ArgumentException($"{time.UtcDateTime:s}Z is in the future. Check the time zone.");
-
-    public Task RemoveAsync(string id) => ChangeAsync(of => Admin.RemoveSubscriptionAsync(Parse(id), of, token), Missing);
-
-    public async Task RetireAsync(string type)
+    public async Task<QueueChange> SkipAsync(string id)
     {
-        if (!await Admin.RetireGrainTypeAsync(GrainType.Create(type), token))
-            throw new GridConflictException("no grain type of that name subscribes implicitly");
+        await ChangeAsync(of => Admin.SkipEventAsync(Parse(id), of, token), "the subscription does not exist, or has no undelivered event");
+        return new();
     }
+
+    public async Task<QueueChange> RewindAsync(string id, DateTimeOffset time)
+    {
+        if (time > grid.TimeProvider.GetUtcNow())
+            throw new ArgumentException($"{time.UtcDateTime:s}Z is in the future. Check the time zone.");
+        bool isPartial = false;
+        await ChangeAsync(TryRewindAsync, Missing);
+        return new(isPartial ? "some of the events have been trimmed. Delivery starts with the oldest retained event." : null);
+
+        async Task<bool> TryRewindAsync(StreamId? of)
+        {
+            isPartial = await Admin.HasTrimmedEventsAsync(Parse(id), time, of, token);
+            return await Admin.RewindSubscriptionAsync(Parse(id), time, of, token);
+        }
+    }
+
+    public async Task<QueueChange> RemoveAsync(string id)
+    {
+        Guid parsed = Parse(id);
+        bool isImplicit = Array.Exists(await ListAsync(int.MaxValue), one => one.Id == parsed && one.ImplicitType is not null);
+        await ChangeAsync(of => Admin.RemoveSubscriptionAsync(parsed, of, token), Missing);
+        return new(isImplicit ? "the subscription is implicit, so it continues with new events." : null);
+    }
+
+    public async Task<QueueChange> RetireAsync(string type) => await Admin.RetireGrainTypeAsync(GrainType.Create(type), token)
+        ? new("this has no effect while a running silo has the grain class, and it removes no explicit subscription.")
+        : throw new GridConflictException("no grain type of that name subscribes implicitly");
 
     private static Guid Parse(string id) =>
         Guid.TryParse(id, out Guid parsed) ? parsed : throw new ArgumentException("The ID of a subscription is a UUID, as in its listing.");
@@ -85,6 +106,9 @@ internal sealed class InspectedSubscriptions(IGrid grid, string provider, string
     private static ShownSubscription Show(StreamSubscriptionStatus one)
     {
         string? type = one.IsImplicit ? $"{one.Consumer.Type}" : null;
-        return new(one.Id, $"{one.StreamId}", $"{one.Consumer}", type, one.Lag, one.OldestAge.TotalSeconds, one.Attempts, one.LastError);
+        return new(one.Id, $"{one.StreamId}", $"{one.Consumer}", type, one.Lag, one.OldestAge.TotalSeconds, one.Attempts, one.LastError)
+        {
+            SetAsideAt = one.SetAsideAt,
+        };
     }
 }

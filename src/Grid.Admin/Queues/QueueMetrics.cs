@@ -31,17 +31,20 @@ internal sealed class QueueMetrics
         Add("grid.queue.lag", "{item}", "Jobs that wait for a worker, or undelivered events.", static status => status.Lag);
         Add("grid.queue.oldest.age", "s", "Age of the oldest unfinished job or event.", static status => status.OldestAgeSeconds);
         Add("grid.queue.dead_letters", "{item}", "Dead letters.", static status => status.DeadLetters);
+        Add("grid.queue.quota.usage", "{quota}", "Highest ratio of a stream backlog to its limit.", static status => status.QuotaUsage);
+        Add("grid.queue.abandoned", "{subscription}", "Subscriptions without an observer.", static status => status.AbandonedSubscriptions);
+        Add("grid.queue.set_aside", "{subscription}", "Subscriptions that are set aside.", static status => status.SetAsideSubscriptions);
 
-        void Add(string name, string unit, string description, Func<QueueStatus, double> value) =>
+        void Add(string name, string unit, string description, Func<QueueStatus, double?> value) =>
             meter.CreateObservableGauge(name, () => Measure(value), unit, description);
     }
 
-    private IEnumerable<Measurement<double>> Measure(Func<QueueStatus, double> value)
+    private IEnumerable<Measurement<double>> Measure(Func<QueueStatus, double?> value)
     {
         foreach (QueueReport report in Read())
         {
-            if (report.Status is { } status)
-                yield return new(value(status), new("grid.queue", report.Name), new("grid.queue.kind", report.Kind));
+            if (report.Status is { } status && value(status) is { } measured)
+                yield return new(measured, new("grid.queue", report.Name), new("grid.queue.kind", report.Kind));
         }
     }
 

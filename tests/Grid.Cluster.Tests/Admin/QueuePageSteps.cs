@@ -39,7 +39,7 @@ internal static class QueuePageSteps
         await queue.SetRecurringJobAsync(Markup, "report", new JobSchedule("@daily"), token);
         await ListAsync(browser, "jobs");
         await browser.PictureAsync("jobs");
-        foreach (string action in new[] { "cancel", "unschedule", "pause" })
+        foreach (string action in new[] { "cancel", "trigger", "cancel", "unschedule", "pause" })
             await ConfirmAsync(browser, action);
         Assert.Equal(new WorkQueueStatus { IsPaused = true }, await queue.GetStatusAsync(token));
         Assert.Empty(await queue.GetRecurringJobsAsync(token));

@@ -28,6 +28,15 @@ public sealed class StoredFormatTests(StreamApp app)
     private DurableStreamProvider Provider => Services.GetRequiredKeyedService<DurableStreamProvider>(StreamApp.Events);
 
     [Fact]
+    public void A_subscription_that_is_set_aside_keeps_its_stored_form()
+    {
+        SetAsideSubscription record = new(Subscription, new EventPosition(1, 2, 3), DateTimeOffset.FromUnixTimeMilliseconds(4));
+        byte[] golden = [.. Golden["subscription"], 1, 2, 3, 4];
+        Assert.Equal(golden, record.Encode());
+        Assert.Equal(record, SetAsideSubscription.Decode(golden));
+    }
+
+    [Fact]
     public void Records_are_written_as_in_the_golden_file()
     {
         Serializer serializer = Services.GetRequiredService<Serializer>();

@@ -20,6 +20,9 @@ public sealed class StreamApp : IAsyncLifetime
     /// <summary>A provider with small limits and no dead letters.</summary>
     public const string Small = "small";
 
+    /// <summary>A provider like <see cref="Small"/> that sets abandoned subscriptions aside after a minute.</summary>
+    public const string Guarded = "guarded";
+
     /// <summary>Orleans' own provider, for comparison.</summary>
     public const string Memory = "memory";
 
@@ -64,12 +67,14 @@ public sealed class StreamApp : IAsyncLifetime
             .AddMemoryStreams(BriefMemory, ConfigureBrief)
             .AddStreamFilter<MultipleFilter>(Memory)
             .AddStreamFilter<MultipleFilter>(Events)
+            .AddGridDurableStreams(Guarded, ConfigureGuarded)
             .AddGridDurableStreams(Small, ConfigureSmall));
         builder.ConfigureClient(client => client
             .Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = Until.Limit)
             .AddMemoryStreams(BriefMemory, static memory => memory.ConfigurePartitioning(1))
             .AddMemoryStreams(Memory, static memory => memory.ConfigurePartitioning(1))
             .AddGridDurableStreams(Events, ConfigureEvents)
+            .AddGridDurableStreams(Guarded, ConfigureGuarded)
             .AddGridDurableStreams(Small, ConfigureSmall));
         Cluster = builder.Build();
         await Cluster.DeployAsync();
@@ -88,6 +93,12 @@ public sealed class StreamApp : IAsyncLifetime
         {
             options.PartitionCount = partitions;
             options.MaxAttempts = MaxAttempts;
+        }
+
+        static void ConfigureGuarded(DurableStreamOptions options)
+        {
+            ConfigureSmall(options);
+            options.AbandonedSubscriptionTimeout = TimeSpan.FromMinutes(1);
         }
 
         static void ConfigureSmall(DurableStreamOptions options)

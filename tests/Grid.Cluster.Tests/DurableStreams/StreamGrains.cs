@@ -67,6 +67,11 @@ public interface ISubscriberGrain : IGrainWithStringKey
 
     Task RewindAsync(StreamSequenceToken token);
 
+    /// <summary>Deactivates the grain so that it does not resume its subscription, and returns the handle.</summary>
+    Task<StreamSubscriptionHandle<int>> AbandonAsync();
+
+    Task ResumeAsync(StreamSubscriptionHandle<int> handle, StreamSequenceToken? token);
+
     Task UnsubscribeAsync();
 
     /// <summary>Ends the subscriptions that the provider lists, and returns their number.</summary>
@@ -105,6 +110,16 @@ public sealed class SubscriberGrain(Probes probes, [PersistentState("subscriber"
     public Task SubscribeToBatchesAsync(IAsyncStream<int> stream) => stream.SubscribeAsync((IAsyncBatchObserver<int>)Probe);
 
     public Task RewindAsync(StreamSequenceToken token) => state.State.Handle!.ResumeAsync((IAsyncObserver<int>)Probe, token);
+
+    public async Task<StreamSubscriptionHandle<int>> AbandonAsync()
+    {
+        StreamSubscriptionHandle<int> handle = state.State.Handle!;
+        await DeactivateAsync(resumes: false);
+        return handle;
+    }
+
+    public Task ResumeAsync(StreamSubscriptionHandle<int> handle, StreamSequenceToken? token) =>
+        handle.ResumeAsync((IAsyncObserver<int>)Probe, token);
 
     public Task UnsubscribeAsync() => state.State.Handle!.UnsubscribeAsync();
 

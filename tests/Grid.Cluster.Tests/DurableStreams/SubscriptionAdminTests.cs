@@ -37,6 +37,9 @@ public sealed class SubscriptionAdminTests(StreamApp app)
         probe.FailOn(-1);
         Assert.True(await app.Admin.RewindSubscriptionAsync(status.Id, app.Time.GetUtcNow(), stream.StreamId, Token));
         await probe.ExpectAsync(1, 3, 2, 3);
+
+        InspectedSubscriptions subscriptions = new(app.Grid, StreamApp.Events, $"{stream.StreamId}", Token);
+        Assert.Contains("continues with new events", (await subscriptions.RemoveAsync($"{status.Id}")).Warning, StringComparison.Ordinal);
     }
 
     [Fact]

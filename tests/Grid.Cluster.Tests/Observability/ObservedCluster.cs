@@ -5,6 +5,7 @@ using System.Net;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
+using Grid.Cluster.Tests.WorkQueues;
 using Grid.Server.Clusters;
 using Grid.WorkQueues;
 using Microsoft.AspNetCore.Builder;
@@ -77,6 +78,7 @@ public sealed class ObservedCluster : IAsyncLifetime
         await StartClientAsync();
         await UntilHealthyAsync();
         await _connection!.Grid.GetWorkQueue<string>("observed").EnqueueAsync("waiting");
+        await StuckSubscription.StoreAsync(_connection.Grid, "observed", "The handler failed.");
         Prometheus = await PrometheusServer.StartAsync(_home.Sub("prometheus"), new Dictionary<string, string[]>
         {
             ["grid"] = [.. Enumerable.Range(0, Silos).Select(i => $"127.0.0.1:{HttpPort(i)}")],

@@ -90,8 +90,9 @@ public sealed class MapGridAdminTests
 
     [Theory]
     [InlineData(AdminDataAccess.None, "activity add cancel change consumers create dead-letters discard expire indexes jobs largest " +
-        "pause plan read replay resume retire rewind search skip subscriptions transactions unschedule unsubscribe")]
-    [InlineData(AdminDataAccess.Read, "add cancel change create discard expire pause replay resume retire rewind skip unschedule unsubscribe")]
+        "pause plan read replay resume retire rewind search skip subscriptions transactions trigger unschedule unsubscribe")]
+    [InlineData(AdminDataAccess.Read, "add cancel change create discard expire pause replay resume retire rewind skip trigger " +
+        "unschedule unsubscribe")]
     [InlineData(AdminDataAccess.Write, "")]
     public async Task The_data_access_limits_the_data_browser(AdminDataAccess access, string expected)
     {

@@ -1168,6 +1168,90 @@ tests:
         alertname: GridQueueDeadLetters
         exp_alerts: []
 
+  - name: GridStreamQuotaFilling fires
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_quota_usage{job="grid", instance="a:8080", grid_queue="events", grid_queue_kind="stream"}'
+        values: '0.3x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStreamQuotaFilling
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_queue: "events"
+            exp_annotations:
+              summary: "A stream of provider events has used over a quarter of its quota"
+              description: "Producers are refused when the quota is full. Run 'grid queue subscriptions' to find the slowest subscriber."
+              runbook_url: "deploy/README.md#gridstreamquotafilling"
+
+  - name: GridStreamQuotaFilling is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_quota_usage{job="grid", instance="a:8080", grid_queue="events", grid_queue_kind="stream"}'
+        values: '0.2x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridStreamQuotaFilling
+        exp_alerts: []
+
+  - name: GridSubscriptionAbandoned fires
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_abandoned{job="grid", instance="a:8080", grid_queue="events", grid_queue_kind="stream"}'
+        values: '1x17 0 1x11'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridSubscriptionAbandoned
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_queue: "events"
+            exp_annotations:
+              summary: "Provider events has a subscription that its grain does not resume"
+              description: "Its events fill the stream's quota and become dead letters. Run 'grid queue subscriptions'."
+              runbook_url: "deploy/README.md#gridsubscriptionabandoned"
+
+  - name: GridSubscriptionAbandoned is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_abandoned{job="grid", instance="a:8080", grid_queue="events", grid_queue_kind="stream"}'
+        values: '0x17 1 0x11'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridSubscriptionAbandoned
+        exp_alerts: []
+
+  - name: GridSubscriptionSetAside fires
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_set_aside{job="grid", instance="a:8080", grid_queue="events", grid_queue_kind="stream"}'
+        values: '1x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridSubscriptionSetAside
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              grid_queue: "events"
+            exp_annotations:
+              summary: "Provider events has set a subscription aside"
+              description: "It receives no events, and ends after 7 days. Run 'grid queue subscriptions'."
+              runbook_url: "deploy/README.md#gridsubscriptionsetaside"
+
+  - name: GridSubscriptionSetAside is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_queue_set_aside{job="grid", instance="a:8080", grid_queue="events", grid_queue_kind="stream"}'
+        values: '1x10 0x20'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: GridSubscriptionSetAside
+        exp_alerts: []
+
   - name: GridStoreFailing fires
     interval: 1m
     input_series:

@@ -84,7 +84,7 @@ internal static class DeadLetterCommands
             if (selected.Length == 0)
                 await options.RequireDataAsync(cluster.Grid, name.Value, cancellation);
             List<string> problems = [];
-            foreach (StreamEntryId id in selected)
+            foreach ((int index, StreamEntryId id) in selected.Index())
             {
                 try
                 {
@@ -94,6 +94,11 @@ internal static class DeadLetterCommands
                 catch (GridConflictException refused)
                 {
                     problems.Add(QueueText.Escape(refused.Message));
+                }
+                catch (Exception) when (index > problems.Count)
+                {
+                    Terminal.Note($"{done.ToLowerInvariant()} {index - problems.Count} of {selected.Length} dead letters before {id}.");
+                    throw;
                 }
             }
 

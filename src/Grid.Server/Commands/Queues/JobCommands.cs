@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Grid.Admin.Queues;
+using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Queues;
 
@@ -17,11 +18,23 @@ internal static class JobCommands
             limit);
     }
 
+    public static Command Running()
+    {
+        Option<int> limit = QueueOptions.CreateLimit("jobs");
+        return CreateOptions().SetListing(
+            new("running", "List running jobs: ID, worker, duration, failed attempts, last error and payload.") { limit },
+            call => Open(call).ListRunningAsync(call.Parsed.GetValue(limit)),
+            static job => [$"{job.Id}", job.Worker, DurationOf(job), $"{job.Attempts}", job.LastError, job.Payload],
+            limit);
+
+        static string DurationOf(ShownRunningJob job) => Amounts.Seconds(TimeSpan.FromSeconds(job.DurationSeconds));
+    }
+
     public static Command Cancel()
     {
         Argument<string> id = new("ID") { Description = "The job's ID or key." };
         return CreateOptions().SetChange(
-            new("cancel", "Delete a waiting job.") { id },
+            new("cancel", "Delete a waiting or running job. A running handler's token is canceled.") { id },
             "Canceled the job.",
             call => Open(call).CancelAsync(call.Parsed.GetRequiredValue(id)));
     }
@@ -31,9 +44,30 @@ internal static class JobCommands
         static call => Open(call).ListSchedulesAsync(),
         static one => [one.Name, one.Cron, one.TimeZone, one.Missed, QueueText.Time(one.NextAt)]);
 
+    public static Command History()
+    {
+        Argument<string> name = CreateScheduleArgument();
+        return CreateOptions().SetListing(
+            new("history", "List a recurring job's last runs: ID, outcome, scheduled time, end, failed attempts and last error.") { name },
+            call => Open(call).ListRunsAsync(call.Parsed.GetRequiredValue(name)),
+            CellsOf);
+
+        static string?[] CellsOf(ShownRun run) =>
+            [$"{run.Id}", run.Outcome, QueueText.Time(run.ScheduledAt), QueueText.Time(run.FinishedAt), $"{run.Attempts}", run.LastError];
+    }
+
+    public static Command Trigger()
+    {
+        Argument<string> name = CreateScheduleArgument();
+        return CreateOptions().SetChange(
+            new("trigger", "Run a recurring job now. Its next occurrence does not change.") { name },
+            "Added a job.",
+            call => Open(call).TriggerAsync(call.Parsed.GetRequiredValue(name)));
+    }
+
     public static Command Unschedule()
     {
-        Argument<string> name = new("SCHEDULE") { Description = "The name of the recurring job." };
+        Argument<string> name = CreateScheduleArgument();
         return CreateOptions().SetChange(
             new("unschedule", "Delete a recurring job.") { name },
             "Deleted the recurring job.",
@@ -45,6 +79,8 @@ internal static class JobCommands
 
     public static Command Resume() => CreateOptions().SetChange(
         new("resume", "Let workers receive jobs again."), "Resumed the queue.", static call => Open(call).ResumeAsync());
+
+    private static Argument<string> CreateScheduleArgument() => new("SCHEDULE") { Description = "The name of the recurring job." };
 
     private static QueueOptions CreateOptions() => new(onlyKind: QueueName.Jobs);
 

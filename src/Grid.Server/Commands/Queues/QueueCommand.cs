@@ -22,8 +22,11 @@ internal static class QueueCommand
         SubscriptionCommands.Unsubscribe(),
         SubscriptionCommands.Retire(),
         JobCommands.List(),
+        JobCommands.Running(),
         JobCommands.Cancel(),
         JobCommands.Schedules(),
+        JobCommands.History(),
+        JobCommands.Trigger(),
         JobCommands.Unschedule(),
         JobCommands.Pause(),
         JobCommands.Resume(),
@@ -78,6 +81,11 @@ internal static class QueueCommand
         }
 
         Terminal.Out.Write(table);
+        foreach ((_, string name, _, QueueStatus? status, _) in reports)
+        {
+            if (status is { AbandonedSubscriptions: > 0 } or { SetAsideSubscriptions: > 0 })
+                Terminal.Note($"warning: grains have not resumed their subscriptions. See 'grid queue subscriptions {name}'.");
+        }
 
         static string Count(long? count) => count is null ? "-" : Amounts.Count(count.Value);
     }

@@ -84,14 +84,16 @@ internal sealed class QueueOptions(bool isNameOptional = false, string? onlyKind
             Terminal.Note("there may be more. Raise --limit to list them.");
     });
 
-    /// <summary>Makes a command run a change, and print a sentence if it succeeds.</summary>
-    public Command SetChange(Command command, string done, Func<QueueCall, Task> change) => SetAction(command, async call =>
+    /// <summary>Makes a command run a change, and print a sentence if it succeeds. A partial effect adds a warning.</summary>
+    public Command SetChange(Command command, string done, Func<QueueCall, Task<QueueChange>> change) => SetAction(command, async call =>
     {
-        await change(call);
+        QueueChange result = await change(call);
         if (call.Parsed.GetValue(Json))
-            Terminal.WriteJson(new { Changed = 1 });
+            Terminal.WriteJson(new { Changed = 1, result.Id, result.Warning });
         else
-            Console.Out.WriteLine(done);
+            Console.Out.WriteLine(result.Id is null ? done : $"{done} Its ID is {result.Id}.");
+        if (result.Warning is not null)
+            Terminal.Note($"warning: {result.Warning}");
     });
 
     /// <summary>Connects, and runs an action with the queue if one was named. An invalid name is a usage error.</summary>

@@ -24,7 +24,7 @@ internal static class SubscriptionCommands
 
     public static Command Skip() => Change(
         new("skip", "Make the event that blocks a subscription a dead letter."),
-        "The event becomes a dead letter, and the subscription continues.",
+        "The event becomes a dead letter when a silo next delivers the stream. A running handler is not interrupted.",
         static (subscriptions, id, _) => subscriptions.SkipAsync(id));
 
     public static Command Rewind()
@@ -37,7 +37,7 @@ internal static class SubscriptionCommands
             CustomParser = ParseTime,
         };
         return Change(
-            new("rewind", "Deliver a subscription's retained events again.") { to },
+            new("rewind", "Deliver a subscription's retained events again, and restore it if it was set aside.") { to },
             "Rewound the subscription.",
             (subscriptions, id, parsed) => subscriptions.RewindAsync(id, parsed.GetValue(to)));
     }
@@ -52,11 +52,12 @@ internal static class SubscriptionCommands
         Argument<string> type = new("TYPE") { Description = "The grain type, which is the start of a consumer's name." };
         return CreateOptions().SetChange(
             new("retire", "Remove the implicit subscriptions of a deleted grain class, and discard their undelivered events.") { type },
-            "Retired the grain type, unless a running silo has it.",
+            "Retired the grain type.",
             call => Open(call, of: null).RetireAsync(call.Parsed.GetRequiredValue(type)));
     }
 
-    private static Command Change(Command command, string done, Func<InspectedSubscriptions, string, ParseResult, Task> change)
+    private static Command Change(
+        Command command, string done, Func<InspectedSubscriptions, string, ParseResult, Task<QueueChange>> change)
     {
         Argument<string> id = new("ID") { Description = "The subscription's ID." };
         Option<string?> of = CreateStreamOption("The subscription's stream. An idle implicit subscription needs it.");
