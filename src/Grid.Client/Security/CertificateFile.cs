@@ -29,7 +29,15 @@ internal static class CertificateFile
 
     /// <summary>Imports a certificate through PKCS#12 on Windows, where TLS cannot use an ephemeral key.</summary>
     public static X509Certificate2 ForTls(X509Certificate2 own) =>
-        OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null) : own;
+        OperatingSystem.IsWindows() ? ImportCollection(own.Export(X509ContentType.Pkcs12), password: null)[0] : own;
+
+    /// <summary>Imports a key into the user's store or, without a user profile as under IIS and App Service, into the machine's.</summary>
+    internal static T ImportOnWindows<T>(Func<X509KeyStorageFlags, T> import) =>
+        Succeeds(() => import(X509KeyStorageFlags.DefaultKeySet), out T? imported) ? imported! : import(X509KeyStorageFlags.MachineKeySet);
+
+    private static X509Certificate2Collection ImportCollection(byte[] bytes, string? password) => OperatingSystem.IsWindows()
+        ? ImportOnWindows(store => X509CertificateLoader.LoadPkcs12Collection(bytes, password, store))
+        : X509CertificateLoader.LoadPkcs12Collection(bytes, password);
 
     private static X509Certificate2 LoadPkcs12(byte[] bytes, string[] passwords, X509Certificate2Collection chain)
     {
@@ -42,13 +50,13 @@ internal static class CertificateFile
 
         foreach (string password in passwords[..^1])
         {
-            if (chain.Count == 0 && Succeeds(() => X509CertificateLoader.LoadPkcs12Collection(bytes, password), out X509Certificate2Collection? loaded))
+            if (chain.Count == 0 && Succeeds(() => ImportCollection(bytes, password), out X509Certificate2Collection? loaded))
                 chain.AddRange(loaded!);
         }
 
         // The last attempt reports the error, which says whether the password may be the cause.
         if (chain.Count == 0)
-            chain.AddRange(X509CertificateLoader.LoadPkcs12Collection(bytes, passwords[^1]));
+            chain.AddRange(ImportCollection(bytes, passwords[^1]));
         return chain.FirstOrDefault(static one => one.HasPrivateKey) ?? throw new CryptographicException("it contains no certificate with a private key");
     }
 

@@ -7,6 +7,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Following.Links;
 using Grid.Formats.Binary;
 using Grid.Formats.Commands;
@@ -217,12 +218,10 @@ internal sealed class SourceConnection : IDisposable
 
             if (secrets.TryGetValue(FollowSecrets.Certificate, out string? pem))
             {
-                using var ephemeral = X509Certificate2.CreateFromPem(pem, secrets.GetValueOrDefault(FollowSecrets.Key, pem));
+                X509Certificate2 own =
+                    CertificateFile.ForTls(X509Certificate2.CreateFromPem(pem, secrets.GetValueOrDefault(FollowSecrets.Key, pem)));
                 X509Certificate2Collection chain = [];
                 chain.ImportFromPem(pem);
-
-                // Windows cannot use an ephemeral key for TLS.
-                X509Certificate2 own = X509CertificateLoader.LoadPkcs12(ephemeral.Export(X509ContentType.Pkcs12), password: null);
                 options.ClientCertificateContext = SslStreamCertificateContext.Create(own, chain, offline: true);
             }
         }
