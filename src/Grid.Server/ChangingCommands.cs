@@ -44,6 +44,8 @@ internal static class ChangingCommands
         ["user revoke"] = "Check with 'grid user list'",
         ["user password"] = "Check by logging in with the password",
         ["user remove"] = "Check with 'grid user list'",
+        ["cluster start"] = Continue,
+        ["cluster stop"] = Continue,
         ["cluster add"] = Continue,
         ["cluster remove"] = Continue,
         ["cluster apply"] = Continue,

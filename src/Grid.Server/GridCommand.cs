@@ -58,19 +58,19 @@ internal static class GridCommand
         }
         catch (CommandException expected)
         {
-            await Console.Error.WriteLineAsync($"grid: {expected.Message}");
+            await ReportAsync(expected.Message);
             return expected.ExitCode;
         }
         catch (GridException failure)
         {
-            await Console.Error.WriteLineAsync($"grid: {failure.Message}{OutcomeOf(failure)}");
+            await ReportAsync($"{failure.Message}{OutcomeOf(failure)}");
             return ExitCode.Failed;
         }
         catch (Exception failure) when (failure is OrleansException or TimeoutException)
         {
             // Orleans includes a stack trace in some messages.
             string reason = failure.Message.Split('\n')[0].TrimEnd('\r', '.');
-            await Console.Error.WriteLineAsync($"grid: the cluster is not responding: {reason}.{OutcomeOf(failure)}");
+            await ReportAsync($"the cluster is not responding: {reason}.{OutcomeOf(failure)}");
             return ExitCode.Unreachable;
         }
         catch (OutputClosedException)
@@ -82,6 +82,8 @@ internal static class GridCommand
             await Console.Error.WriteLineAsync($"grid: interrupted.{OutcomeOf(interrupted)}");
             return ExitCode.Interrupted;
         }
+
+        static Task ReportAsync(string error) => Console.Error.WriteLineAsync(SystemdJournal.AsError($"grid: {error}"));
 
         string OutcomeOf(Exception failure) => ChangingCommands.DescribeOutcome(parsed.CommandResult.Command, failure);
     }

@@ -58,8 +58,7 @@ internal sealed class ClusterConnection : IAsyncDisposable
             throw new CommandException(
                 ExitCode.Unreachable,
                 $"no silo of cluster '{plan.ClusterId}' responded at {plan.Target} within {plan.Timeout.TotalSeconds} " +
-                    $"s{(failure is OperationCanceledException ? "" : $" ({failure.Message.TrimEnd('.')})")}. Start one with 'grid serve', " +
-                    $"or specify a running one with --gateway HOST:PORT.",
+                    $"s{(failure is OperationCanceledException ? "" : $" ({failure.Message.TrimEnd('.')})")}. {plan.Advice}",
                 failure);
         }
     }

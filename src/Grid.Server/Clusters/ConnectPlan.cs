@@ -28,6 +28,9 @@ internal sealed record ConnectPlan
 
     public required bool Verbose { get; init; }
 
+    /// <summary>The next step for the user if no silo responds.</summary>
+    public string Advice { get; init; } = "Start one with 'grid serve', or specify a running one with --gateway HOST:PORT.";
+
     /// <summary>A description of the connection target, for messages.</summary>
     public string Target => Gateways.Count > 0 ? string.Join(", ", Gateways) : $"the gateways that {Store} lists for cluster '{ClusterId}'";
 

@@ -31,7 +31,7 @@ internal sealed class GatewayRetryFilter(ConnectPlan plan, IServiceProvider clie
         {
             _reported = true;
             Terminal.Note($"no silo of cluster '{plan.ClusterId}' has responded at {plan.Target} yet{Refusal(exception)}; waiting up to " +
-                $"{plan.Timeout.TotalSeconds:0.#} s. Start one with 'grid serve', or specify a running one with --gateway HOST:PORT.");
+                $"{plan.Timeout.TotalSeconds:0.#} s. {plan.Advice}");
         }
 
         await Task.Delay(Pause, cancellationToken);

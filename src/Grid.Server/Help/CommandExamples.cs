@@ -7,6 +7,8 @@ internal static class CommandExamples
     [
         "serve --resp-port 6379",
         "init host1 host2 host3",
+        "cluster start",
+        "cluster stop",
         "cluster add host4",
         "cluster remove host1",
         "cluster apply --set Grid:MemoryMax=85% --dry-run",

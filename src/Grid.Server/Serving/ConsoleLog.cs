@@ -20,6 +20,8 @@ internal static class ConsoleLog
             console.TimestampFormat = "HH:mm:ss.fff ";
             console.ColorBehavior = Console.IsOutputRedirected ? LoggerColorBehavior.Disabled : LoggerColorBehavior.Default;
         });
+        if (SystemdJournal.HasStandardOutput)
+            logging.AddSystemdConsole();
         logging.AddFilter<ConsoleLoggerProvider>(BannerCategory, LogLevel.None);
         if (isDevelopment)
             logging.AddFilter<ConsoleLoggerProvider>("Grid.Silo.Records.RecordPromise", LogLevel.None);

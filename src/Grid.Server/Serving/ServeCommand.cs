@@ -41,7 +41,7 @@ internal static class ServeCommand
             siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first, consumers, database,
         };
         options.AddTo(serve);
-        serve.SetAction((parsed, _) => RunAsync(ServerSettings.Read(options.Load(
+        serve.SetAction((parsed, _) => RunAsync(() => ServerSettings.Read(options.Load(
             parsed,
             ("Silo:SiloPort", parsed.GetValue(siloPort)?.ToString()),
             ("Silo:GatewayPort", parsed.GetValue(gatewayPort)?.ToString()),
@@ -54,10 +54,17 @@ internal static class ServeCommand
         return serve;
     }
 
-    private static async Task<int> RunAsync(ServerSettings settings, string? chaosConsumers, string? harnessDatabase)
+    private static async Task<int> RunAsync(Func<ServerSettings> readSettings, string? chaosConsumers, string? harnessDatabase)
     {
         using ServiceSignals signals = new();
         Action<ISiloBuilder>? extend = (chaosConsumers ?? harnessDatabase) is null ? null : HarnessExtension(chaosConsumers, harnessDatabase);
+        return OperatingSystem.IsWindows() && WindowsService.IsCurrentProcess
+            ? await WindowsService.RunAsync(() => RunSiloAsync(readSettings(), extend, signals), signals.RequestStop)
+            : await RunSiloAsync(readSettings(), extend, signals);
+    }
+
+    private static async Task<int> RunSiloAsync(ServerSettings settings, Action<ISiloBuilder>? extend, ServiceSignals signals)
+    {
         await new DefaultClustering(settings).ResolveAsync();
         try
         {

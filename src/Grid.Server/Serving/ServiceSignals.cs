@@ -39,11 +39,27 @@ internal sealed partial class ServiceSignals : IDisposable
     public bool IsStopRequested => Volatile.Read(ref _stopSignals) > 0;
 
     /// <summary>Directs the signals to a host that is about to start. Until then, a stop signal ends the process at once.</summary>
-    public void Attach(IServiceProvider services, ILogger logger) => _silo = new Target(
-        services.GetRequiredService<GridDrain>(),
-        services.GetRequiredService<IHostApplicationLifetime>(),
-        services.GetRequiredService<SettingsWatch>(),
-        logger);
+    /// <exception cref="OperationCanceledException">A stop has been requested.</exception>
+    public void Attach(IServiceProvider services, ILogger logger)
+    {
+        Target silo = new(
+            services.GetRequiredService<GridDrain>(),
+            services.GetRequiredService<IHostApplicationLifetime>(),
+            services.GetRequiredService<SettingsWatch>(),
+            logger);
+
+        // With a full fence on both sides, either this method sees the request, or the request sees the silo.
+        Interlocked.Exchange(ref _silo, silo);
+        if (IsStopRequested)
+            throw new OperationCanceledException("The silo was stopped before it started.");
+    }
+
+    /// <summary>Stops the silo like SIGTERM, but never ends the process, which Windows would treat as a crash of the service.</summary>
+    public void RequestStop()
+    {
+        Interlocked.Increment(ref _stopSignals);
+        _silo?.Stop();
+    }
 
     public void Dispose() => _registrations.ForEach(static registration => registration.Dispose());
 
@@ -64,8 +80,7 @@ internal sealed partial class ServiceSignals : IDisposable
         else if (isFirst)
         {
             LogStopping(silo.Logger, signal);
-            silo.Drain.Announce();
-            silo.Lifetime.StopApplication();
+            silo.Stop();
         }
         else
         {
@@ -81,5 +96,12 @@ internal sealed partial class ServiceSignals : IDisposable
         Message = "Received a second {Signal}; stopping without waiting for the drain to finish")]
     private static partial void LogDrainSkipped(ILogger logger, PosixSignal signal);
 
-    private sealed record Target(GridDrain Drain, IHostApplicationLifetime Lifetime, SettingsWatch Settings, ILogger Logger);
+    private sealed record Target(GridDrain Drain, IHostApplicationLifetime Lifetime, SettingsWatch Settings, ILogger Logger)
+    {
+        public void Stop()
+        {
+            Drain.Announce();
+            Lifetime.StopApplication();
+        }
+    }
 }

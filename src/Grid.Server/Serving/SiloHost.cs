@@ -38,13 +38,15 @@ internal static class SiloHost
         IConfigurationSection logging = builder.Configuration.GetSection("Logging");
         builder.Logging.AddConfiguration(logging);
         ConsoleLog.Add(builder.Logging, settings.Clustering.Provider == ClusteringProvider.Development);
+        if (OperatingSystem.IsWindows() && WindowsService.IsCurrentProcess)
+            WindowsService.AddEventLog(builder.Logging);
         StartupFailureLog.AddTo(builder.Services);
         SiloTelemetry.Add(builder, settings);
 
         // Registered before the silo so that HTTP is available from before the silo joins until after it leaves.
         builder.Services.AddHostedService<WebHost>();
-        if (SystemdNotifier.SocketPath.Length > 0)
-            builder.Services.AddHostedService<SystemdNotifier>();
+        if (SystemdReadiness.SocketPath.Length > 0)
+            builder.Services.AddHostedService<SystemdReadiness>();
         LoadOrleansParts(settings, hasHarness: extend is not null);
         builder.UseOrleans(silo =>
         {

@@ -14,7 +14,7 @@ internal static class PasswordPrompt
         string password = Ask($"New password for {user}: ");
         if (password.Length == 0)
             throw new CommandException(ExitCode.Usage,
-                "the password must not be empty. In a script: printf '%s' \"$PASSWORD\" | grid user ...");
+                "the password must not be empty. In a script, pipe it to the standard input of this command.");
         return Console.IsInputRedirected || Ask("Confirm password: ") == password ? password : throw new CommandException(ExitCode.Usage,
             "the passwords do not match; nothing was changed.");
     }
@@ -26,7 +26,8 @@ internal static class PasswordPrompt
             security.UserPassword = Ask($"Password for {security.User}: ");
     }
 
-    private static string Ask(string question)
+    /// <summary>Prompts once, or reads one line if standard input is redirected.</summary>
+    public static string Ask(string question)
     {
         if (Console.IsInputRedirected)
             return SecretText.Normalize(Console.In.ReadLine() ?? "");

@@ -9,7 +9,7 @@ namespace Grid.Cluster.Tests.Deploy;
 /// <summary>Runs the README's commands for a production cluster, on loopback addresses and free ports.</summary>
 [Collection(Processes.Name)]
 [Trait(Suite.Name, Suite.Extended)]
-public sealed class InitClusterTests : IDisposable
+public sealed class InitClusterTests : IAsyncDisposable
 {
     private const string Hosts = "127.0.0.1 127.0.0.2 127.0.0.3";
     private const string Build = "dotnet run -c Release --project src/Grid.Server --";
@@ -18,22 +18,25 @@ public sealed class InitClusterTests : IDisposable
 
     private readonly OperatorMachine _machine = new();
 
-    public void Dispose() => _machine.Dispose();
+    public ValueTask DisposeAsync() => _machine.DisposeAsync();
 
     [Fact]
     public async Task The_start_script_installs_services_that_survive_the_death_of_all_silos()
     {
-        string restart = await StartKillAndRestartAsync("--systemd", Ports.Row(5));
-
-        Assert.Contains("Keeping the existing", restart, StringComparison.Ordinal);
-        Assert.Equal(3, Directory.GetFiles(_machine.Hosts, "*.key", SearchOption.AllDirectories).Length);
+        await _machine.Hosts.BootAsync(Hosts);
+        await StartKillAndRestartAsync("--systemd", Ports.Row(5), async () =>
+        {
+            foreach (string host in Hosts.Split(' '))
+                await _machine.Hosts.PowerOffAsync(host);
+            await _machine.Hosts.BootAsync(Hosts);
+        });
     }
 
     [Fact]
     public async Task Three_commands_start_a_secure_cluster_that_survives_the_death_of_all_silos()
     {
         int[] ports = Ports.Row(5);
-        await StartKillAndRestartAsync("", ports);
+        await StartKillAndRestartAsync("", ports, () => Task.Run(() => Assert.Equal(3, _machine.Kill())));
 
         string gateway = $"-g 127.0.0.1:{ports[1]}";
         (await RunAsync($"grid get order {gateway} --timeout 5")).Expect(ExitCode.Unreachable);
@@ -65,8 +68,7 @@ public sealed class InitClusterTests : IDisposable
                 .Replace(Built, "grid", StringComparison.Ordinal)),
     ];
 
-    /// <returns>The output of the second start.</returns>
-    private async Task<string> StartKillAndRestartAsync(string option, int[] ports)
+    private async Task StartKillAndRestartAsync(string option, int[] ports, Func<Task> kill)
     {
         string[] commands = ReadCommands();
         Assert.Equal(3, commands.Length);
@@ -75,11 +77,10 @@ public sealed class InitClusterTests : IDisposable
             (await RunAsync(command)).Expect(ExitCode.Done);
         await PersistAsync("order", "42");
 
-        Assert.Equal(3, _machine.Kill());
-        CommandOutcome restart = (await RunAsync(commands[1])).Expect(ExitCode.Done);
+        await kill();
+        (await RunAsync(commands[1])).Expect(ExitCode.Done);
 
         Assert.Equal("42", (await RunAsync($"grid get order {AsAdministrator}")).Expect(ExitCode.Done).Output.Trim());
-        return restart.Output;
     }
 
     /// <summary>Only a persisted write is on disk when it returns, and the command line has no option for that.</summary>

@@ -8,81 +8,36 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Deploy;
 
-/// <summary>The shell of an operator who runs <c>grid init</c>. Its hosts are directories, whose silos are real processes.</summary>
-internal sealed class OperatorMachine : IDisposable
+/// <summary>The shell of an operator who runs <c>grid init</c>, for silos on this machine or on its <see cref="Hosts"/>.</summary>
+internal sealed class OperatorMachine : IAsyncDisposable
 {
-    /// <summary>Stand-ins for the programs of a host. systemctl runs the unit's own command, and doesn't restart it.</summary>
-    private static readonly Dictionary<string, string> HostPrograms = new()
-    {
-        ["ssh"] = """
-            while [ "${1#-}" != "$1" ]; do shift; done
-            [ ! -e "$HOSTS/$1/unreachable" ] || { echo "ssh: connect to host $1 port 22: No route to host" >&2; exit 255; }
-            DESTDIR="$HOSTS/$1" exec sh -c "$2"
-            """,
-        ["id"] = """[ "$1" = -u ] && echo "${SUDO_TARGET:-1000}" """,
-        ["sudo"] = """
-            [ "$1" != -n ] || shift
-            SUDO_TARGET=0 exec "$@"
-            """,
-        ["useradd"] = "",
-        ["chown"] = "",
-        ["journalctl"] = """tail -n 15 "$DESTDIR/$2/log" """,
-        ["systemctl"] = """
-            [ "$(id -u)" = 0 ] || { echo 'Access denied.' >&2; exit 1; }
-            [ "$1" != daemon-reload ] || exit 0
-            for name; do :; done
-            unit="$DESTDIR/etc/systemd/system/$name.service" state="$DESTDIR/$name"
-            [ -e "$unit" ] || { echo "Unit $name.service not found." >&2; exit 5; }
-            runs() { [ -f "$state/pid" ] && grep -qs grid.dll "/proc/$(cat "$state/pid")/cmdline"; }
-            case $1 in
-              show) if runs; then echo 0; else echo 1; fi ;;
-              stop | disable)
-                ! runs || kill "$(cat "$state/pid")"
-                while runs; do sleep 0.2; done
-                rm -f "$state/pid" ;;
-              start | enable)
-                [ $name != grid ] || grep -q '^Type=notify$' "$unit" || { echo 'The unit reports no readiness.' >&2; exit 1; }
-                case $* in *--no-block*) ;; *) echo 'The first host would wait for the others forever.' >&2; exit 1 ;; esac
-                ! runs || exit 0
-                command=$(sed -nE "/^ExecStart=/ { s/ExecStart=//; s# /(opt|etc)/# $DESTDIR/\1/#g; p; }" "$unit")
-                mkdir -p "$state"
-                cd /
-                GRID__Grid__DataDirectory="$DESTDIR/var/lib/grid" $command >>"$state/log" 2>&1 </dev/null &
-                echo $! >"$state/pid" ;;
-            esac
-            """,
-    };
-
     private readonly TemporaryDirectory _home = new();
 
-    public OperatorMachine()
-    {
-        foreach ((string name, string script) in HostPrograms)
-        {
-            string file = Path.Combine(_home.Sub("programs"), name);
-            File.WriteAllText(file, $"#!/bin/sh\n{script}\n");
-            if (!OperatingSystem.IsWindows())
-                File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        }
-    }
+    public OperatorMachine() => Hosts = new SshHosts(_home);
+
+    /// <summary>The variables with which silos start quickly, and tolerate a busy machine.</summary>
+    public static string[] SiloVariables { get; } =
+    [
+        "GRID__Grid__ProbesMissedMax=30", "GRID__Grid__DemoteSlowSilos=false", "DOTNET_EnableWriteXorExecute=0",
+    ];
 
     /// <summary>The directory with <c>grid</c>. The server's own output is much smaller to copy than that of the tests.</summary>
-    public static string Program => ImageApp.RunsSilos
+    public static string Program => !GridBinary.Path.StartsWith(AppContext.BaseDirectory, StringComparison.Ordinal)
         ? Path.GetDirectoryName(GridBinary.Path)!
         : AppContext.BaseDirectory.Replace("tests/Grid.Cluster.Tests/", "src/Grid.Server/", StringComparison.Ordinal);
 
     /// <summary>The working directory. Its name needs quoting.</summary>
     public string Folder => _home.Sub("a user's clone");
 
-    /// <summary>The parent of the hosts' root directories.</summary>
-    public string Hosts => _home.Sub("hosts");
+    public SshHosts Hosts { get; }
 
     public async Task<CommandOutcome> RunAsync(string command)
     {
         Dictionary<string, string> environment = new(GridBinary.Runtime)
         {
-            ["PATH"] = $"{_home.Sub("programs")}:{Program}:{Environment.GetEnvironmentVariable("PATH")}",
-            ["HOSTS"] = Hosts,
+            ["PATH"] = $"{Hosts.Programs}:{Program}:{Environment.GetEnvironmentVariable("PATH")}",
+            ["SSH_ONLY"] = Hosts.Programs,
+            ["SHARED"] = Hosts.Shared,
             ["PROGRAM"] = Program,
         };
         await using ChildProcess shell = ChildProcess.Start("sh", ["-ec", command], Folder, environment);
@@ -107,10 +62,10 @@ internal sealed class OperatorMachine : IDisposable
         return ClusterConnection.OpenAsync(plan, TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Sends SIGKILL to all services, or to those of one host, and returns their number.</summary>
+    /// <summary>Sends SIGKILL to all local processes, or to that of one silo, and returns their number.</summary>
     public int Kill(string? host = null)
     {
-        string[] files = [.. Directory.GetFiles(_home.Sub("."), "pid", SearchOption.AllDirectories)
+        string[] files = [.. Directory.GetFiles(Folder, "pid", SearchOption.AllDirectories)
             .Where(file => host is null || file.Split('/').Contains(host))];
         Process[] services = [.. files.Select(Find).OfType<Process>()];
         Array.ForEach(services, static service => service.Kill());
@@ -124,8 +79,9 @@ internal sealed class OperatorMachine : IDisposable
         return services.Length;
     }
 
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await Hosts.DisposeAsync();
         Kill();
         _home.Dispose();
     }
@@ -135,7 +91,7 @@ internal sealed class OperatorMachine : IDisposable
     {
         int id = int.Parse(File.ReadAllText(file), CultureInfo.InvariantCulture);
         string command = $"/proc/{id}/cmdline";
-        bool isOwn = File.Exists(command) && File.ReadAllText(command).Contains(Path.GetDirectoryName(Hosts)!, StringComparison.Ordinal);
+        bool isOwn = File.Exists(command) && File.ReadAllText(command).Contains(Folder, StringComparison.Ordinal);
         return isOwn ? Process.GetProcessById(id) : null;
     }
 }

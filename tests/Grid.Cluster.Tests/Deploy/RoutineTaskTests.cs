@@ -18,7 +18,7 @@ namespace Grid.Cluster.Tests.Deploy;
 public sealed class RoutineTaskTests : IAsyncDisposable
 {
     private const int Counters = 16;
-    private const string Tolerant = "export GRID__Grid__ProbesMissedMax=10;";
+    private const string Hosts = "127.0.0.1 127.0.0.2 127.0.0.3 127.0.0.4";
 
     private readonly OperatorMachine _machine = new();
     private readonly int[] _ports = Ports.Row(10);
@@ -28,26 +28,27 @@ public sealed class RoutineTaskTests : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    private string BackupArguments => $"$HOSTS/backups --backup-port {_ports[4]}";
+    private string BackupArguments => $"$SHARED/backups --backup-port {_ports[4]}";
 
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
         await Task.WhenAny(_load);
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _machine.Dispose();
+        await _machine.DisposeAsync();
         _stop.Dispose();
     }
 
     [Fact]
     public async Task Services_are_reconfigured_upgraded_renewed_added_and_removed_without_a_failed_call()
     {
+        await _machine.Hosts.BootAsync(Hosts);
         await StartAsync($"--systemd --zones a,b,c --resp-port {_ports[2]} --backup {BackupArguments}");
         await RunEveryTaskAsync("--zone a");
 
-        Assert.All(await SilosAsync(), silo => Assert.True(File.Exists($"{_machine.Hosts}/{silo.Name}/opt/grid/new-build")));
+        Assert.All(await SilosAsync(), silo => Assert.True(File.Exists($"{_machine.Hosts.RootOf(silo.Name)}/opt/grid/new-build")));
         Assert.Equal(["b", "c", "a"], (await SilosAsync()).Select(static silo => silo.Zone));
-        Assert.Empty(Directory.GetFiles($"{_machine.Hosts}/127.0.0.1/etc", "*", SearchOption.AllDirectories));
+        Assert.Empty(Directory.GetFiles(_machine.Hosts.RootOf("127.0.0.1"), "*.key", SearchOption.AllDirectories));
         using TcpClient redis = new();
         await redis.ConnectAsync("127.0.0.4", _ports[2], Token);
         await ExpectPrometheusTargetsAsync(4);
@@ -79,6 +80,7 @@ public sealed class RoutineTaskTests : IAsyncDisposable
     [Fact]
     public async Task A_bad_setting_stops_at_one_silo_and_a_lost_host_is_replaced()
     {
+        await _machine.Hosts.BootAsync(Hosts);
         await StartAsync("--systemd");
         string[] before = await AddressesAsync();
         Assert.Contains("Grid:Replicas", await RunAsync("grid cluster apply --set Grid:Replicas=99", ExitCode.Failed));
@@ -92,11 +94,10 @@ public sealed class RoutineTaskTests : IAsyncDisposable
         await RunAsync("grid cluster apply --unset Grid:RespPort --set Grid:NodeLeftDelayMs=5000");
         Assert.Equal(before[1..], (await AddressesAsync())[1..]);
 
-        await File.WriteAllTextAsync($"{_machine.Hosts}/127.0.0.1/unreachable", "", Token);
-        _machine.Kill("127.0.0.1");
+        await _machine.Hosts.PowerOffAsync("127.0.0.1");
         await Until.AnswersAsync("the silo is declared dead", async () => (await AddressesAsync()).Length == 2);
         await RunAsync("grid cluster add 127.0.0.4");
-        Assert.Contains("No route to host", await RunAsync("grid cluster remove 127.0.0.1", ExitCode.Failed));
+        Assert.Contains("Connection refused", await RunAsync("grid cluster remove 127.0.0.1", ExitCode.Failed));
         await RunAsync("grid cluster remove 127.0.0.1 --lost");
 
         before = await AddressesAsync();
@@ -157,7 +158,7 @@ public sealed class RoutineTaskTests : IAsyncDisposable
     /// <summary>Checks that the backup service has survived all changes.</summary>
     private async Task ExpectBackupAsync()
     {
-        const string Restore = "grid restore $HOSTS/backups -k marks --map marks=restored --overwrite --config grid-cluster/admin/silo.json";
+        const string Restore = "grid restore $SHARED/backups -k marks --map marks=restored --overwrite --config grid-cluster/admin/silo.json";
         await _cluster!.Grid.GetKeyspace<string, string>("marks").SetAsync("last", "write", cancellationToken: Token);
         await Until.AnswersAsync("the backup has the last write", async () =>
         {
@@ -209,7 +210,8 @@ public sealed class RoutineTaskTests : IAsyncDisposable
         return counts;
     }
 
-    private Task<string> RunAsync(string command, int code = ExitCode.Done) => _machine.ExpectAsync($"{Tolerant} {command}", code);
+    private Task<string> RunAsync(string command, int code = ExitCode.Done) =>
+        _machine.ExpectAsync($"export {string.Join(' ', OperatorMachine.SiloVariables)}; {command}", code);
 
     private async Task<IEnumerable<SiloStatus>> SilosAsync()
     {

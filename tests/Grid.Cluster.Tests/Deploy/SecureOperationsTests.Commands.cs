@@ -16,7 +16,7 @@ public sealed partial class SecureOperationsTests
     /// <summary>These run in the fixture, this class, <see cref="SecureStoreTests"/> or <see cref="RoutineTaskTests"/>.</summary>
     private static readonly string[] CoveredElsewhere =
     [
-        "init", "serve", "watch", "doctor", "user password",
+        "init", "cluster start", "cluster stop", "serve", "watch", "doctor", "user password",
         "store list", "store flush", "store set-aside", "store retry", "store discard", "store evict", "store remove",
         "cluster add", "cluster remove", "cluster apply", "cluster upgrade", "cluster renew", "cluster restart", "cluster backup",
     ];

@@ -54,12 +54,12 @@ public sealed class BannerTests
         {
             string binary = Path.Combine(folder, "grid");
             File.WriteAllText(binary, "");
-            Assert.Equal("grid", ToolName.Of(binary, "", "/", $"/nowhere:{folder}", '/'));
-            Assert.Equal($"'{binary}'", ToolName.Of(binary, "", "/usr/lib", "/nowhere", '/'));
-            Assert.Equal("'it'\\''s $(mine)'", ToolName.Quote("it's $(mine)"));
-            Assert.Equal("./grid", ToolName.Of(binary, "", folder, "/nowhere", '/'));
-            Assert.Equal("src/bin/grid", ToolName.Of("/home/me/src/bin/grid", "", "/home/me", "", '/'));
-            Assert.Equal("dotnet bin/grid.dll", ToolName.Of("/usr/bin/dotnet", "/home/me/bin/grid.dll", "/home/me", "", '/'));
+            Assert.Equal("grid", ToolName.Of(binary, "", "/", $"/nowhere:{folder}", UserShell.Posix));
+            Assert.Equal($"'{binary}'", ToolName.Of(binary, "", "/usr/lib", "/nowhere", UserShell.Posix));
+            Assert.Equal("'it'\\''s $(mine)'", UserShell.Posix.Quote("it's $(mine)"));
+            Assert.Equal("./grid", ToolName.Of(binary, "", folder, "/nowhere", UserShell.Posix));
+            Assert.Equal("src/bin/grid", ToolName.Of("/home/me/src/bin/grid", "", "/home/me", "", UserShell.Posix));
+            Assert.Equal("/opt/dotnet bin/grid.dll", ToolName.Of("/opt/dotnet", "/home/me/bin/grid.dll", "/home/me", "", UserShell.Posix));
         }
         finally
         {

@@ -5,6 +5,7 @@ using Grid.Server.Clusters;
 using Grid.Server.Commands.Backups.Continuous;
 using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Transfer;
+using Grid.Server.Serving;
 using Grid.Server.Terminals;
 using Grid.Silo.Cuts;
 using Microsoft.Extensions.Hosting;
@@ -55,7 +56,7 @@ internal static class BackupCommand
 
     private static async Task RunContinuouslyAsync(BackupLocation location, BackupOptions options, ParseResult parsed, CancellationToken stop)
     {
-        using BackupMonitor monitor = new(Terminal.Note, TimeProvider.System);
+        using BackupMonitor monitor = new(SystemdJournal.Note, TimeProvider.System);
         try
         {
             using IHost? metrics = parsed.GetValue(options.Metrics) is { } address ? await BackupMetricsHost.StartAsync(address, stop) : null;

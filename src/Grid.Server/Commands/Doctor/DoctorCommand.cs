@@ -140,7 +140,8 @@ internal static class DoctorCommand
             findings.Add(isExpected ? Severity.Error : Severity.Warning, "cluster.unreachable",
                 $"The cluster was not checked: {refused.Message}",
                 "Use the settings of a user with the view permission, or let an administrator authorize the silos' certificate: " +
-                $"grid user add {(settings.Security.Name.Length > 0 ? settings.Security.Name : "NAME")} '*=view' --certificate");
+                $"grid user add {(settings.Security.Name.Length > 0 ? settings.Security.Name : "NAME")} " +
+                $"{ToolName.Quote("*=view")} --certificate");
         }
         catch (CommandException unreachable) when (unreachable.ExitCode == ExitCode.Unreachable)
         {

@@ -1,6 +1,6 @@
 using System.Net;
 using Grid.Client.Hosting;
-using Grid.Server.Commands.Backups.Continuous;
+using Grid.Node.Files;
 using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Configuration;
@@ -31,12 +31,10 @@ internal static class BackupService
     /// <summary>The name of the user, its certificate, its directory and its Compose service.</summary>
     public const string Name = "backup";
 
-    public const string StartScript = $"{Name}/start";
     public const string EnvironmentFile = "environment";
     public const int DefaultMetricsPort = 9464;
 
     private const string ContainerPath = "/backups";
-    private const int StartTimeoutSeconds = 90;
 
     /// <summary>A shell, systemd and Compose all read single-quoted values in the same way.</summary>
     private const string Credentials = """
@@ -60,7 +58,7 @@ internal static class BackupService
             throw Invalid("is a directory on one of the hosts, so its path must be absolute");
         if (parsed.IsDirectory && runner != SiloRunner.Systemd)
             backup = backup with { Location = parsed.ToString() };
-        if ((runner != SiloRunner.Script || !backup.IsDirectory) && ToolName.Quote(backup.Location) != backup.Location)
+        if ((runner != SiloRunner.Script || !backup.IsDirectory) && UserShell.Posix.Quote(backup.Location) != backup.Location)
             throw Invalid("may contain only ASCII letters, digits and - _ . / : @ + , =");
         return metricsPort is >= 1 and <= IPEndPoint.MaxPort
             ? backup
@@ -96,23 +94,8 @@ internal static class BackupService
     {
         if (cluster.Manifest.Backup is not { } backup)
             yield break;
-        string restart = cluster.Runner switch
-        {
-            SiloRunner.Systemd => RestartUnit(backup),
-            SiloRunner.Compose => RestartContainer(),
-            _ => RestartProcess(backup),
-        };
-        string grant = backup.Users ? "*=export,administer" : "*=export";
-        string script = $$"""
-            {{StartScripts.Header("Starts or restarts the continuous backup of the running cluster.")}}
-            cd ..
-            {{StartScripts.ToolOf(cluster)}}
-
-            grid user grant {{Name}} '{{grant}}' --add >/dev/null 2>&1 || grid user add {{Name}} '{{grant}}' --certificate
-            {{restart}}
-            echo {{ToolName.Quote($"Started the backup to {backup.Location}. Check it with 'grid restore --list'.")}}
-            """;
-        yield return new GeneratedFile(StartScript, script, NewFiles.Executable);
+        foreach (GeneratedFile script in StartScripts.Generate($"{Name}/start", command: "backup"))
+            yield return script;
         if (cluster.Runner == SiloRunner.Systemd)
             yield return new GeneratedFile($"{Name}/grid-backup.service", SystemdUnit(backup), NewFiles.Public);
     }
@@ -124,7 +107,7 @@ internal static class BackupService
     public static string ComposeService(BackupSettings backup) => $"""
           {Name}:
             <<: *container
-            command: {Arguments(backup, backup.IsDirectory ? ContainerPath : backup.Location, "0.0.0.0")} --config /etc/grid/silo.json
+            command: {CommandLine(backup, backup.IsDirectory ? ContainerPath : backup.Location, "0.0.0.0")} --config /etc/grid/silo.json
             restart: unless-stopped
             stop_grace_period: {ClusterFiles.StopSeconds}s
             env_file: [./{Name}/{EnvironmentFile}]
@@ -133,67 +116,26 @@ internal static class BackupService
         """;
 
     /// <summary>Docker would create a missing directory for root, and the containers could not write to it.</summary>
-    public static string CreateDirectory(BackupSettings? backup) =>
-        backup is { IsDirectory: true } ? $"mkdir -p -m 700 {ToolName.Quote(backup.Location)}" : "";
-
-    private static string Arguments(BackupSettings backup, string location, string address) =>
-        $"backup {ToolName.Quote(location)} --continuous --retain {ToolName.Quote(backup.Retain)} " +
-        $"--metrics {new HostPort(address, backup.MetricsPort)}{(backup.Users ? " --users" : "")}";
-
-    /// <summary>The process retries every failure, so only its log shows whether the location and the credentials work.</summary>
-    private static string WaitUntilRecording(string printLog, string isRunning) => $$"""
-        waited=0
-        until {{printLog}} 2>&1 | grep -q -e "{{ContinuousBackup.RecordingNote}}" -e "{{ContinuousBackup.StandbyNote}}"; do
-          sleep 2
-          waited=$((waited + 2))
-          [ $waited -le {{StartTimeoutSeconds}} ] && {{isRunning}} || {
-            echo "The backup has stored nothing since it started. Check its location and {{Name}}/{{EnvironmentFile}}. Its log:"
-            {{printLog}} 2>&1 | tail -n 10
-            exit 1
-          } >&2
-        done
-        """;
-
-    private static string RestartProcess(BackupSettings backup) => $$"""
-        {{StartScripts.ProcessFunctions}}
-        stop_all {{Name}}
-        set -a
-        . ./{{Name}}/{{EnvironmentFile}}
-        touch {{Name}}/log
-        offset=$(($(wc -c <{{Name}}/log) + 1))
-        launch {{Name}} {{Arguments(backup, backup.Location, "127.0.0.1")}}
-        {{WaitUntilRecording($"tail -c +$offset {Name}/log", $"is_running {Name}")}}
-        """;
-
-    private static string RestartContainer() => $$"""
-        docker compose up --detach --force-recreate {{Name}}
-        {{WaitUntilRecording($"docker compose logs {Name}", StartScripts.ContainerHasNotExited(Name))}}
-        """;
-
-    private static string RestartUnit(BackupSettings backup)
+    public static void CreateMountedDirectory(ClusterDirectory cluster)
     {
-        string directory = $"[ -e {backup.Location} ] || {{ {CreateDirectory(backup)}; chown grid: {backup.Location}; }}";
-        string install = $$"""
-            copy=$(mktemp -d "$settings-backup.XXXXXX")
-            tar -C "$copy" -xzof -
-            chown -R grid: "$copy"
-            {{(backup.IsDirectory ? directory : "")}}
-            install -m 644 "$copy/grid-backup.service" "$units"
-            systemctl daemon-reload
-            systemctl stop grid-backup
-            rm -rf "$settings-backup"
-            mv "$copy" "$settings-backup"
-            systemctl reset-failed grid-backup 2>/dev/null || true
-            began=$(date +%s)
-            systemctl enable --now --no-block grid-backup
-            {{WaitUntilRecording("journalctl --unit grid-backup --since @$began --no-pager", StartScripts.UnitHasNotExited("grid-backup"))}}
-            """;
-        return $"tar -C {Name} -czf - . | {StartScripts.AsRootOn(backup.Host!, install)}";
+        if (cluster is { Runner: SiloRunner.Compose, Manifest.Backup: { IsDirectory: true } backup })
+            PrivateFiles.CreateDirectory(backup.Location);
     }
+
+    /// <summary>Returns the arguments of <c>grid</c>, with the location and the metrics address as the service sees them.</summary>
+    public static string[] Arguments(BackupSettings backup, string location, string address)
+    {
+        string[] users = backup.Users ? ["--users"] : [];
+        HostPort metrics = new(address, backup.MetricsPort);
+        return ["backup", location, "--continuous", "--retain", backup.Retain, "--metrics", $"{metrics}", .. users];
+    }
+
+    private static string CommandLine(BackupSettings backup, string location, string address) =>
+        UserShell.Posix.Command(Arguments(backup, location, address));
 
     private static string SystemdUnit(BackupSettings backup)
     {
-        string arguments = Arguments(backup, backup.Location, IPAddress.TryParse(backup.Host, out _) ? backup.Host : "0.0.0.0");
+        string arguments = CommandLine(backup, backup.Location, IPAddress.TryParse(backup.Host, out _) ? backup.Host : "0.0.0.0");
         return $"""
             [Unit]
             Description=Grid continuous backup
@@ -205,7 +147,7 @@ internal static class BackupService
             [Service]
             User=grid
             EnvironmentFile=/etc/grid-backup/{EnvironmentFile}
-            ExecStart=/usr/bin/env dotnet /opt/grid/grid.dll {arguments} --config /etc/grid-backup/silo.json
+            ExecStart={ServiceFiles.Program} {arguments} --config /etc/grid-backup/silo.json
             Restart=always
             RestartSec=2
             NoNewPrivileges=true

@@ -34,6 +34,12 @@ internal sealed record ClusterDirectory(string Root, ClusterManifest Manifest, I
 
     public SiloRunner Runner => Manifest.Runner;
 
+    /// <summary>The silo whose host runs the backup service.</summary>
+    public PlannedSilo BackupSilo => Manifest.Backup?.Host is { } host
+        ? Silos.FirstOrDefault(silo => silo.Host == host)
+            ?? throw new CommandException(ExitCode.Usage, $"the backup's host in {PathOf(ClusterManifest.FileName)}, {host}, has no silo.")
+        : Silos[0];
+
     public string Gateways => string.Join(',', Silos.Select(static silo => new HostPort(silo.Host, silo.Ports.Gateway)));
 
     /// <exception cref="CommandException">The path is not the directory of a cluster, or a file is not valid.</exception>
@@ -67,6 +73,8 @@ internal sealed record ClusterDirectory(string Root, ClusterManifest Manifest, I
 
     public ClusterDirectory With(BackupSettings backup) => this with { Manifest = Manifest with { Backup = backup } };
 
+    public ClusterDirectory WithProgram(string program) => this with { Manifest = Manifest with { Program = program } };
+
     public string PathOf(params string[] names) => Path.Combine([Root, .. names]);
 
     /// <summary>Returns the port of this machine at which Compose publishes one of a silo's ports.</summary>
@@ -75,9 +83,9 @@ internal sealed record ClusterDirectory(string Root, ClusterManifest Manifest, I
     /// <summary>Returns the files that are derived from the manifest and the silos' settings.</summary>
     public IEnumerable<GeneratedFile> GenerateFiles()
     {
-        yield return new GeneratedFile("start", StartScripts.Start(this), NewFiles.Executable);
-        if (Runner == SiloRunner.Script)
-            yield return new GeneratedFile("stop", StartScripts.Stop(this), NewFiles.Executable);
+        string[] scripts = Runner == SiloRunner.Script ? ["start", "stop"] : ["start"];
+        foreach (GeneratedFile script in scripts.SelectMany(static name => StartScripts.Generate(name, command: name)))
+            yield return script;
         if (Runner == SiloRunner.Compose)
         {
             yield return new GeneratedFile("files/README", "The admin container has this directory as /files.", NewFiles.Public);

@@ -165,14 +165,9 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
         files.Write(folder, ServerConfiguration.FileName, settings.ToJsonString(SettingsText.Readable));
         CopyCertificate("silo", folder);
         if (plan.Runner == SiloRunner.Systemd)
-        {
-            files.Write(folder, "grid.service", ServiceFiles.SystemdUnit, NewFiles.Public);
-            files.Write(folder, "install", StartScripts.Install, NewFiles.Executable);
-        }
+            files.Write(folder, ServiceFiles.UnitName, ServiceFiles.SystemdUnit, NewFiles.Public);
         else
-        {
             files.CreateDirectory(localData);
-        }
     }
 
     private JsonObject GridWith(string dataDirectory, string host)

@@ -5,7 +5,7 @@ namespace Grid.Server.Commands.Init;
 
 /// <summary>The facts about a cluster that its silos' settings do not contain.</summary>
 /// <param name="Runner">The program that starts the silos.</param>
-/// <param name="Program">The directory with grid.dll on this machine, or the container image.</param>
+/// <param name="Program">The directory with grid.dll or the release archive on this machine, or the container image.</param>
 /// <param name="FirstHttpPort">The HTTP port of the original first silo. The ports that Compose publishes are relative to it.</param>
 internal sealed record ClusterManifest(SiloRunner Runner, string Program, int FirstHttpPort)
 {
@@ -33,7 +33,7 @@ internal sealed record ClusterManifest(SiloRunner Runner, string Program, int Fi
         if (Path.Combine(root, FileName) is var file && File.Exists(file))
             return JsonSerializer.Deserialize<ClusterManifest>(File.ReadAllText(file), Format) ?? throw new JsonException("It is null.");
         SiloRunner runner = File.Exists(Path.Combine(root, "compose.yaml")) ? SiloRunner.Compose
-            : File.Exists(Path.Combine(silos[0].Folder, "grid.service")) ? SiloRunner.Systemd
+            : File.Exists(Path.Combine(silos[0].Folder, ServiceFiles.UnitName)) ? SiloRunner.Systemd
             : SiloRunner.Script;
         (string script, string prefix) = runner == SiloRunner.Compose ? ("compose.yaml", "  image: ") : ("start", "program=");
         string? line = File.ReadLines(Path.Combine(root, script)).FirstOrDefault(line => line.StartsWith(prefix, StringComparison.Ordinal));

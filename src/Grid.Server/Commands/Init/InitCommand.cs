@@ -32,7 +32,8 @@ internal static class InitCommand
         Option<int?> respPort = new("--resp-port") { Description = "Open this port for Redis clients, such as 6379.", HelpName = "PORT" };
         Option<int?> shards = new("--shards")
         {
-            Description = "The number of shards, which is fixed for the life of the cluster. Choose about ten for each silo. Default: 64.",
+            Description = "The number of shards, which is fixed for the life of the cluster. Choose at least three for each silo of " +
+                "the largest cluster that you expect. Default: 64.",
             HelpName = "NUMBER",
         };
         Option<string?> zones = new("--zones") { Description = "The zone of each host, in their order, such as a,b,c.", HelpName = "LIST" };
@@ -97,11 +98,13 @@ internal static class InitCommand
         string status = plan.Runner == SiloRunner.Compose
             ? $"docker compose -f {Show(root, "compose.yaml")} run --rm {ClusterFiles.Administrator} status"
             : StatusCommandOf(root);
+        string script = OperatingSystem.IsWindows() && UserShell.Current != UserShell.Posix ? "start.cmd" : "start";
         string credentials = Show(root, ClusterFiles.Administrator);
         HostPort page = new(plan.Runner == SiloRunner.Compose ? "127.0.0.1" : plan.Hosts[0], plan.Ports.Http);
         return $"""
             Created a cluster of {plan.Hosts.Count} silos in {root}.
-              Start       {Show(root, "start")}    # {effect}
+            Its start script {effect}.
+              Start       {UserShell.Current.Command(Near(root, script))}
               Check       {status}
               Admin page  https://{page}/ as '{ClusterFiles.Administrator}'; the password and token are in {credentials}
               Monitor     prometheus --config.file {Show(root, PrometheusFiles.Configuration)}
@@ -125,10 +128,11 @@ internal static class InitCommand
     }
 
     /// <summary>A launch profile would select the Development environment.</summary>
-    private static string RunCommandOf(string host, int index, bool hasRespPort) =>
-        $"dotnet run --no-build --no-launch-profile --urls http://127.0.0.1:{FirstApplicationPort + index} --Silo:Address={host} " +
+    private static string RunCommandOf(string host, int index, bool hasRespPort) => UserShell.Current.InBackground(
+        "dotnet",
+        $"run --no-build --no-launch-profile --urls http://127.0.0.1:{FirstApplicationPort + index} --Silo:Address={host} " +
         (hasRespPort ? $"--Grid:RespAddress={HostNames.Resolve(host)} " : "") +
-        $"--Grid:DataDirectory={ClusterFiles.DefaultName}/data/{ClusterPlan.FolderOf(host)} &";
+        $"--Grid:DataDirectory={ClusterFiles.DefaultName}/data/{ClusterPlan.FolderOf(host)}");
 
     private static string StatusCommandOf(string root) =>
         $"{ToolName.Current} status --config {Show(root, Path.Combine(ClusterFiles.Administrator, ServerConfiguration.FileName))}";
@@ -137,12 +141,14 @@ internal static class InitCommand
         $"Keep {Show(root, ClusterFiles.Certificates)} secret and backed up. You need it to renew the certificates, which expire in a year.";
 
     /// <summary>Returns a path as the user can type it.</summary>
-    private static string Show(string root, string name)
+    private static string Show(string root, string name) => ToolName.Quote(Near(root, name));
+
+    private static string Near(string root, string name)
     {
         string path = Path.Combine(root, name);
         string near = Path.GetRelativePath(Environment.CurrentDirectory, path);
         if (near.StartsWith("..", StringComparison.Ordinal))
-            return ToolName.Quote(path);
-        return ToolName.Quote(near == name || near.StartsWith('-') ? Path.Combine(".", near) : near);
+            return path;
+        return near == name || near.StartsWith('-') ? Path.Combine(".", near) : near;
     }
 }

@@ -5,6 +5,11 @@ namespace Grid.Server.Commands.Init;
 /// <summary>Generates the files that describe a silo to systemd and to Docker Compose.</summary>
 internal static partial class ServiceFiles
 {
+    public const string UnitName = "grid.service";
+
+    /// <summary>The command on a host. The installer makes it use the runtime that the host has.</summary>
+    public const string Program = "/opt/grid/grid";
+
     /// <summary>The container image, named as in the Helm chart.</summary>
     public static string Image { get; } = $"grid:{typeof(ServiceFiles).Assembly.GetName().Version!.ToString(3)}";
 
@@ -20,7 +25,7 @@ internal static partial class ServiceFiles
         Type=notify
         TimeoutStartSec=infinity
         User=grid
-        ExecStart=/usr/bin/env dotnet /opt/grid/grid.dll serve --config /etc/grid/silo.json
+        ExecStart={Program} serve --config /etc/grid/silo.json
         ExecReload=/bin/sh -c 'kill -HUP $$MAINPID'
         # A silo exits when the others have declared it dead, and joins again when it restarts.
         Restart=always
@@ -39,6 +44,10 @@ internal static partial class ServiceFiles
         [Install]
         WantedBy=multi-user.target
         """;
+
+    /// <summary>Adapts a unit of version 0.5.0 or earlier, which needs <c>dotnet</c> on the PATH, to any host.</summary>
+    public static string WithCurrentProgram(string unit) =>
+        unit.Replace("/usr/bin/env dotnet /opt/grid/grid.dll", Program, StringComparison.Ordinal);
 
     public static string Compose(ClusterDirectory cluster)
     {

@@ -4,36 +4,66 @@ using Grid.Client.Hosting;
 using Grid.Node.Files;
 using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Certificates;
+using Grid.Server.Commands.Hosts;
 using Grid.Server.Commands.Init;
 using Grid.Server.Configuration;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Rollouts;
 
-/// <summary><c>grid cluster</c>: the routine changes to a running cluster that <c>grid init</c> created.</summary>
+/// <summary><c>grid cluster</c>: starts, changes and stops a cluster that <c>grid init</c> created.</summary>
 internal static class ClusterCommand
 {
     private const string Renew = "renew";
 
-    private delegate Task Work(ParseResult parsed, Rollout rollout, Shell shell);
+    private delegate Task Work(ParseResult parsed, Rollout rollout, Docker docker);
 
     public static Command Create() => new("cluster",
-        "Change a running cluster that 'grid init' created. Each command goes silo by silo, waits until the cluster is healthy, stops " +
+        "Start or change a cluster that 'grid init' created. A change goes silo by silo, waits until the cluster is healthy, stops " +
         "at the first failure, and is safe to repeat.")
-    { CreateAdd(), CreateRemove(), CreateApply(), CreateUpgrade(), CreateRenew(), CreateRestart(), CreateBackup() };
+    {
+        CreateStart(), CreateStop(), CreateAdd(), CreateRemove(), CreateApply(), CreateUpgrade(), CreateRenew(), CreateRestart(),
+        CreateBackup(),
+    };
+
+    private static Command CreateStart()
+    {
+        Option<string?> requested = new("--program")
+        {
+            Description = "A directory with grid.dll, or a release archive. Default: GRID_PROGRAM, or the program in cluster.json.",
+            HelpName = "PATH",
+        };
+        Command start = new("start", "Check all hosts, and then install and start their silos. Installed files are kept.") { requested };
+        return Define(start, async (parsed, rollout, _) =>
+        {
+            string? program = parsed.GetValue(requested);
+            if (rollout.Cluster.Runner != SiloRunner.Compose)
+                program ??= Environment.GetEnvironmentVariable("GRID_PROGRAM");
+            else if (program is not null)
+                throw new CommandException(ExitCode.Usage, "--program does not apply to Compose, whose image is in compose.yaml.");
+            if (!string.IsNullOrEmpty(program))
+                rollout.Cluster = rollout.Cluster.WithProgram(Path.TrimEndingDirectorySeparator(GivenPath.Full(program, "--program")));
+            await new ClusterStart(rollout).StartAsync();
+            await BackupRollout.RunAsync(rollout);
+        });
+    }
+
+    private static Command CreateStop() => Define(
+        new Command("stop", "Stop the backup service and all silos. Their data stays on disk."),
+        static (_, rollout, _) => new ClusterStart(rollout).StopAsync());
 
     private static Command CreateAdd()
     {
         Argument<string> host = new("HOST") { Description = "The DNS name or IP address of the machine, or the name of a Compose service." };
         Option<string?> zone = new("--zone") { Description = "The silo's zone. Required if the other silos have one.", HelpName = "NAME" };
         Command add = new("add", "Install a silo on another host, and wait until it has its share of the data.") { host, zone };
-        return Define(add, async (parsed, rollout, shell) =>
+        return Define(add, async (parsed, rollout, _) =>
         {
             await new HostAddition(rollout, HostNames.Resolve).RunAsync(ClusterPlan.Normalize(parsed.GetValue(host)!), parsed.GetValue(zone));
 
             // The service needs the new gateway, but its host may be the lost one that this silo replaces.
             if (rollout.Cluster.Manifest.Backup?.Host is not { } backupHost || await IsMemberAsync(rollout, backupHost))
-                await RestartBackupAsync(rollout, shell);
+                await BackupRollout.RunAsync(rollout);
         });
     }
 
@@ -42,10 +72,10 @@ internal static class ClusterCommand
         Argument<string> host = new("HOST") { Description = "The host, as it was added." };
         Option<bool> lost = new("--lost") { Description = "The host is gone for good, so do not contact it." };
         Command remove = new("remove", "Move a silo's data to the others, and uninstall it. Its data directory is kept.") { host, lost };
-        return Define(remove, async (parsed, rollout, shell) =>
+        return Define(remove, async (parsed, rollout, _) =>
         {
             await new HostRemoval(rollout).RunAsync(ClusterPlan.Normalize(parsed.GetValue(host)!), parsed.GetValue(lost));
-            await RestartBackupAsync(rollout, shell);
+            await BackupRollout.RunAsync(rollout);
         });
     }
 
@@ -73,15 +103,16 @@ internal static class ClusterCommand
     {
         Option<string?> requested = new("--program")
         {
-            Description = "A directory with grid.dll, or an image for Compose. Use it to roll back. Default: this tool's version.",
+            Description = "A directory with grid.dll, a release archive, or an image for Compose. Default: this tool's version.",
             HelpName = "PATH",
         };
         Command upgrade = new("upgrade", "Install this version of Grid on every silo.") { requested };
-        return Define(upgrade, async (parsed, rollout, shell) =>
+        return Define(upgrade, async (parsed, rollout, docker) =>
         {
-            (string program, string fingerprint) = await ProgramRollout.IdentifyAsync(rollout.Cluster.Runner, parsed.GetValue(requested), shell);
+            (string program, string fingerprint) =
+                await ProgramRollout.IdentifyAsync(rollout.Cluster.Runner, parsed.GetValue(requested), docker);
             await ProgramRollout.RunAsync(rollout, program, fingerprint);
-            await RestartBackupAsync(rollout, shell);
+            await BackupRollout.RunAsync(rollout);
         });
     }
 
@@ -89,10 +120,10 @@ internal static class ClusterCommand
     {
         Option<int> days = CertificateCommand.Days();
         Command renew = new(Renew, "Renew and distribute the certificates of the silos, the administrator and the backup service.") { days };
-        return Define(renew, async (parsed, rollout, shell) =>
+        return Define(renew, async (parsed, rollout, _) =>
         {
             await new CertificateRollout(rollout).RunAsync(parsed.GetValue(days));
-            await RestartBackupAsync(rollout, shell);
+            await BackupRollout.RunAsync(rollout);
         });
     }
 
@@ -102,16 +133,25 @@ internal static class ClusterCommand
 
     private static Command CreateBackup()
     {
-        Argument<string> url = new("URL") { Description = $"The location: {BackupLocation.Forms}." };
+        Argument<string?> url = new("URL")
+        {
+            Description = $"The location: {BackupLocation.Forms}. Omit it to restart the service.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         Option<int?> port = new("--backup-port") { Description = "The port for its metrics. Default: unchanged, or 9464.", HelpName = "PORT" };
         Command backup = new("backup", "Run the continuous backup as a service, or change its location.") { url, port };
-        return Define(backup, (parsed, rollout, shell) =>
+        return Define(backup, (parsed, rollout, _) =>
         {
             ClusterDirectory cluster = rollout.Cluster;
-            int metricsPort = parsed.GetValue(port) ?? cluster.Manifest.Backup?.MetricsPort ?? BackupService.DefaultMetricsPort;
-            rollout.Cluster = BackupService.AddTo(cluster, BackupService.Validate(parsed.GetValue(url)!, metricsPort, cluster.Runner));
+            BackupSettings? current = cluster.Manifest.Backup;
+            int metricsPort = parsed.GetValue(port) ?? current?.MetricsPort ?? BackupService.DefaultMetricsPort;
+            string location = parsed.GetValue(url) ?? current?.Location
+                ?? throw new CommandException(ExitCode.Usage, "the cluster has no backup service yet. Specify the backup's URL.");
+            bool hasUsers = parsed.GetValue(url) is not null || current is { Users: true };
+            BackupSettings settings = BackupService.Validate(location, metricsPort, cluster.Runner) with { Users = hasUsers };
+            rollout.Cluster = BackupService.AddTo(cluster, settings);
             rollout.Cluster.Save();
-            return RestartBackupAsync(rollout, shell);
+            return BackupRollout.RunAsync(rollout);
         });
     }
 
@@ -137,16 +177,6 @@ internal static class ClusterCommand
 
     private static async Task<bool> IsMemberAsync(Rollout rollout, string name) =>
         RolloutHealth.Find(await rollout.Control.GetStatusAsync(), name) is not null;
-
-    private static async Task RestartBackupAsync(Rollout rollout, Shell shell)
-    {
-        if (rollout.Cluster.Manifest.Backup is null)
-            return;
-
-        // Hosts have their own copy of the program, and the original may have been deleted.
-        string tool = rollout.Cluster.Runner == SiloRunner.Systemd ? $"GRID_PROGRAM={ToolName.Quote(AppContext.BaseDirectory)} " : "";
-        rollout.Report((await shell.RunAsync("restart the backup service", $"{tool}sh {BackupService.StartScript}")).TrimEnd());
-    }
 
     /// <summary>Adds the shared options, and runs the work while the directory is locked.</summary>
     private static Command Define(Command command, Work work)
@@ -191,17 +221,17 @@ internal static class ClusterCommand
             throw new CommandException(ExitCode.Usage, "your application hosts these silos, so change them through its own deployment.");
         await using FileStream held = Lock(root);
         ClusterDirectory cluster = ClusterDirectory.Read(root);
-        Shell shell = new(root, cancellation);
+        HostFactory hosts = new(new ProgramRunner(root, cancellation), root);
         await using IClusterControl control = cluster.Runner == SiloRunner.Compose
-            ? new ComposeControl(shell)
+            ? new ComposeControl(hosts.Docker)
             : new GatewayControl(cluster.PathOf(ClusterFiles.Administrator, ServerConfiguration.FileName), cancellation);
-        Rollout rollout = new(cluster, control, (current, silo) => ScriptedHost.Create(shell, current, silo), Console.Out)
+        Rollout rollout = new(cluster, control, hosts.Create, Console.Out)
         {
             MaxWait = maxWait,
             Time = TimeProvider.System,
             Pause = () => Task.Delay(TimeSpan.FromSeconds(1), cancellation),
         };
-        await work(parsed, rollout, shell);
+        await work(parsed, rollout, hosts.Docker);
     }
 
     /// <summary>Two concurrent rollouts could each stop a silo. The operating system releases the lock of a killed command.</summary>

@@ -20,7 +20,8 @@ internal sealed class HostAddition(Rollout rollout, Func<string, IPAddress?> res
         PlannedSilo[] running = [.. Cluster.Silos.Where(silo => silo.Host != host && RolloutHealth.Find(status, silo.Name) is not null)];
         if (running is not [PlannedSilo model, ..])
             throw new CommandException(ExitCode.Failed, $"no silo of {Cluster.Root} is a member of the running cluster.");
-        PlannedSilo added = Cluster.Silos.FirstOrDefault(silo => silo.Host == host) ?? await CreateAsync(host, zone, model);
+        PlannedSilo? listed = Cluster.Silos.FirstOrDefault(silo => silo.Host == host);
+        PlannedSilo added = listed ?? await CreateAsync(host, zone, model);
         if (zone is not null && added.Settings[ZoneKey] != zone)
             throw Invalid($"{host} already has another zone. Edit {added.SettingsFile}, and run 'grid cluster apply'.");
 
@@ -31,7 +32,9 @@ internal sealed class HostAddition(Rollout rollout, Func<string, IPAddress?> res
         if (isNew)
         {
             rollout.Report(added, $"installing, with the program and settings of {model.Host}.");
-            await rollout.HostOf(added).InstallAsync(model);
+            if (listed is not null)
+                await rollout.HostOf(added).PrepareAsync(model);
+            await rollout.HostOf(added).StartAsync();
         }
 
         string[] expected = [added.Name, .. running.Select(static silo => silo.Name)];
@@ -55,22 +58,18 @@ internal sealed class HostAddition(Rollout rollout, Func<string, IPAddress?> res
         CertificateDirectory authority = new(Cluster.PathOf(ClusterFiles.Certificates), rollout.Time);
         authority.Renew("silo", ClusterFiles.CertificateDays, addedHost: host);
 
-        // The silo appears in the directory with all of its files or not at all.
+        // The silo appears in the directory with all of its files, and only after its host has accepted them.
         string draft = Cluster.PathOf($".new-{name}");
         NewFiles.Replace(Path.Combine(draft, ServerConfiguration.FileName), settings.Text);
         Copy(authority.Location, "silo.crt");
         Copy(authority.Location, "silo.key");
         Copy(model.Folder, "ca.crt");
         if (Cluster.Runner == SiloRunner.Systemd)
-        {
-            Copy(model.Folder, "grid.service");
-            NewFiles.Replace(Path.Combine(draft, "install"), StartScripts.Install, NewFiles.Executable);
-        }
+            Copy(model.Folder, ServiceFiles.UnitName);
         else
-        {
             PrivateFiles.CreateDirectory(Cluster.PathOf("data", name));
-        }
-
+        rollout.Report(silo, "checking.");
+        await rollout.HostOf(silo with { Folder = draft }).PrepareAsync(model);
         Directory.Move(draft, silo.Folder);
         return silo;
 

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Node.Files;
+using Grid.Server.Commands.Hosts;
 using Grid.Server.Commands.Init;
 using Grid.Server.Configuration;
 
@@ -77,8 +78,7 @@ internal sealed class HostRemoval(Rollout rollout)
     /// <summary>A name can be reassigned to a machine of another cluster, whose silo must not be uninstalled.</summary>
     private async Task ExpectOwnHostAsync(PlannedSilo silo)
     {
-        string own = File.ReadAllText(Path.Combine(silo.Folder, "ca.crt"));
-        if (await rollout.HostOf(silo).ReadAsync("ca.crt") is { } trusted && !trusted.Contains(own.Trim(), StringComparison.Ordinal))
+        if (await rollout.IsForeignAsync(silo))
             throw Invalid($"the silo on {silo.Host} has another ca.crt than {silo.Folder}. If it belongs to another cluster, add --lost.");
     }
 

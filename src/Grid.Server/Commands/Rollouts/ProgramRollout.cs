@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using Grid.Server.Commands.Hosts;
 using Grid.Server.Commands.Init;
 using Grid.Server.Terminals;
 
@@ -9,28 +9,15 @@ internal static class ProgramRollout
 {
     /// <summary>Returns the full name of a program, and a fingerprint that also distinguishes two builds of one version.</summary>
     /// <param name="runner">The cluster's runner.</param>
-    /// <param name="requested">A directory or an image, or null for this tool.</param>
-    /// <param name="shell">Runs Docker.</param>
-    public static async Task<(string Program, string Fingerprint)> IdentifyAsync(SiloRunner runner, string? requested, Shell shell)
+    /// <param name="requested">A directory, an archive or an image, or null for this tool.</param>
+    /// <param name="docker">Finds images.</param>
+    public static async Task<(string Program, string Fingerprint)> IdentifyAsync(SiloRunner runner, string? requested, Docker docker)
     {
         string program = requested ?? ClusterManifest.OwnProgramFor(runner);
         if (runner == SiloRunner.Compose)
-        {
-            string inspect = $$$"""docker image inspect --format '{{.Id}}' {{{ToolName.Quote(program)}}}""";
-            return (program, await shell.RunAsync($"find the image {program}", $"{StartScripts.EnsureImage(program)}\n{inspect}"));
-        }
-
+            return (program, await docker.EnsureImageAsync(program));
         program = Path.TrimEndingDirectorySeparator(GivenPath.Full(program, "--program"));
-        if (!File.Exists(Path.Combine(program, "grid.dll")))
-            throw new CommandException(ExitCode.Usage, $"--program {program} is not a directory with grid.dll.");
-        using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        foreach (string file in Directory.GetFiles(program, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal))
-        {
-            await using FileStream content = File.OpenRead(file);
-            hash.AppendData(await SHA256.HashDataAsync(content));
-        }
-
-        return (program, Convert.ToHexStringLower(hash.GetCurrentHash()));
+        return (program, ProgramBuild.Open(program).ComputeFingerprint());
     }
 
     public static async Task RunAsync(Rollout rollout, string program, string fingerprint)
@@ -39,7 +26,8 @@ internal static class ProgramRollout
         foreach (PlannedSilo silo in rollout.Cluster.Silos)
         {
             ISiloHost host = rollout.HostOf(silo);
-            if (await host.ReadAsync(HostFiles.Program) == fingerprint && await host.ReadAsync(HostFiles.Pending) is null)
+            bool isInstalled = (await host.ReadAsync(HostFiles.Program))?.Trim() == fingerprint;
+            if (isInstalled && await host.ReadAsync(HostFiles.Pending) is null)
             {
                 rollout.Report(silo, "up to date.");
                 continue;
@@ -55,7 +43,7 @@ internal static class ProgramRollout
             });
         }
 
-        rollout.Cluster = rollout.Cluster with { Manifest = rollout.Cluster.Manifest with { Program = program } };
+        rollout.Cluster = rollout.Cluster.WithProgram(program);
         rollout.Cluster.Save();
         await rollout.RunAsync(changes);
     }

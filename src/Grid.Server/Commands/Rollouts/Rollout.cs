@@ -1,4 +1,6 @@
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Server.Commands.Hosts;
 using Grid.Server.Commands.Init;
 
 namespace Grid.Server.Commands.Rollouts;
@@ -100,8 +102,8 @@ internal sealed class Rollout(
                 throw new CommandException(ExitCode.Failed, $"stopped at {silo.Host} after {MaxWait.TotalSeconds} s (--wait): {obstacle}.");
             if (obstacle is not null && sample % SamplesPerReport == 0)
             {
-                if (isStarting && await HostOf(silo).ReadExitLogAsync() is { Length: > 0 } log)
-                    throw new CommandException(ExitCode.Failed, $"the silo on {silo.Host} has exited. The end of its log:\n{log.TrimEnd()}");
+                if (isStarting)
+                    await ExpectRunningAsync(silo);
                 if (obstacle != reported)
                     Report(silo, $"waiting, because {obstacle}.");
                 reported = obstacle;
@@ -111,14 +113,29 @@ internal sealed class Rollout(
         }
     }
 
-    private async Task<(ClusterStatus? Status, string? Obstacle)> SampleAsync(Func<ClusterStatus, string?> check)
+    /// <exception cref="CommandException">The silo has exited since it was started.</exception>
+    public async Task ExpectRunningAsync(PlannedSilo silo)
+    {
+        if (await HostOf(silo).ReadLogAsync() is { HasExited: true } log)
+            throw new CommandException(ExitCode.Failed, $"the silo on {silo.Host} has exited. The end of its log:\n{log.Tail}");
+    }
+
+    /// <summary>Returns whether a host has a silo that does not trust this cluster's certificate authority.</summary>
+    public async Task<bool> IsForeignAsync(PlannedSilo silo)
+    {
+        string own = File.ReadAllText(Path.Combine(silo.Folder, "ca.crt")).Trim();
+        return await HostOf(silo).ReadAsync("ca.crt") is { } trusted && !trusted.Contains(own, StringComparison.Ordinal);
+    }
+
+    /// <summary>Checks the current status once. A cluster that does not respond is an obstacle too.</summary>
+    public async Task<(ClusterStatus? Status, string? Obstacle)> SampleAsync(Func<ClusterStatus, string?> check)
     {
         try
         {
             ClusterStatus status = await control.GetStatusAsync();
             return (status, check(status));
         }
-        catch (CommandException unreachable)
+        catch (Exception unreachable) when (unreachable is CommandException or GridException or OrleansException or TimeoutException)
         {
             return (null, unreachable.Message.TrimEnd('.'));
         }

@@ -10,21 +10,20 @@ internal static class RolloutHealth
     public static SiloStatus? Find(ClusterStatus status, string name) =>
         status.Silos.Where(silo => silo.Name == name && silo.State == "Active").MaxBy(static silo => silo.Weight);
 
-    /// <summary>Checks that the named silos serve, that every shard has all the copies it can have, and that nothing is moving.</summary>
+    /// <summary>Checks that the named silos serve, and that every shard has all the copies it can have.</summary>
+    public static string? CheckReady(ClusterStatus status, IReadOnlyCollection<string> names) => CheckSilos(status, names)
+        ?? CheckCopies(status, Math.Min(status.Replicas + 1, names.Count) - (HasDemoted(status, names) ? 1 : 0), ignored: null)
+        ?? CheckVoters(status, names.Count);
+
+    /// <summary>Checks that the cluster is ready, and that nothing is moving.</summary>
     /// <remarks>A demoted silo is out of sync and suspends rebalancing indefinitely, which must not prevent adding its replacement.</remarks>
-    public static string? CheckSettled(ClusterStatus status, IReadOnlyCollection<string> names)
-    {
-        bool hasDemoted = names.Any(name => Find(status, name)?.DemotionReason is not null);
-        return CheckSilos(status, names)
-            ?? CheckCopies(status, Math.Min(status.Replicas + 1, names.Count) - (hasDemoted ? 1 : 0), ignored: null)
-            ?? CheckVoters(status, names.Count)
-            ?? status.Rebalance?.State switch
-            {
-                "Settled" or "Paused" => null,
-                "Waiting" => hasDemoted ? null : "rebalancing is delayed by Grid:RebalanceDelayMs or Grid:NodeLeftDelayMs",
-                _ => "the shards are being rebalanced",
-            };
-    }
+    public static string? CheckSettled(ClusterStatus status, IReadOnlyCollection<string> names) =>
+        CheckReady(status, names) ?? status.Rebalance?.State switch
+        {
+            "Settled" or "Paused" => null,
+            "Waiting" => HasDemoted(status, names) ? null : "rebalancing is delayed by Grid:RebalanceDelayMs or Grid:NodeLeftDelayMs",
+            _ => "the shards are being rebalanced",
+        };
 
     /// <summary>Checks that the other silos can serve every shard without one silo, whose own health does not matter.</summary>
     /// <param name="status">The status.</param>
@@ -49,6 +48,9 @@ internal static class RolloutHealth
             _ => null,
         })
         .FirstOrDefault(static obstacle => obstacle is not null);
+
+    private static bool HasDemoted(ClusterStatus status, IEnumerable<string> names) =>
+        names.Any(name => Find(status, name)?.DemotionReason is not null);
 
     private static string? CheckCopies(ClusterStatus status, int required, string? ignored)
     {

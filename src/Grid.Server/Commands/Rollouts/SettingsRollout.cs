@@ -1,3 +1,4 @@
+using Grid.Server.Commands.Hosts;
 using Grid.Server.Commands.Init;
 using Grid.Server.Configuration;
 

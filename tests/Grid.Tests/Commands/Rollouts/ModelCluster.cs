@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Grid.Client.Contracts.Operator;
 using Grid.Server;
+using Grid.Server.Commands.Hosts;
 using Grid.Server.Commands.Init;
 using Grid.Server.Commands.Rollouts;
 using Microsoft.Extensions.Time.Testing;
@@ -39,6 +40,9 @@ internal sealed class ModelCluster : IClusterControl
     /// <summary>The number of changes to hosts after which the command is killed.</summary>
     public int ChangesLeft { get; set; } = int.MaxValue;
 
+    /// <summary>The host that fails its checks, or null.</summary>
+    public string? UnsuitableHost { get; set; }
+
     public int[] Restarts => [.. Hosts.Values.Select(static host => host.Generation - 1)];
 
     public static IPAddress? Resolve(string host) => IPAddress.Parse($"192.0.2.{host[^1]}");
@@ -72,6 +76,8 @@ internal sealed class ModelCluster : IClusterControl
     }
 
     public Task DrainAsync(string address) => Change(() => Hosts[address.Split('@')[0]].IsDraining = true);
+
+    public Task GrantAsync(string user, string grant) => throw new NotSupportedException();
 
     public ValueTask DisposeAsync()
     {
@@ -138,7 +144,14 @@ internal sealed class ModelCluster : IClusterControl
         public Task CheckAsync(string settings) =>
             settings.Contains($"invalid on {silo.Host}") ? throw new CommandException(ExitCode.Failed, "invalid") : Task.CompletedTask;
 
-        public Task InstallAsync(PlannedSilo model) => cluster.Change(Install);
+        public Task PrepareAsync(PlannedSilo? model) =>
+            cluster.UnsuitableHost == silo.Host ? throw new CommandException(ExitCode.Failed, "unsuitable") : Task.CompletedTask;
+
+        public Task StartAsync() => cluster.Change(Install);
+
+        public Task StopAsync() => cluster.Change(() => Running = null);
+
+        public Task<Func<Task<ServiceLog>>> RestartBackupAsync(BackupSettings backup) => throw new NotSupportedException();
 
         public Task StageAsync(string program) => cluster.Change(() => _staged = program);
 
@@ -149,7 +162,7 @@ internal sealed class ModelCluster : IClusterControl
             await cluster.Change(Start);
         }
 
-        public Task<string> ReadExitLogAsync() => Task.FromResult(Running is null ? "exited" : "");
+        public Task<ServiceLog> ReadLogAsync() => Task.FromResult(new ServiceLog("", HasExited: Running is null));
 
         public async Task UninstallAsync()
         {

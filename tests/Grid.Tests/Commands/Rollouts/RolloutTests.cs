@@ -37,7 +37,7 @@ public sealed class RolloutTests
 
             Assert.Empty(cluster.Hosts[removed].Files);
             cluster.Hosts.Remove(removed);
-            string[] files = ["start", "admin/silo.json", "prometheus/silos.yml"];
+            string[] files = ["admin/silo.json", "prometheus/silos.yml"];
             IEnumerable<string> lists = files.Select(file => File.ReadAllText(Path.Combine(cluster.Root, file)))
                 .Concat(cluster.Hosts.Values.Select(static host => host.Files["silo.json"]!));
             Assert.All(lists, list => Assert.True(list.Contains(added) && !list.Contains(removed), list));
@@ -62,6 +62,21 @@ public sealed class RolloutTests
         await ApplyAsync(cluster, Zone, null);
 
         Assert.Equal([3, 0, 0], cluster.Restarts);
+    }
+
+    [Fact]
+    public async Task No_silo_starts_or_is_listed_before_the_checks_have_passed()
+    {
+        await using ModelCluster cluster = new() { UnsuitableHost = "host3" };
+        await new ClusterStart(cluster.NewRollout()).StopAsync();
+        await ExpectRefusalAsync("unsuitable", new ClusterStart(cluster.NewRollout()).StartAsync());
+        Assert.All(cluster.Hosts.Values, static host => Assert.Null(host.Running));
+
+        cluster.UnsuitableHost = "host4";
+        await new ClusterStart(cluster.NewRollout()).StartAsync();
+        Assert.All(cluster.Hosts.Values, static host => Assert.True(host.IsInSync));
+        await ExpectRefusalAsync("unsuitable", new HostAddition(cluster.NewRollout(), ModelCluster.Resolve).RunAsync("host4", null));
+        Assert.Equal(3, ClusterDirectory.ReadSilos(cluster.Root).Length);
     }
 
     [Fact]

@@ -1,22 +1,25 @@
 using System.Net.Sockets;
-using System.Text;
 using Grid.Node.Time;
 using Grid.Silo;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Server.Serving;
 
-/// <summary>Reports the silo's readiness to systemd with the <c>sd_notify</c> protocol.</summary>
-/// <remarks>.NET's own integration reports readiness when the host has started, which is before the silo has loaded its copies.</remarks>
-internal sealed partial class SystemdNotifier(
-    GridHealth health, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<SystemdNotifier> logger) : BackgroundService
+/// <summary>Reports the silo's readiness to systemd.</summary>
+/// <remarks><see cref="SystemdLifetime"/> would report readiness when the host has started, before the silo has its copies.</remarks>
+internal sealed partial class SystemdReadiness(
+    GridHealth health, IHostApplicationLifetime lifetime, TimeProvider time, ILoggerFactory loggers) : BackgroundService
 {
     /// <summary>Keeps a message below the 4 KiB from which systemd discards it.</summary>
     private const int MaxStatusLength = 1000;
 
     private static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(1);
 
+    private readonly string _path = SocketPath;
+    private readonly SystemdNotifier _systemd = new();
+    private readonly ILogger _logger = loggers.CreateLogger("Grid.Server.Serving.SystemdNotifier");
     private string _sent = "";
     private bool _hasFailed;
 
@@ -48,17 +51,15 @@ internal sealed partial class SystemdNotifier(
     {
         if (state == _sent)
             return;
-        string path = SocketPath;
         try
         {
-            using Socket socket = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { Blocking = false };
-            socket.SendTo(Encoding.UTF8.GetBytes(state), new UnixDomainSocketEndPoint(path[0] == '@' ? $"\0{path[1..]}" : path));
+            _systemd.Notify(new ServiceState(state));
             _sent = state;
         }
         catch (Exception failure) when (failure is SocketException or ArgumentException)
         {
             if (!_hasFailed)
-                LogFailed(path, failure.Message);
+                LogFailed(_path, failure.Message);
             _hasFailed = true;
         }
     }
