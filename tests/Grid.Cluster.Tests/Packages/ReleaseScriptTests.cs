@@ -15,15 +15,23 @@ public sealed class ReleaseScriptTests : IDisposable
         call="${0##*/} $1"
         echo "${0##*/} $*" >&2
         [ "$call" != "$FAILING" ] || exit 1
+        [ "$call" != "zip -qr" ] || exec touch "$2"
         while [ $# -gt 0 ] && [ "$1" != -o ] && [ "$1" != --tool-path ]; do shift; done
         case "$call" in
             "git status") printf %s "$CHANGES" ;;
             "dotnet msbuild") echo 1.2.3 ;;
             "dotnet pack") mkdir -p "$2" ;;
             "dotnet tool") mkdir "$2" && ln -s "$0" "$2/grid" ;;
+            "dotnet publish") mkdir "$2" && echo '"sha512": "sha512-Zm9v",' >"$2/grid.deps.json" ;;
             "docker save") touch "$2" ;;
         esac
         """;
+
+    private static readonly string[] Archives =
+    [
+        "grid-1.2.3-linux-arm64.tar.gz", "grid-1.2.3-linux-x64.tar.gz", "grid-1.2.3-osx-arm64.tar.gz", "grid-1.2.3-osx-x64.tar.gz",
+        "grid-1.2.3-win-arm64.zip", "grid-1.2.3-win-x64.zip",
+    ];
 
     private readonly TemporaryDirectory _clone = new();
 
@@ -34,7 +42,7 @@ public sealed class ReleaseScriptTests : IDisposable
     {
         string log = await RunAsync(exitCode: 0);
 
-        AssertRelease("grid-1.2.3.tar", "packages");
+        AssertRelease([.. Archives, "grid-1.2.3.tar", "packages"]);
         Assert.Contains("-p:GridRelease=true -p:PrecompileTool=true", log, StringComparison.Ordinal);
         Assert.Contains("docker build -f deploy/docker/Dockerfile -t grid:1.2.3 .", log, StringComparison.Ordinal);
     }
@@ -43,13 +51,22 @@ public sealed class ReleaseScriptTests : IDisposable
     public async Task A_release_without_the_image_needs_no_Docker()
     {
         Assert.DoesNotContain("docker", await RunAsync(exitCode: 0, option: "--no-image"), StringComparison.Ordinal);
-        AssertRelease("packages");
+        AssertRelease([.. Archives, "packages"]);
+    }
+
+    [Fact]
+    public async Task An_archive_must_have_the_locked_packages()
+    {
+        Assert.Contains("not in the lock file", await RunAsync(exitCode: 1, locked: "YmFy"), StringComparison.Ordinal);
+        AssertRelease("previous");
     }
 
     [Theory]
     [InlineData("dotnet pack")]
     [InlineData("dotnet tool")]
     [InlineData("grid config")]
+    [InlineData("dotnet publish")]
+    [InlineData("zip -qr")]
     [InlineData("docker build")]
     [InlineData("docker run")]
     [InlineData("docker save")]
@@ -81,15 +98,17 @@ public sealed class ReleaseScriptTests : IDisposable
     }
 
     /// <summary>Runs the script in a clone that has a previous release, and returns the calls and errors.</summary>
-    private async Task<string> RunAsync(int exitCode, string option = "", string failing = "", string changes = "")
+    private async Task<string> RunAsync(int exitCode, string option = "", string failing = "", string changes = "", string locked = "Zm9v")
     {
         _clone.Sub("artifacts/release/previous");
+        File.WriteAllText(Path.Combine(_clone.Sub("src/Grid.Server"), "packages.lock.json"), locked);
+        File.WriteAllText(Path.Combine(_clone.Sub("src"), "LICENSE.txt"), "");
         File.Copy(Path.Combine(ConfigurationPagesTests.Root(), "deploy", "release"), Path.Combine(_clone.Sub("deploy"), "release"));
 
         // The shell writes the stand-ins. If this process did, another test's child could inherit the open files and block their execution.
         string command = $"""
-            printf %s "$STAND_IN" | tee git dotnet >docker
-            chmod +x git dotnet docker
+            printf %s "$STAND_IN" | tee git zip dotnet >docker
+            chmod +x git zip dotnet docker
             PATH=$PWD:$PATH bash ../deploy/release {option}
             """;
         Dictionary<string, string> environment = new() { ["STAND_IN"] = StandIn, ["FAILING"] = failing, ["CHANGES"] = changes };
