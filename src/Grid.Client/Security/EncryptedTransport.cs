@@ -1,18 +1,14 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Net.Security;
-using Grid.Transport;
+using Grid.Transport.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Client.Security;
 
-/// <summary>Connection middleware that replaces the transport with a TLS stream.</summary>
+/// <summary>Connection middleware that replaces the transport with a <see cref="TlsPipe"/>.</summary>
 internal static class EncryptedTransport
 {
-    /// <summary>The size of two TLS records, so that a large write needs few records.</summary>
-    private const int BufferBytes = 32 * 1024;
-
     /// <summary>
     /// TLS starts with a handshake record (22) and a version (3.1 to 3.4). The Orleans, voter and HTTP protocols never do.
     /// </summary>
@@ -55,70 +51,17 @@ internal static class EncryptedTransport
     public static async Task RunAsync(ConnectionContext context, ConnectionDelegate next, Func<Stream, Task<Stream>> encrypt)
     {
         IDuplexPipe open = context.Transport;
-        await using Stream encrypted = await encrypt(new TransportStream(open)).ConfigureAwait(false);
-        DuplexPipe pipe = new(
-            PipeReader.Create(encrypted, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true)),
-            PipeWriter.Create(encrypted, new StreamPipeWriterOptions(minimumBufferSize: BufferBytes, leaveOpen: true)));
-        context.Transport = pipe;
-        context.Features.Set(encrypted as SslStream);
+        await using TlsPipe encrypted = await TlsPipe.OpenAsync(open, context.Abort, encrypt).ConfigureAwait(false);
+        context.Transport = encrypted;
+        context.Features.Set(encrypted.Session);
         try
         {
             await next(context).ConfigureAwait(false);
         }
         finally
         {
-            // Restore the original transport for its owner to close. Completing the writer with an exception prevents a final flush.
+            // Restore the original transport for its owner to close.
             context.Transport = open;
-            await pipe.Input.CompleteAsync().ConfigureAwait(false);
-            await pipe.Output.CompleteAsync(new ConnectionAbortedException()).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Exposes a duplex pipe as a stream. Disposing the stream completes the pipe.</summary>
-    private sealed class TransportStream(IDuplexPipe transport) : Stream
-    {
-        private readonly Stream _input = transport.Input.AsStream();
-        private readonly Stream _output = transport.Output.AsStream();
-
-        public override bool CanRead => true;
-
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => true;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => _input.ReadAsync(buffer, cancellationToken);
-
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) => _output.WriteAsync(buffer, cancellationToken);
-
-        public override Task FlushAsync(CancellationToken cancellationToken) => _output.FlushAsync(cancellationToken);
-
-        public override int Read(byte[] buffer, int offset, int count) => _input.Read(buffer, offset, count);
-
-        public override void Write(byte[] buffer, int offset, int count) => _output.Write(buffer, offset, count);
-
-        public override void Flush() => _output.Flush();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        protected override void Dispose(bool disposing)
-        {
-            if (disposing)
-            {
-                _input.Dispose();
-                _output.Dispose();
-            }
-
-            base.Dispose(disposing);
         }
     }
 }

@@ -102,7 +102,7 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
                 _session.Server.Counters.Add(PortCounter.OutputBytes, output.Length);
                 ValueTask<FlushResult> writing = _transport.Output.WriteAsync(output.Memory);
                 FlushResult result = writing.IsCompleted ? writing.Result : await WaitForReaderAsync(writing.AsTask()).ConfigureAwait(false);
-                if (result.IsCompleted || _context is SocketConnection { HasWriteFailed: true })
+                if (result.IsCompleted)
                     Close(null);
                 output.Release();
                 output = _session.Replies.Take();
@@ -111,7 +111,7 @@ internal sealed class RespConnection : IRespPeer, IThreadPoolWorkItem, IDisposab
         }
         catch (Exception fault) when (fault is IOException or InvalidOperationException or OperationCanceledException)
         {
-            // The TLS stream has failed, or its pipe was completed because the connection had closed.
+            // The TLS session has failed, or was disposed because the connection had closed.
             Close(null);
         }
     }

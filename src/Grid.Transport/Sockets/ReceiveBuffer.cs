@@ -23,9 +23,9 @@ internal sealed class ReceiveBuffer
     public bool HasUnexamined { get; private set; }
 
     /// <summary>Returns the space for the next bytes.</summary>
-    public Memory<byte> GetSpace()
+    public Memory<byte> GetSpace(int minBytes = MinSpaceBytes)
     {
-        if (_last is null || _last.Array.Length - _last.Length < MinSpaceBytes)
+        if (_last is null || _last.Array.Length - _last.Length < minBytes)
         {
             Segment next = _spare ?? new Segment();
             next.Open(ArrayPool<byte>.Shared.Rent(SegmentBytes), _last);

@@ -51,9 +51,6 @@ public sealed class SocketConnection : DefaultConnectionContext
         }
     }
 
-    /// <summary>Whether a write has found the connection closed. The result of a flush says so too, but a TLS stream discards it.</summary>
-    public bool HasWriteFailed => _writer.HasFailed;
-
     /// <summary>
     /// How long recently sent bytes have waited in the network's queues, or null if that is unknown. The peer's kernel acknowledges them,
     /// so this mostly excludes the time that either process waits for a CPU.

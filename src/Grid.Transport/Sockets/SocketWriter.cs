@@ -30,9 +30,6 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
     /// <summary>Whether small flushes complete at once, and a thread pool thread sends them together.</summary>
     public bool Coalesces { get; set; }
 
-    /// <summary>Whether a send has found the connection closed.</summary>
-    public bool HasFailed { get; private set; }
-
     public override bool CanGetUnflushedBytes => true;
 
     public override long UnflushedBytes => _unflushed?.Length ?? 0;
@@ -165,7 +162,6 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
         {
             // Like any pipe whose reader is gone. The reading side of the connection reports the cause.
-            HasFailed = true;
             return new FlushResult(_isCanceled, isCompleted: true);
         }
 

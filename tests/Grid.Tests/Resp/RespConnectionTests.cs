@@ -18,7 +18,7 @@ public sealed class RespConnectionTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_failed_write_closes_the_connection_even_through_a_stream_as_with_TLS()
+    public async Task A_failed_write_closes_the_connection()
     {
         using RespRig rig = new();
         await using SocketListener listener = AcceptGuardTests.Listen();
@@ -27,7 +27,7 @@ public sealed class RespConnectionTests
         await using SocketConnection context = new(socket);
         socket.Shutdown(SocketShutdown.Send);
         PipeReader input = PipeReader.Create(new ReadOnlySequence<byte>("PING\r\nSET a 1\r\n"u8.ToArray()));
-        context.Transport = new DuplexPipe(input, PipeWriter.Create(context.Transport.Output.AsStream()));
+        context.Transport = new DuplexPipe(input, context.Transport.Output);
         using RespConnection connection = new(context, rig.Server, login: null!, ThreadPoolWorkQueue.Instance, Token);
 
         await connection.RunAsync(user: "", PortRole.Standalone).WaitAsync(TimeSpan.FromSeconds(60), Token);
