@@ -1,44 +1,47 @@
-using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using Grid.Commands.Transactions;
-using Grid.Commands.Unique;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 
 namespace Grid.Commands.Stores;
 
-/// <summary>
-/// Runs a delete or an increment as a command, as <see cref="SetCommand"/> does a set, so that it can wait for a backing store.
-/// </summary>
+/// <summary>Runs a set, a delete or an increment as a command, so that it can check unique indexes or wait for a backing store.</summary>
 /// <remarks>
-/// <c>GRID.DELETE key condition version</c> replies with <c>OK</c>, and <c>GRID.INCREMENT key delta flags ttl</c> with the counter. If they
-/// have no effect, they reply with the encoded <see cref="OperationResult"/>.
+/// <c>GRID.SET key value condition version flags expiry</c> and <c>GRID.DELETE key condition version</c> reply with <c>OK</c>, and
+/// <c>GRID.INCREMENT key delta flags ttl</c> with the counter. Without an effect, they reply with an <see cref="OperationResult"/>.
 /// </remarks>
 internal static class PlainWrites
 {
+    private const string SetName = "GRID.SET";
     private const string DeleteName = "GRID.DELETE";
     private const string IncrementName = "GRID.INCREMENT";
 
     public static CommandSpec[] All =>
     [
-        new(DeleteName, 4, KeyAccess.Delete, Delete) { FormatLevel = FormatLevels.Fourth },
-        new(IncrementName, 5, KeyAccess.Read | KeyAccess.Write, Increment) { FormatLevel = FormatLevels.Fourth },
+        new(SetName, 7, KeyAccess.Write, Execute),
+        new(DeleteName, 4, KeyAccess.Delete, Execute) { FormatLevel = FormatLevels.Fourth },
+        new(IncrementName, 5, KeyAccess.Read | KeyAccess.Write, Execute) { FormatLevel = FormatLevels.Fourth },
     ];
 
     /// <summary>Appends the command for a set, a delete or an increment.</summary>
     public static void Encode(in Operation write, PooledBuffer buffer)
     {
         if (write.Kind == OperationKind.Set)
-            SetCommand.Encode(write, buffer);
+            Encode(buffer, SetName, write, [(long)write.Condition, (long)write.Version, (long)write.Flags, write.TimeToLiveMs]);
         else if (write.Kind == OperationKind.Delete)
-            Encode(buffer, DeleteName, write.Key, [(long)write.Condition, (long)write.Version]);
+            Encode(buffer, DeleteName, write, [(long)write.Condition, (long)write.Version]);
         else
-            Encode(buffer, IncrementName, write.Key, [write.Delta, (long)write.Flags, write.TimeToLiveMs]);
+            Encode(buffer, IncrementName, write, [write.Delta, (long)write.Flags, write.TimeToLiveMs]);
     }
+
+    /// <summary>Returns whether an encoded write requires a version.</summary>
+    public static bool IsVersioned(ReadOnlySpan<byte> command) =>
+        Decode(CommandArguments.Parse(command, [])).Condition == WriteCondition.IfVersion;
 
     /// <summary>Returns the value that an encoded set or increment gives a key if it runs directly after another one.</summary>
     /// <param name="earlier">The earlier command.</param>
@@ -55,60 +58,130 @@ internal static class PlainWrites
                 return null;
         }
 
-        if (!Ascii.Equals(next[0], IncrementName))
-            return (WriteCondition)next.Integer(3) == WriteCondition.None ? next[2].ToArray() : null;
-        Int128 sum = (Int128)long.Parse(current, CultureInfo.InvariantCulture) + next.Integer(2);
-        return sum == (long)sum ? NumberText.Format((long)sum, stackalloc byte[NumberText.MaxLength]).ToArray() : null;
+        Operation write = Decode(next);
+        if (write.Kind == OperationKind.Set)
+            return write.Condition == WriteCondition.None ? write.Value.ToArray() : null;
+        WriteDecision sum = WriteRules.Decide(write, new WriteTarget { Exists = true, Value = current }, nowUnixMs: 0);
+        return sum.Status == OperationStatus.Ok ? NumberText.Format(sum.Counter, stackalloc byte[NumberText.MaxLength]).ToArray() : null;
     }
 
-    private static void Encode(PooledBuffer buffer, string name, ReadOnlySpan<byte> key, ReadOnlySpan<long> numbers)
+    /// <summary>Replaces the command's result at the end of a reply with that of the operation.</summary>
+    /// <param name="reply">The reply.</param>
+    /// <param name="start">The position of the result.</param>
+    public static void ConvertResult(PooledBuffer reply, int start)
+    {
+        SpanReader encoded = new(reply.Span[start..].ToArray());
+        OperationResult result = OperationResult.Read(ref encoded);
+        if (result.Status != OperationStatus.Ok)
+            return;
+        reply.Truncate(start);
+        RespValue value = new RespReader(result.Value).Read();
+        ReadOnlySpan<byte> text = value.Text;
+        if (value.Type is RespType.Status or RespType.Integer)
+            new OperationResult { Version = result.Version, Number = value.Number }.Write(reply);
+        else if (result.Value.StartsWith("$"u8))
+            reply.Write(text);
+        else if (text.StartsWith("TRYAGAIN "u8) || text.StartsWith("CROSSSLOT "u8) || text.StartsWith("OOM "u8))
+            HeldUp(text).Write(reply);
+        else
+            new OperationResult { Status = OperationStatus.Invalid, HasValue = true, Value = text }.Write(reply);
+    }
+
+    /// <summary>Returns the result for an error after which a retry can succeed. Its reason is the error without the code.</summary>
+    private static OperationResult HeldUp(ReadOnlySpan<byte> error) =>
+        new() { Status = OperationStatus.Overloaded, Number = 1, HasValue = true, Value = error[(error.IndexOf((byte)' ') + 1)..] };
+
+    private static void Encode(PooledBuffer buffer, string name, in Operation write, ReadOnlySpan<long> numbers)
     {
         buffer.WriteText(name);
-        buffer.WriteBytes(key);
+        buffer.WriteBytes(write.Key);
+        if (write.Kind == OperationKind.Set)
+            buffer.WriteBytes(write.Value);
         foreach (long number in numbers)
             buffer.WriteText(number.ToString(CultureInfo.InvariantCulture));
     }
 
-    private static void Delete(CommandContext context, CommandArguments arguments)
+    private static Operation Decode(CommandArguments arguments)
     {
-        Entry entry = context.Transaction.OpenLocal(context.Keyspace, arguments[1]);
-        bool holds = (WriteCondition)arguments.Integer(2) switch
+        Operation write = new() { Key = arguments[1] };
+        if (Ascii.EqualsIgnoreCase(arguments[0], SetName))
         {
-            WriteCondition.IfAbsent => false,
-            WriteCondition.IfVersion => entry.Version == (ulong)arguments.Integer(3),
-            _ => true,
-        };
-        if (holds && entry.Delete())
-            context.Reply.Ok();
+            write.Kind = OperationKind.Set;
+            write.Value = arguments[2];
+            write.Condition = (WriteCondition)arguments.Integer(3);
+            write.Version = (ulong)arguments.Integer(4);
+            write.Flags = (OperationFlags)arguments.Integer(5);
+            write.TimeToLiveMs = arguments.NonNegative(6);
+        }
+        else if (Ascii.EqualsIgnoreCase(arguments[0], DeleteName))
+        {
+            write.Kind = OperationKind.Delete;
+            write.Condition = (WriteCondition)arguments.Integer(2);
+            write.Version = (ulong)arguments.Integer(3);
+        }
         else
-            Fail(context, entry, entry.Exists ? OperationStatus.ConditionFailed : OperationStatus.NotFound);
+        {
+            write.Kind = OperationKind.Increment;
+            write.Delta = arguments.Integer(2);
+            write.Flags = (OperationFlags)arguments.Integer(3);
+            write.TimeToLiveMs = arguments.NonNegative(4);
+        }
+
+        return write;
     }
 
-    private static void Increment(CommandContext context, CommandArguments arguments)
+    private static void Execute(CommandContext context, CommandArguments arguments)
     {
-        Entry entry = context.Transaction.OpenLocal(context.Keyspace, arguments[1]);
-        long delta = arguments.Integer(2);
-        bool keepsExpiry = ((OperationFlags)arguments.Integer(3)).HasFlag(OperationFlags.KeepExpiry) && entry.Exists;
-        long timeToLiveMs = arguments.NonNegative(4);
-        long counter = 0;
-        if (entry.TryGetString(out ReadOnlySpan<byte> text) && (!Utf8Parser.TryParse(text, out counter, out int read) || read != text.Length))
+        Operation write = Decode(arguments);
+        if (WriteRules.ReturnsExisting(write))
+            context.Demand(context.Keyspace, KeyAccess.Read);
+        Entry entry = context.Transaction.OpenLocal(context.Keyspace, write.Key);
+        WriteDecision decision = WriteRules.Decide(write, Read(entry, write), context.NowMs);
+        if (decision.Status != OperationStatus.Ok)
         {
-            Fail(context, entry, OperationStatus.NotANumber);
+            ReplyUnchanged(context, decision.Status, entry, returnsValue: entry.Exists && WriteRules.ReturnsExisting(write));
             return;
         }
 
-        if (delta > 0 ? counter > long.MaxValue - delta : counter < long.MinValue - delta)
-        {
-            Fail(context, entry, OperationStatus.Overflow);
-            return;
-        }
-
-        entry.SetString(NumberText.Format(counter + delta, stackalloc byte[NumberText.MaxLength]), keepsExpiry);
-        if (timeToLiveMs != 0 && !keepsExpiry)
-            entry.SetExpiry(context.NowMs + timeToLiveMs);
-        context.Reply.Integer(counter + delta);
+        if (write.Kind == OperationKind.Delete)
+            entry.Delete();
+        else if (write.Kind == OperationKind.Set)
+            entry.SetString(write.Value, decision.KeepsExpiry);
+        else
+            entry.SetString(NumberText.Format(decision.Counter, stackalloc byte[NumberText.MaxLength]), decision.KeepsExpiry);
+        if (decision.ExpiryUnixMs != 0)
+            entry.SetExpiry(decision.ExpiryUnixMs);
+        if (write.Kind == OperationKind.Increment)
+            context.Reply.Integer(decision.Counter);
+        else
+            context.Reply.Ok();
     }
 
-    private static void Fail(CommandContext context, Entry entry, OperationStatus status) => context.Reply.Bulk(QueryParts.Encode(
-        buffer => new OperationResult { Status = status, Version = entry.Version, ExpiryUnixMs = entry.ExpiresAtMs }.Write(buffer)));
+    /// <summary>Reads only what the write needs, because each read makes the call depend on the stored entry.</summary>
+    private static WriteTarget Read(Entry entry, scoped in Operation write)
+    {
+        if (write.Kind == OperationKind.Increment)
+            return new WriteTarget { Exists = entry.TryGetString(out ReadOnlySpan<byte> value), Value = value };
+        if (!WriteRules.ReadsEntry(write) || !entry.Exists)
+            return default;
+        bool hasVersion = write.Condition == WriteCondition.IfVersion && entry.HasVersion(write.Version);
+        return new WriteTarget { Exists = true, HasVersion = hasVersion };
+    }
+
+    private static void ReplyUnchanged(CommandContext context, OperationStatus status, Entry entry, bool returnsValue) =>
+        context.Reply.Bulk(QueryParts.Encode(buffer => ResultOf(status, entry, returnsValue).Write(buffer)));
+
+    private static OperationResult ResultOf(OperationStatus status, Entry entry, bool returnsValue)
+    {
+        if (returnsValue && entry.Type != EntryType.String)
+            return new OperationResult { Status = OperationStatus.Invalid, Number = (long)entry.Type!.Value };
+        return new OperationResult
+        {
+            Status = status,
+            HasValue = returnsValue,
+            Value = returnsValue ? entry.ReadString(0, entry.StringLength) : default,
+            Version = entry.Version,
+            ExpiryUnixMs = entry.ExpiresAtMs,
+        };
+    }
 }

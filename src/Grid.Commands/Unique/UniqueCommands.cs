@@ -16,7 +16,6 @@ internal static class UniqueCommands
 
     public static CommandSpec[] All =>
     [
-        SetCommand.Spec,
         new("GRID.UNIQUE", 4, KeyAccess.Read | KeyAccess.Scan, ListValues) { Keys = (0, 0, 0), FormatLevel = FormatLevels.Fourth },
     ];
 

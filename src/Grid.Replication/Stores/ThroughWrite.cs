@@ -1,6 +1,5 @@
 using System.Globalization;
 using Grid.Commands.Stores;
-using Grid.Commands.Unique;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
@@ -27,7 +26,7 @@ internal sealed class ThroughWrite
         bool isTracked = backing.Settings.Rules is not null;
         bool changesOthers = call.Outcome.Parts.Exists(static part => part.HasChanges);
         WriteBasis basis = call.Run.PlainWrite != OperationKind.Set ? WriteBasis.Unknown
-            : SetCommand.IsVersioned(call.Operation.Value) ? WriteBasis.Versioned
+            : PlainWrites.IsVersioned(call.Operation.Value) ? WriteBasis.Versioned
             : WriteBasis.Unversioned;
         for (SpanReader reader = new(call.Outcome.Changes); reader.Remaining > 0;)
         {

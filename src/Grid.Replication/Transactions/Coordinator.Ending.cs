@@ -1,4 +1,4 @@
-using Grid.Commands.Unique;
+using Grid.Commands.Stores;
 using Grid.Formats.Operations;
 using Grid.Formats.Transactions;
 using Grid.Replication.Fetching;
@@ -88,7 +88,7 @@ internal sealed partial class Coordinator
         Locks.Release(call);
         calls.Remove(call);
         if (call.Run.PlainWrite is not null)
-            SetCommand.ConvertResult(call.Run.Reply, start: 0);
+            PlainWrites.ConvertResult(call.Run.Reply, start: 0);
         if (!isCommitted)
             executor.Retained.Add(ref call.Run, call.Operation, call.Run.Reply.Span);
         call.Batch.OnCallEnded();

@@ -262,9 +262,7 @@ internal sealed partial class Coordinator(
         if (hasChanges)
             Commands.Pin(call);
         call.Batch.ReplyBytes += evaluation.Reply.Length - (call.Outcome.Reply?.Length ?? 0);
-        long result = run.PlainWrite == OperationKind.Increment
-            ? new RespReader(evaluation.Reply).Read().Number
-            : CommandExecutor.ResultOf(call.OrderedKeys, evaluation.Reply);
+        long result = CommandExecutor.ResultOf(run.PlainWrite, call.OrderedKeys, evaluation.Reply);
         ulong version = transaction.Entries is [var first, ..] ? first.Version : 0;
         long before = call.Outcome.Bytes;
         call.Outcome = new CallOutcome(parts, changes.ToArray(), evaluation.Reply.ToArray(), result, version);

@@ -165,13 +165,13 @@ public sealed class UniqueIndexTests : InProcessTest
         Func<Task>[] writes =
         [
             async () => await Members.Bytes.SetAsync("1"u8, [0x20, 0x40, 0x03, 0xE0]),
-            async () => await Members.IncrementAsync(1),
             async () => await Members.SetAsync(1, new Member(new string('x', 5000))),
             async () => await hash.SetAsync("name", "brief", Hour),
         ];
         foreach (Func<Task> write in writes)
             Assert.Contains("unique index", (await Assert.ThrowsAsync<GridCommandException>(write)).Message, StringComparison.Ordinal);
         await Members.Bytes.GetList<int>("list").PushAsync(1);
+        Assert.Equal(1, await Members.Bytes.IncrementAsync("counter"u8));
     }
 
     [Fact]

@@ -1,5 +1,5 @@
-using System.Buffers.Text;
 using System.Text.Unicode;
+using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Sessions;
@@ -47,15 +47,13 @@ internal sealed partial class BatchExecutor
             return;
         }
 
-        if (backing?.WritesThrough(operation) is true)
+        bool creates = operation.Kind is OperationKind.Set or OperationKind.Increment;
+        if (backing?.WritesThrough(operation) is true || (creates && HasUniqueIndex(run, keyspace, operation)))
         {
             ExecuteAsCommand(ref run, keyspace, operation);
             return;
         }
 
-        bool creates = operation.Kind is OperationKind.Set or OperationKind.Increment;
-        if (creates && run.Unique is not null && TryExecuteConstrained(ref run, keyspace, operation))
-            return;
         if (keyspace is null && creates && !_term.TryReserve(Mutation.LengthMax(KeyspaceNameBytesMax, 0) + Mutation.LengthMax(0, 0), out _))
         {
             run.AnswerNoMemory();
@@ -74,27 +72,10 @@ internal sealed partial class BatchExecutor
             return;
         }
 
-        ulong hash = KeyHash.Compute(operation.Key);
-        if (operation.Kind != OperationKind.Clear)
-            _term.Copy.Sampler.Note(keyspace.Data.Name, operation.Key, hash, operation.Value.Length, run.Now.MonotonicMs);
-        switch (operation.Kind)
-        {
-            case OperationKind.Set:
-                ExecuteSet(ref run, keyspace, hash, operation);
-                break;
-            case OperationKind.Delete:
-                ExecuteDelete(ref run, keyspace, hash, operation);
-                break;
-            case OperationKind.Expire:
-                ExecuteExpire(ref run, keyspace, hash, operation);
-                break;
-            case OperationKind.Increment:
-                ExecuteIncrement(ref run, keyspace, hash, operation);
-                break;
-            case OperationKind.Clear:
-                ExecuteClear(ref run, keyspace, operation);
-                break;
-        }
+        if (operation.Kind == OperationKind.Clear)
+            ExecuteClear(ref run, keyspace, operation);
+        else
+            ExecuteOnEntry(ref run, keyspace, operation);
     }
 
     /// <summary>Returns the status with which to reject a write before applying it, or <see cref="OperationStatus.Ok"/>.</summary>
@@ -114,53 +95,76 @@ internal sealed partial class BatchExecutor
         return _admission.HasCapacity(run.Now) ? OperationStatus.Ok : OperationStatus.Overloaded;
     }
 
-    private void ExecuteSet(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation)
+    private void ExecuteOnEntry(ref BatchRun run, PrimaryKeyspace keyspace, in Operation operation)
     {
-        bool keepExpiry = operation.Flags.HasFlag(OperationFlags.KeepExpiry);
-        long expiry = operation.TimeToLiveMs == 0 || operation.Flags.HasFlag(OperationFlags.ExpiresAt)
-            ? run.Now.FromWall(operation.TimeToLiveMs)
-            : run.Now.UnixMs + operation.TimeToLiveMs;
-        bool found = false;
-        if (operation.Condition != WriteCondition.None || keepExpiry)
+        ulong hash = KeyHash.Compute(operation.Key);
+        _term.Copy.Sampler.Note(keyspace.Data.Name, operation.Key, hash, operation.Value.Length, run.Now.MonotonicMs);
+        scoped EntryView entry = default;
+        bool found = WriteRules.ReadsEntry(operation) && TryFind(ref run, keyspace, operation.Key, hash, out entry);
+        bool isCounter = found && operation.Kind == OperationKind.Increment;
+        if (isCounter && run.IsWrongType(entry.Type))
+            return;
+        WriteTarget state = new() { Exists = found, HasVersion = entry.Version == operation.Version, Value = isCounter ? entry.Value : [] };
+        WriteDecision decision = WriteRules.Decide(operation, state, run.Now.UnixMs + run.Now.WallAheadMs);
+        if (decision.Status != OperationStatus.Ok)
         {
-            found = TryFind(ref run, keyspace, operation.Key, hash, out EntryView entry);
-            if (!Holds(operation, found, entry.Version))
-            {
-                bool showIt = found && operation.Flags.HasFlag(OperationFlags.ReturnExisting);
-                if (showIt && run.IsWrongType(entry.Type))
-                    return;
-                new OperationResult
-                {
-                    Status = OperationStatus.ConditionFailed,
-                    HasValue = showIt,
-                    Value = showIt ? entry.Value : default,
-                    Version = entry.Version,
-                    ExpiryUnixMs = run.Now.ToWall(entry.ExpiryUnixMs),
-                }.Write(run.Reply);
-                return;
-            }
-
-            if (keepExpiry && expiry == 0)
-                expiry = entry.ExpiryUnixMs;
+            AnswerUnchanged(ref run, decision.Status, entry, returnsValue: found && WriteRules.ReturnsExisting(operation));
+            return;
         }
 
-        if (expiry == 0 && !(keepExpiry && found))
-            expiry = DefaultExpiry(keyspace, run.Now);
-        if (!Limits.MayGrow(ref run, keyspace, hash, operation.Key, operation.Value.Length, expiry))
+        long expiry = run.Now.FromWall(decision.ExpiryUnixMs);
+        switch (operation.Kind)
+        {
+            case OperationKind.Delete:
+                ExecuteDelete(ref run, keyspace, hash, operation);
+                break;
+            case OperationKind.Expire:
+                ExecuteExpire(ref run, keyspace, hash, operation, expiry);
+                break;
+            case OperationKind.Set or OperationKind.Increment:
+                if (expiry == 0)
+                    expiry = decision.KeepsExpiry ? entry.ExpiryUnixMs : DefaultExpiry(keyspace, run.Now);
+                ExecuteSet(ref run, keyspace, hash, operation, expiry, decision.Counter);
+                break;
+        }
+    }
+
+    private static void AnswerUnchanged(ref BatchRun run, OperationStatus status, scoped in EntryView entry, bool returnsValue)
+    {
+        if (returnsValue && run.IsWrongType(entry.Type))
+            return;
+        new OperationResult
+        {
+            Status = status,
+            HasValue = returnsValue,
+            Value = returnsValue ? entry.Value : default,
+            Version = entry.Version,
+            ExpiryUnixMs = run.Now.ToWall(entry.ExpiryUnixMs),
+        }.Write(run.Reply);
+    }
+
+    /// <summary>Stores the value of a set, or the counter of an increment.</summary>
+    private void ExecuteSet(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation, long expiry, long counter)
+    {
+        ReadOnlySpan<byte> value = operation.Kind == OperationKind.Set
+            ? operation.Value
+            : NumberText.Format(counter, stackalloc byte[NumberText.MaxLength]);
+        if (!Limits.MayGrow(ref run, keyspace, hash, operation.Key, value.Length, expiry))
             return;
         if (!TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
             return;
-        long offset = Entries.AppendSet(keyspace, operation.Key, hash, operation.Value, expiry, origin);
+        long? result = operation.Kind == OperationKind.Set ? null : counter;
+        long offset = Entries.AppendSet(keyspace, operation.Key, hash, value, expiry, origin, result);
         if (run.IsRefused(offset))
             return;
 
         run.Wrote(offset);
-        run.Answer(OperationStatus.Ok, EntryVersion.Pack(_term.Epoch, offset), expiry);
+        run.Answer(OperationStatus.Ok, EntryVersion.Pack(_term.Epoch, offset), expiry, counter);
     }
 
     private void ExecuteDelete(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation)
     {
-        if (!MayChange(ref run, keyspace, hash, operation) || !TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
+        if (!TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
             return;
         long offset = Entries.AppendDelete(keyspace, operation.Key, hash, origin);
         if (run.IsRefused(offset))
@@ -170,11 +174,10 @@ internal sealed partial class BatchExecutor
         run.Answer(OperationStatus.Ok);
     }
 
-    private void ExecuteExpire(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation)
+    private void ExecuteExpire(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation, long expiry)
     {
-        if (!MayChange(ref run, keyspace, hash, operation) || !TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
+        if (!TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
             return;
-        long expiry = operation.TimeToLiveMs > 0 ? run.Now.UnixMs + operation.TimeToLiveMs : 0;
         long offset = Entries.AppendExpire(keyspace, operation.Key, hash, expiry, origin);
         if (run.IsRefused(offset))
             return;
@@ -184,55 +187,6 @@ internal sealed partial class BatchExecutor
         _sessions.Remember(origin, keyspace, hash, offset);
         run.Wrote(offset);
         run.Answer(OperationStatus.Ok, version, expiry);
-    }
-
-    /// <summary>Returns whether the entry exists and satisfies the operation's condition. Otherwise writes the failure result.</summary>
-    private bool MayChange(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation)
-    {
-        if (!TryFind(ref run, keyspace, operation.Key, hash, out EntryView entry))
-            run.Answer(OperationStatus.NotFound);
-        else if (!Holds(operation, found: true, entry.Version))
-            run.Answer(OperationStatus.ConditionFailed, entry.Version, entry.ExpiryUnixMs);
-        else
-            return true;
-        return false;
-    }
-
-    private void ExecuteIncrement(ref BatchRun run, PrimaryKeyspace keyspace, ulong hash, in Operation operation)
-    {
-        long counter = 0;
-        bool found = TryFind(ref run, keyspace, operation.Key, hash, out EntryView entry);
-        if (found && run.IsWrongType(entry.Type))
-            return;
-        if (found
-            && (!Utf8Parser.TryParse(entry.Value, out counter, out int read) || read != entry.Value.Length))
-        {
-            run.Answer(OperationStatus.NotANumber, entry.Version, entry.ExpiryUnixMs);
-            return;
-        }
-
-        if (operation.Delta > 0 ? counter > long.MaxValue - operation.Delta : counter < long.MinValue - operation.Delta)
-        {
-            run.Answer(OperationStatus.Overflow, entry.Version, entry.ExpiryUnixMs);
-            return;
-        }
-
-        counter += operation.Delta;
-        long expiry = operation.TimeToLiveMs > 0 ? run.Now.UnixMs + operation.TimeToLiveMs : DefaultExpiry(keyspace, run.Now);
-        if (found && operation.Flags.HasFlag(OperationFlags.KeepExpiry))
-            expiry = entry.ExpiryUnixMs;
-        Span<byte> digits = stackalloc byte[20];
-        Utf8Formatter.TryFormat(counter, digits, out int length);
-        if (!Limits.MayGrow(ref run, keyspace, hash, operation.Key, length, expiry))
-            return;
-        if (!TryRemember(ref run, keyspace, hash, operation, out MutationOrigin origin))
-            return;
-        long offset = Entries.AppendSet(keyspace, operation.Key, hash, digits[..length], expiry, origin, counter);
-        if (run.IsRefused(offset))
-            return;
-
-        run.Wrote(offset);
-        run.Answer(OperationStatus.Ok, EntryVersion.Pack(_term.Epoch, offset), expiry, counter);
     }
 
     private void ExecuteClear(ref BatchRun run, PrimaryKeyspace keyspace, in Operation operation)
@@ -254,12 +208,4 @@ internal sealed partial class BatchExecutor
     /// <summary>Returns the expiry time for an entry written without one, or 0 if it never expires.</summary>
     private static long DefaultExpiry(PrimaryKeyspace keyspace, Instant now) =>
         keyspace.Bounds is { TimeToLiveMs: > 0 and var timeToLive } ? now.UnixMs + timeToLive : 0;
-
-    private static bool Holds(in Operation operation, bool found, ulong version) => operation.Condition switch
-    {
-        WriteCondition.None => true,
-        WriteCondition.IfAbsent => !found,
-        WriteCondition.IfPresent => found,
-        _ => found && version == operation.Version,
-    };
 }

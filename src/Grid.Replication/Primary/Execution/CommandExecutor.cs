@@ -54,8 +54,13 @@ internal sealed partial class CommandExecutor(
             Wake = () => term.Account.Wake?.Invoke(),
         };
 
-    /// <summary>Returns what a session records for a command: the filter of its other keys, or its reply if that is short.</summary>
-    public static long ResultOf(long otherKeys, ReadOnlySpan<byte> reply) => otherKeys != 0 ? otherKeys : ShortReply.Of(reply);
+    /// <summary>Returns what a session records: an increment's counter, the filter of a command's other keys, or a short reply.</summary>
+    public static long ResultOf(OperationKind? plainWrite, long otherKeys, ReadOnlySpan<byte> reply)
+    {
+        if (plainWrite == OperationKind.Increment)
+            return new RespReader(reply).Read().Number;
+        return otherKeys != 0 ? otherKeys : ShortReply.Of(reply);
+    }
 
     /// <summary>Aborts the running call. <see cref="Execute"/> then throws <see cref="OperationCanceledException"/>.</summary>
     public void Abort() => _context?.Transaction.Abort();
@@ -303,7 +308,7 @@ internal sealed partial class CommandExecutor(
         ReadOnlySpan<byte> reply = _reply.Buffer.Span;
         (PrimaryKeyspace routing, ulong hash) = (routed ?? _written[0], KeyHash.Compute(operation.Key));
         long others = routed is null ? OtherKeysOf(transaction, routing.Data.Name, operation) : run.OtherKeys;
-        long result = ResultOf(others, reply);
+        long result = ResultOf(run.PlainWrite, others, reply);
         ReadOnlySpan<byte> recorded = (result == ShortReply.None || OtherKeys.IsFilter(result)) && operation.Number != 0 ? reply : [];
         if (!sessions.TryRemember(ref run, routing, OperationKeys.Of(operation, hash, others), recorded.Length, out MutationOrigin origin))
             return;

@@ -101,7 +101,7 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, Reta
         {
             ReadOnlySpan<byte> key = operations.Slice(set.KeyStart, set.KeyLength);
             ReadOnlySpan<byte> value = operations.Slice(set.ValueStart, set.ValueLength);
-            long expiry = set.TimeToLiveMs == 0 ? 0 : run.Now.UnixMs + set.TimeToLiveMs;
+            long expiry = WriteRules.ExpiryAfter(set.TimeToLiveMs, run.Now.UnixMs);
             ulong hash = KeyHash.Compute(key);
 
             // The executor first logs the results that the set would overtake.
