@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using Grid.Client;
 using Grid.Client.Security;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
@@ -21,26 +20,13 @@ internal sealed class VoterConnector
     public static VoterConnector ForSilo(IServiceProvider services) => new(() =>
     {
         ConnectionBuilder connections = new(services);
-        if (UpgradeStep(services) != GridEncryption.Accepted)
-        {
-            SiloConnectionOptions.ISiloConnectionBuilderOptions options = services.GetRequiredService<IOptions<SiloConnectionOptions>>().Value;
-            options.ConfigureSiloOutboundBuilder(connections);
-        }
-
+        SiloConnectionOptions.ISiloConnectionBuilderOptions options = services.GetRequiredService<IOptions<SiloConnectionOptions>>().Value;
+        options.ConfigureSiloOutboundBuilder(connections);
         return connections.Run(HandOverAsync).Build();
     });
 
     /// <summary>Creates the connector of a command, whose only middleware is Grid's TLS.</summary>
     public static VoterConnector ForCommand(ClusterSecurity security) => new(() => EncryptedTransport.Around(HandOverAsync, security));
-
-    /// <summary>
-    /// Returns whether voter connections must pass the application's middleware. Silos of version 0.1.0 bypass it, so a rolling upgrade
-    /// takes the three steps of <see cref="GridSecurityOptions.Encryption"/>. With a certificate, that setting controls only Grid's TLS.
-    /// </summary>
-    public static GridEncryption UpgradeStep(IServiceProvider services) =>
-        services.GetRequiredService<IOptions<GridSecurityOptions>>().Value is { Certificate.Length: 0 } security
-            ? security.Encryption
-            : GridEncryption.Required;
 
     /// <summary>Returns whether this class opened a connection.</summary>
     public static bool Owns(ConnectionContext context) => context.Features.Get<Opening>() is not null;

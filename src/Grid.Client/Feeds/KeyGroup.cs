@@ -31,9 +31,6 @@ internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed
 
     /// <summary>The key field of the next poll, or null if it must be built.</summary>
     private byte[]? _filter;
-
-    /// <summary>False while the primary is of version 0.3.0, which is asked for the common prefix of the keys instead.</summary>
-    private bool _usesKeyList = true;
     private ulong _position;
     private long _lineage;
 
@@ -101,7 +98,7 @@ internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed
         Operation poll = new() { Kind = OperationKind.Changes, Flags = KeyList.Flags, EntriesMax = MaxPageEntries, BytesMax = MaxPageBytes };
         lock (sharedLock)
         {
-            poll.Key = _filter ??= _usesKeyList ? KeyList.Encode(CollectionsMarshal.AsSpan(_hashes)) : CommonPrefix();
+            poll.Key = _filter ??= KeyList.Encode(CollectionsMarshal.AsSpan(_hashes));
             poll.Cursor = _position;
             poll.Delta = _lineage;
             if (_position != 0 && _starting.Count > 0)
@@ -118,19 +115,16 @@ internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed
 
     public void EndPoll(in OperationResult result)
     {
+        if (result.Number != KeyList.Supported)
+        {
+            Fail(new GridException("The primary does not support watches of single keys. Upgrade the silos before the clients."));
+            return;
+        }
+
         ChangePageReader page = new(result.Value);
         List<KeyWatch> changed;
         lock (sharedLock)
         {
-            bool isSupported = result.Number == KeyList.Supported;
-            bool wasMisread = _usesKeyList && !isSupported;
-            if (isSupported != _usesKeyList)
-                _filter = null;
-            _usesKeyList = isSupported;
-
-            // The primary has passed over the changes of the keys, so the next poll starts at the same position.
-            if (wasMisread && _position != 0)
-                return;
             _position = page.Next;
             _lineage = page.Lineage;
             changed = FindChanged(ref page);
@@ -170,13 +164,5 @@ internal sealed class KeyGroup(KeyWatches owner, Lock sharedLock, ShardFeed feed
         while (index > 0 && _hashes[index - 1] == hash)
             index--;
         return index < 0 ? ~index : index;
-    }
-
-    private byte[] CommonPrefix()
-    {
-        ReadOnlySpan<byte> prefix = _watches.Count > 0 ? _watches[0].Key : [];
-        foreach (KeyWatch watch in _watches)
-            prefix = prefix[..prefix.CommonPrefixLength(watch.Key)];
-        return prefix.StartsWith(KeyList.Mark) ? [] : prefix.ToArray();
     }
 }

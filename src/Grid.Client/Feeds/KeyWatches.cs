@@ -7,8 +7,8 @@ namespace Grid.Client.Feeds;
 /// <summary>Watches any number of single keys for a client. A key that does not change costs only its hash in a long poll.</summary>
 /// <remarks>
 /// Thread-safe. A watch belongs to a <see cref="KeyGroup"/> of its shard. It is <i>suspended</i> while the client is not connected, and
-/// after its feed has failed, as that of a user without the scan permission does on a silo of version 0.3.0. A suspended watch is notified
-/// at intervals, so that its caller's own requests find the change or report the error.
+/// after its feed has failed. A suspended watch is notified at intervals, so that its caller's own requests find the change or report the
+/// error.
 /// </remarks>
 internal sealed class KeyWatches(OperationDispatcher dispatcher, ChangeFeeds feeds) : IThreadPoolWorkItem
 {

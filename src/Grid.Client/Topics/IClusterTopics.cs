@@ -4,10 +4,7 @@ namespace Grid.Client.Topics;
 internal interface IClusterTopics : ITopicBus
 {
     /// <summary>Publishes a message to a shard channel or an ordinary one, and returns the number of matching subscriptions.</summary>
-    /// <param name="channel">The channel.</param>
-    /// <param name="payload">The message.</param>
-    /// <param name="isSharded">Null for an ordinary message that can also be a shard message if a silo of version 0.2.0 is running.</param>
-    ValueTask<int> PublishToAsync(byte[] channel, byte[] payload, bool? isSharded);
+    ValueTask<int> PublishToAsync(byte[] channel, byte[] payload, bool isSharded);
 
     /// <summary>Returns the channels that have a subscriber in the cluster and match a glob pattern, or all of them.</summary>
     Task<byte[][]> GetChannelsAsync(byte[]? pattern, bool isSharded = false);

@@ -7,7 +7,7 @@ internal interface ITopicBus : IDisposable
     /// <summary>Publishes a message. Its order is fixed when the method returns, so a caller need not await one call before the next.</summary>
     /// <param name="channel">The channel.</param>
     /// <param name="payload">The message.</param>
-    /// <param name="countsPatterns">Whether the result includes subscriptions to patterns. Silos of version 0.2.0 always include them.</param>
+    /// <param name="countsPatterns">Whether the result includes subscriptions to patterns.</param>
     /// <returns>The number of matching subscriptions in the cluster.</returns>
     /// <exception cref="ArgumentException">The channel or the payload is over its limit.</exception>
     ValueTask<int> PublishAsync(byte[] channel, byte[] payload, bool countsPatterns = true);

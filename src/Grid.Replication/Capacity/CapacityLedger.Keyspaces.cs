@@ -133,13 +133,11 @@ internal sealed partial class CapacityLedger
     /// <returns>False if no local primary has the keyspace.</returns>
     private bool Recount(string name, KeyspaceAccount keyspace)
     {
-        bool assumesShares = _peers.HasOlderSilos && !keyspace.IsSingleShard;
-        (Amount local, Amount remote, int counted, bool isUsed) = (default, default, 0, false);
+        Amount local = default;
+        Amount remote = default;
+        bool isUsed = false;
         foreach (ShardAccount shard in Shards)
         {
-            if (assumesShares && shard.Owner is null)
-                continue;
-            counted++;
             if (!shard.Keyspaces.TryGetValue(name, out KeyspaceUsage usage))
                 continue;
             if (shard.Owner == _silo)
@@ -148,13 +146,8 @@ internal sealed partial class CapacityLedger
                 remote += usage.Used;
         }
 
-        // A primary of version 0.2.0 reports nothing, and keeps to an equal share of the limit.
-        if (assumesShares)
-            remote += new Amount(SharesOf(keyspace.Limit.Entries), SharesOf(keyspace.Limit.Bytes));
         (keyspace.Local, keyspace.Remote, keyspace.Nominees) = (local, remote, null);
         keyspace.IsShared = !_isAlone && !keyspace.IsSingleShard && keyspace.Limit != Amount.Unlimited;
         return isUsed;
-
-        long SharesOf(long limit) => (long)((Int128)limit * Math.Max(_peers.ShardCount - counted, 0) / _peers.ShardCount);
     }
 }

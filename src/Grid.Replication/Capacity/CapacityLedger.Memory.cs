@@ -9,7 +9,7 @@ internal sealed partial class CapacityLedger
     /// <summary>An eviction shows in a silo's usage only after it is applied there, so the usage is measured at most this often.</summary>
     private const int MeasureEveryMs = 50;
 
-    /// <summary>For a full silo of version 0.2.0, whose excess is unknown, each measurement evicts 1/N of the evictable data.</summary>
+    /// <summary>Until a full silo has reported its excess, each measurement evicts 1/N of the evictable data.</summary>
     private const int UnknownExcessPart = 256;
 
     private volatile bool _hasCrowdedPeer;

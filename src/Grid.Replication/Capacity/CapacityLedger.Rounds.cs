@@ -1,11 +1,5 @@
 namespace Grid.Replication.Capacity;
 
-/// <summary>The other silos of the cluster.</summary>
-/// <param name="Silos">The live silos other than this one.</param>
-/// <param name="HasOlderSilos">Whether any of them sends no reports.</param>
-/// <param name="ShardCount">The cluster's number of shards.</param>
-internal sealed record LedgerPeers(IReadOnlyCollection<string> Silos, bool HasOlderSilos, int ShardCount);
-
 /// <content>
 /// The exchange with other silos. In a round, the host sends a report to each of them and passes their responses to <see cref="Receive"/>.
 /// It runs one round at a time.
@@ -13,7 +7,7 @@ internal sealed record LedgerPeers(IReadOnlyCollection<string> Silos, bool HasOl
 internal sealed partial class CapacityLedger
 {
     private readonly Action? _requestRound;
-    private LedgerPeers _peers = new([], HasOlderSilos: false, ShardCount: 1);
+    private int _peerCount;
 
     /// <summary>Whether there is known to be no other silo.</summary>
     private bool _isAlone;
@@ -35,7 +29,7 @@ internal sealed partial class CapacityLedger
         }
     }
 
-    private int SiloCount => _peers.Silos.Count + 1;
+    private int SiloCount => _peerCount + 1;
 
     /// <summary>Returns whether the ledger knows everything that happened on other silos before a round began.</summary>
     /// <param name="round">A value of <see cref="NextRound"/>, or 0 for the present.</param>
@@ -58,17 +52,20 @@ internal sealed partial class CapacityLedger
     }
 
     /// <summary>Begins a round, and returns the report to send.</summary>
-    public UsageReport BeginRound(LedgerPeers peers)
+    /// <param name="peers">The live silos other than this one.</param>
+    public UsageReport BeginRound(IReadOnlyCollection<string> peers)
     {
         lock (_lock)
         {
-            (_peers, _isAlone, _isRoundRequested) = (peers, peers.Silos.Count == 0, false);
+            _peerCount = peers.Count;
+            _isAlone = peers.Count == 0;
+            _isRoundRequested = false;
             Volatile.Write(ref _roundsStarted, _roundsStarted + 1);
-            foreach (string silo in _remote.Values.Select(static shard => shard.Owner).OfType<string>().Except(peers.Silos).ToArray())
+            foreach (string silo in _remote.Values.Select(static shard => shard.Owner).OfType<string>().Except(peers).ToArray())
                 Disown(silo);
 
             // A primary can still hold the account of a silo that has left.
-            foreach (SiloAccount gone in _silos.Values.Where(silo => !silo.IsOwn && !peers.Silos.Contains(silo.Silo)).ToArray())
+            foreach (SiloAccount gone in _silos.Values.Where(silo => !silo.IsOwn && !peers.Contains(silo.Silo)).ToArray())
             {
                 gone.Usage = MemoryUsage.Unknown;
                 if (!_local.Values.Any(shard => shard.Silos.Contains(gone.Silo)))

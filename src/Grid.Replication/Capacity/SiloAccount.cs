@@ -18,7 +18,7 @@ internal sealed class SiloAccount(string silo, MemoryBudget? own)
 
     public MemoryPressure Pressure => own?.Pressure ?? _reported.Pressure;
 
-    /// <summary>The current or last reported usage. A silo of version 0.2.0 reports only its pressure.</summary>
+    /// <summary>The current or last reported usage. Before the first report, only the pressure is known.</summary>
     public MemoryUsage Usage
     {
         get => own is null ? _reported : new MemoryUsage(own.UsedBytes, own.LimitBytes, own.Pressure);

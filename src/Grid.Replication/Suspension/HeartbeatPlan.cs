@@ -24,7 +24,6 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, (string[] Suspects, long AtMs)> _reports = [];
-    private readonly HashSet<string> _earlierVersions = [];
     private IReadOnlyList<string>? _active;
     private HashSet<string> _working = [];
     private HashSet<string> _receivers = [];
@@ -64,14 +63,12 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
         return [.. neighbors];
     }
 
-    /// <summary>Records another silo's suspects. Null stands for a version that reports none and expects every silo to watch all.</summary>
-    public void OnReport(string reporter, string[]? suspects, long nowMs)
+    /// <summary>Records another silo's suspects.</summary>
+    public void OnReport(string reporter, string[] suspects, long nowMs)
     {
         lock (_lock)
         {
-            if (suspects is null)
-                _earlierVersions.Add(reporter);
-            else if (suspects.Length == 0)
+            if (suspects.Length == 0)
                 _reports.Remove(reporter);
             else
                 _reports[reporter] = (suspects, nowMs);
@@ -120,7 +117,7 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
     private static ulong PositionOf(string silo, int ring) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(silo), ring);
 
     private bool HasTrouble(long nowMs) =>
-        nowMs < _needsAllUntilMs || _reports.Count > 0 || _earlierVersions.Count > 0 || SlowSilos.Length > 0 || silence.LongestMs(nowMs) > 0;
+        nowMs < _needsAllUntilMs || _reports.Count > 0 || SlowSilos.Length > 0 || silence.LongestMs(nowMs) > 0;
 
     private void PlanRound(IReadOnlyList<string> joined, IReadOnlyList<string> active, long suspendMs, long periodMs, long nowMs)
     {
@@ -147,7 +144,6 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
         }
 
         _active = active;
-        _earlierVersions.IntersectWith(joined);
         foreach (string left in _reports.Keys.Except(joined).ToArray())
             _reports.Remove(left);
     }
@@ -183,7 +179,7 @@ internal sealed class HeartbeatPlan(string own, SilenceClock silence)
         IReadOnlyList<string> joined, IReadOnlyList<string> active, IEnumerable<string> reported, long nowMs)
     {
         // A suspended silo resumes only when every working silo responds to it.
-        bool needsAll = nowMs < _needsAllUntilMs || _suspects.Length > 0 || _earlierVersions.Count > 0 || !_working.Contains(own);
+        bool needsAll = nowMs < _needsAllUntilMs || _suspects.Length > 0 || !_working.Contains(own);
         if (needsAll)
             return [.. joined.Where(silo => silo != own)];
         IEnumerable<string> unanswered = _receivers.Where(silo => _working.Contains(silo) && silence.IsUnanswered(silo));

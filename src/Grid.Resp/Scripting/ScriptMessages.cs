@@ -8,8 +8,7 @@ namespace Grid.Resp.Scripting;
 /// <summary>Carries the messages that a script publishes in its reply, which the shard releases only after the commit.</summary>
 /// <remarks>
 /// Such a reply is a RESP push, in either protocol version: the channel and payload of each message, and then the script's result. The
-/// caller receives it once, however often it retries, and publishes the messages. A shard channel is a simple string, which a port
-/// of version 0.2.0 reads like any other channel. A primary of that version writes both kinds as bulk strings.
+/// caller receives it once, however often it retries, and publishes the messages. A shard channel is a simple string.
 /// An entry for the audit log travels the same way, because only the port knows the user. Its channel is an error.
 /// </remarks>
 internal static class ScriptMessages
@@ -66,13 +65,13 @@ internal static class ScriptMessages
             RespValue channel = reader.Read();
             RespValue payload = reader.Read();
             if (channel.Type != RespType.Error)
-                PublishAsync(bus, channel.Text.ToArray(), payload.Text.ToArray(), channel.Type == RespType.Status ? true : null).Ignore();
+                PublishAsync(bus, channel.Text.ToArray(), payload.Text.ToArray(), channel.Type == RespType.Status).Ignore();
         }
 
         return reader.Rest;
     }
 
     /// <summary>Delivery is at most once, so a silo that is stopping drops the message and still returns the result.</summary>
-    private static async Task PublishAsync(IClusterTopics bus, byte[] channel, byte[] payload, bool? isSharded) =>
+    private static async Task PublishAsync(IClusterTopics bus, byte[] channel, byte[] payload, bool isSharded) =>
         await bus.PublishToAsync(channel, payload, isSharded).ConfigureAwait(false);
 }

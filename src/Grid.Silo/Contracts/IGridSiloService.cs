@@ -25,7 +25,7 @@ internal interface IGridSiloService : IGrainService
     [Alias("GetReigns")]
     ValueTask<int[]> GetReignsAsync();
 
-    /// <summary>Polls another silo for the caller. Returns its primaries, or none if it does not respond. Since 0.4.0.</summary>
+    /// <summary>Polls another silo for the caller. Returns its primaries, or none if it does not respond.</summary>
     [Alias("GetReignsOf")]
     ValueTask<int[]> GetReignsOfAsync(string silo);
 
@@ -53,14 +53,9 @@ internal interface IGridSiloService : IGrainService
     [Alias("IsGone")]
     ValueTask<bool> IsGoneAsync(SiloAddress silo);
 
-    /// <summary>Returns whether this silo agrees to suspend another silo. Only for clusters in which every silo supports it.</summary>
-    /// <param name="silo">The other silo.</param>
+    /// <summary>Returns the silos that this silo agrees to suspend.</summary>
+    /// <param name="silos">The candidates.</param>
     /// <param name="version">The version of the suspensions that the decision would replace.</param>
-    [Alias("IsSilent")]
-    ValueTask<bool> IsSilentAsync(string silo, long version);
-
-    /// <summary>Like <see cref="IsSilentAsync"/>, for several silos. Only silos that report a <see cref="SiloFacts.Revision"/> have it.</summary>
-    /// <returns>The silos that this silo agrees to suspend.</returns>
     [Alias("FindSilent")]
     ValueTask<string[]> FindSilentAsync(string[] silos, long version);
 
@@ -80,15 +75,15 @@ internal interface IGridSiloService : IGrainService
     [Alias("GetKeyspaces")]
     ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name);
 
-    /// <summary>Returns the silo's unfinished transactions and conflicts. Only silos that support format level 3 have this method.</summary>
+    /// <summary>Returns the silo's unfinished transactions and conflicts.</summary>
     [Alias("GetTransactions")]
     ValueTask<TransactionReport> GetTransactionsAsync(TransactionQuery query);
 
-    /// <summary>Returns the marks of the silo's primaries. Only silos that support format level 3 have this method.</summary>
+    /// <summary>Returns the marks of the silo's primaries.</summary>
     [Alias("GetMarks")]
     ValueTask<ShardMark[]> GetMarksAsync();
 
-    /// <summary>Pauses or resumes the transactions of the silo's primaries. Only silos that support format level 3 have this method.</summary>
+    /// <summary>Pauses or resumes the transactions of the silo's primaries.</summary>
     [Alias("PauseTransactions")]
     ValueTask PauseTransactionsAsync(bool isPaused);
 
@@ -112,7 +107,7 @@ internal interface IGridSiloService : IGrainService
     [Alias("NoteFacts")]
     ValueTask NoteFactsAsync(SiloFacts facts);
 
-    /// <summary>Receives another silo's usage and returns this one's. Only silos that support format level 3 have this method.</summary>
+    /// <summary>Receives another silo's usage and returns this one's.</summary>
     [Alias("ExchangeUsage")]
     ValueTask<UsageMessage> ExchangeUsageAsync(UsageMessage usage);
 

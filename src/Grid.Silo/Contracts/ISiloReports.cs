@@ -6,9 +6,6 @@ internal interface ISiloReports
     /// <summary>A number that increases whenever a silo reports a change.</summary>
     long Changes { get; }
 
-    /// <summary>Returns whether a silo is known to run a version that supports a format level.</summary>
-    bool Supports(string silo, int formatLevel);
-
     /// <summary>Returns the shards whose primaries are on a silo, or null if the silo has not reported them and must be polled.</summary>
     int[]? FindPrimaries(string silo);
 }

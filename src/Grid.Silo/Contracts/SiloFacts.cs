@@ -27,21 +27,19 @@ internal readonly record struct SiloFacts(
     [property: Id(8)] bool Returns = false,
     [property: Id(9)] int Offered = 0)
 {
-    /// <summary>The suspensions that the silo knows; null from a silo of a version without suspensions.</summary>
+    /// <summary>The suspensions that the silo knows.</summary>
     [Id(10)] public SuspensionFacts? Suspensions { get; init; }
 
     /// <summary>Whether a debugger is attached to the silo's process.</summary>
     [Id(11)] public bool IsDebugged { get; init; }
 
-    /// <summary>The highest format level that the silo supports; 0 from version 0.1.0.</summary>
+    /// <summary>The highest format level that the silo supports.</summary>
     [Id(12)] public int SupportedFormatLevel { get; init; }
 
-    /// <summary>The size of the pages that hold the entries of the silo's copies; 0 in a broadcast and from version 0.2.0.</summary>
+    /// <summary>The size of the pages that hold the entries of the silo's copies; 0 in a broadcast.</summary>
     [Id(13)] public long PageBytes { get; init; }
 
-    /// <summary>
-    /// Orders the silo's reports. A silo that sets it sends every change to all silos, and need not be polled. It is 0 from version 0.3.0.
-    /// </summary>
+    /// <summary>Orders the reports that the silo sends to others, from 1.</summary>
     [Id(14)] public long Revision { get; init; }
 
     /// <summary>The shards whose primaries are on the silo; null without a <see cref="Revision"/>.</summary>
@@ -50,13 +48,13 @@ internal readonly record struct SiloFacts(
     /// <summary>The silos that the others should watch because they are silent; null without a <see cref="Revision"/>.</summary>
     [Id(16)] public string[]? Suspects { get; init; }
 
-    /// <summary>The silo's traffic counters; null in a broadcast and from version 0.3.0.</summary>
+    /// <summary>The silo's traffic counters; null in a broadcast.</summary>
     [Id(17)] public SiloTraffic? Traffic { get; init; }
 
     /// <summary>The silo's report on slow peers and on its own demotion; null before version 0.5.0.</summary>
     [Id(18)] public SlownessFacts? Slowness { get; init; }
 
-    /// <summary>Whether nothing has read the silo's replicas recently; false before version 0.5.0.</summary>
+    /// <summary>Whether nothing has read the silo's replicas recently.</summary>
     [Id(19)] public bool AreReplicasUnread { get; init; }
 
     /// <summary>Whether the silo uses the application's own default grain directory; false before version 0.6.0.</summary>
@@ -95,7 +93,7 @@ internal sealed record SiloPlaces([property: Id(0)] IReadOnlyList<PrimaryPlace> 
     /// <summary>The number of copies that the silo restored from disk.</summary>
     [Id(1)] public int Restored { get; init; }
 
-    /// <summary>The shards of which the silo has a spare copy; null from versions without delta syncs.</summary>
+    /// <summary>The shards of which the silo has a spare copy.</summary>
     [Id(2)] public int[]? Spares { get; init; }
 }
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Replication.Demotion;
 using Grid.Resp.Hosting;
@@ -27,7 +26,6 @@ internal sealed class RespCluster(
     PagePool pages,
     TimeProvider time) : GrainServiceClient<IRespPeerService>(services), IRespDiscovery
 {
-    private static readonly RespAddresses None = new("", 0, 0, 0);
     private static readonly TimeSpan MembershipPollPeriod = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The addresses of the other silos. A result is null if the silo didn't respond.</summary>
@@ -157,9 +155,7 @@ internal sealed class RespCluster(
         {
             if (facts.Find(silo) is null)
                 await facts.RefreshAsync().ConfigureAwait(false);
-            return facts.Find(silo) is not { } found ? null
-                : found.SupportedFormatLevel < FormatLevels.Extended ? None
-                : await At(silo).DescribeAsync().ConfigureAwait(false);
+            return facts.Find(silo) is null ? null : await At(silo).DescribeAsync().ConfigureAwait(false);
         }
         catch (Exception)
         {

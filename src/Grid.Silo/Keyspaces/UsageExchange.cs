@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Grid.Formats.Operations;
 using Grid.Node.Time;
 using Grid.Replication.Capacity;
 using Grid.Silo.Contracts;
@@ -21,7 +20,6 @@ internal sealed partial class UsageExchange(
     SiloMembership membership,
     SiloFactsCache siloFacts,
     PagePool pages,
-    GridSettings settings,
     TimeProvider time,
     ILogger<UsageExchange> logger) : SiloLoop
 {
@@ -89,9 +87,8 @@ internal sealed partial class UsageExchange(
     private async Task RunRoundAsync(CancellationToken stopping)
     {
         string[] peers = FindPeers();
-        string[] reporting = [.. peers.Where(silo => siloFacts.Find(silo)?.SupportedFormatLevel >= FormatLevels.Extended)];
-        UsageMessage own = UsageMessage.From(Ledger.BeginRound(new LedgerPeers(peers, reporting.Length < peers.Length, settings.Current.ShardCount)));
-        Task[] begun = [.. reporting.Where(silo => !_calls.ContainsKey(silo)).Select(silo => _calls[silo] = CallAsync(silo, own))];
+        UsageMessage own = UsageMessage.From(Ledger.BeginRound(peers));
+        Task[] begun = [.. peers.Where(silo => !_calls.ContainsKey(silo)).Select(silo => _calls[silo] = CallAsync(silo, own))];
         await Task.WhenAll(begun).WaitAsync(ResponseTimeout, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach ((string silo, Task call) in _calls)
         {

@@ -120,8 +120,6 @@ internal sealed class GridSiloService(
 
     public ValueTask<bool> IsGoneAsync(SiloAddress silo) => new(CrashDetector.IsGoneAsync(silo, SiloAddress.FromParsableString(host.Silo)));
 
-    public ValueTask<bool> IsSilentAsync(string silo, long version) => new(suspicions.IsWitness(silo, version));
-
     public ValueTask<string[]> FindSilentAsync(string[] silos, long version) => new(suspicions.FindSilent(silos, version));
 
     public ValueTask<bool[]> GrantAsync(LeaseCall[] requests) => new(ControlResponder.Grant(host, requests, time));

@@ -110,7 +110,7 @@ internal sealed partial class Rebalancer(
         return candidates.Count > 0 ? candidates[0] : null;
     }
 
-    /// <summary>Notifies the leader if this silo's placement has changed. A leader of version 0.3.0 polls instead.</summary>
+    /// <summary>Notifies the leader if this silo's placement has changed.</summary>
     private async Task FollowAsync(string? leader)
     {
         _plan.Forget();
@@ -118,7 +118,7 @@ internal sealed partial class Rebalancer(
         _since.Clear();
         Volatile.Write(ref _status, null);
         Volatile.Write(ref _settledOn, null);
-        if (leader is null || !siloFacts.SendsChanges(leader))
+        if (leader is null)
             return;
         (string, long) placement = (leader, siloFacts.Placement.ReadRevision());
         if (placement != _notified && await siloFacts.NotifyAsync(leader))
@@ -167,8 +167,7 @@ internal sealed partial class Rebalancer(
         await Task.WhenAll(steps.Select(step => TakeAsync(step.Shard, step.Step)));
         await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && _plan.Left == 0)).SelectMany(ReleaseSpares));
         bool isBusy = _plan.Left > 0 || !isQuiet;
-        bool needsPolls = spares.Values.Any(static shards => shards.Length > 0)
-            || view.Active.Any(silo => silo != membership.Local && !siloFacts.SendsChanges(silo));
+        bool needsPolls = spares.Values.Any(static shards => shards.Length > 0);
         if (!isBusy && !needsPolls)
             Volatile.Write(ref _settledOn, inputs);
         return isBusy;

@@ -25,7 +25,6 @@ internal sealed partial class SiloSuspender(
     PeerHeartbeat heartbeat,
     Suspicions suspicions,
     SilenceLimits limits,
-    SiloFactsCache siloFacts,
     SiloStalls stalls,
     CopyHost host,
     IGridSiloServiceClient silos,
@@ -92,7 +91,7 @@ internal sealed partial class SiloSuspender(
         SiloMembership.View view = membership.Current;
         string[] candidates = suspicions.FindSilent(silent.Intersect(view.Active), view.Suspensions.Version);
         string[] responsive = [.. view.Active.Except(candidates)];
-        if (candidates.Length == 0 || siloFacts.IsClusterMixed || !IsProposer(responsive, candidates))
+        if (candidates.Length == 0 || !IsProposer(responsive, candidates))
             return;
         Dictionary<string, List<string>> witnesses = await FindWitnessesAsync(view, responsive, candidates);
         if (view.Suspensions.SuspendAll(witnesses, view.Joined) is not { } next || !await store.TryWriteAsync(next))
@@ -133,16 +132,8 @@ internal sealed partial class SiloSuspender(
     }
 
     /// <returns>The candidates whose silence the witness confirms.</returns>
-    private async Task<string[]> AskAsync(string witness, string[] candidates, long version)
-    {
-        if (siloFacts.SendsChanges(witness))
-            return await silos.AskAsync(witness, there => there.FindSilentAsync(candidates, version), WitnessTimeout, static _ => []);
-
-        // A silo of version 0.3.0 is asked about each candidate separately.
-        bool[] answers = await Task.WhenAll(candidates.Select(silo =>
-            silos.AskAsync(witness, there => there.IsSilentAsync(silo, version), WitnessTimeout, static _ => false)));
-        return [.. candidates.Where((_, index) => answers[index])];
-    }
+    private Task<string[]> AskAsync(string witness, string[] candidates, long version) =>
+        silos.AskAsync(witness, there => there.FindSilentAsync(candidates, version), WitnessTimeout, static _ => []);
 
     private async Task TryResumeAsync()
     {

@@ -27,6 +27,7 @@ internal static class SuspensionServices
         services.AddLoop<CopyReattacher>();
         services.AddLoop<DeathVotes>();
         RequestedKills.AddTo(services);
+        services.AddSingleton<OutdatedSilos>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinCheck>();
     }
 

@@ -1,5 +1,4 @@
 using Grid.Client.Contracts;
-using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Node.Requests;
 using Grid.Node.Time;
@@ -191,7 +190,7 @@ internal sealed partial class PrimaryMap(
     /// <summary>Returns the current relay, if any, and a few other silos in turn. Called under the lock.</summary>
     private string[] ChooseRelays(string silo)
     {
-        string[] able = [.. _locations.Responsive.Where(relay => reports.Supports(relay, FormatLevels.Fourth))];
+        string[] able = [.. _locations.Responsive];
         string? current = _locations.FindRelay(silo);
         _nextRelay = (_nextRelay + RelaysPerPoll) % Math.Max(able.Length, 1);
         IEnumerable<string> inTurn = able.Skip(_nextRelay).Concat(able).Take(RelaysPerPoll);

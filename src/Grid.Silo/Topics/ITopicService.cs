@@ -20,15 +20,12 @@ internal interface ITopicService : IGrainService
 internal sealed record TopicBatch([property: Id(0)] string Silo, [property: Id(1)] long Sequence, [property: Id(2)] TopicEntry[] Entries);
 
 /// <summary>One entry of a link.</summary>
-/// <remarks>
-/// Version 0.2.0 has one kind of channel. It ignores and omits the last two fields, so its messages and subscriptions count for both kinds.
-/// </remarks>
 /// <param name="Kind">The kind.</param>
 /// <param name="Name">The channel or pattern.</param>
 /// <param name="Payload">The message.</param>
 /// <param name="Count">The number of subscriptions, including those to the shard channel of that name.</param>
-/// <param name="ShardCount">The number of subscriptions to the shard channel. At the start of a list, 0.</param>
-/// <param name="IsSharded">Whether a message is for the shard channel.</param>
+/// <param name="ShardCount">The number of subscriptions to the shard channel. At the start of a list, version 0.5.0 expects 0.</param>
+/// <param name="IsSharded">Whether a message is for the shard channel. Version 0.5.0 can send null for false.</param>
 [GenerateSerializer, Immutable, Alias("Grid.TopicEntry")]
 internal readonly record struct TopicEntry(
     [property: Id(0)] TopicEntryKind Kind,

@@ -39,7 +39,7 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
     public ValueTask<int> PublishAsync(byte[] channel, byte[] payload, bool countsPatterns = true) =>
         PublishWhenReady(new(TopicEntryKind.Message, channel, payload, IsSharded: false), countsPatterns);
 
-    public ValueTask<int> PublishToAsync(byte[] channel, byte[] payload, bool? isSharded) =>
+    public ValueTask<int> PublishToAsync(byte[] channel, byte[] payload, bool isSharded) =>
         PublishWhenReady(new(TopicEntryKind.Message, channel, payload, IsSharded: isSharded), countsPatterns: true);
 
     public Task SubscribeAsync(TopicFilter filter, ITopicSubscriber subscriber)
@@ -195,10 +195,8 @@ internal sealed class TopicHub(ITopicNetwork? network, TimeProvider time) : IClu
         int receivers = 0;
         lock (_lock)
         {
-            if (message.IsSharded is null && _links.Values.All(static link => link.HasShardChannels))
-                message = message with { IsSharded = false };
             _targets.Clear();
-            foreach (TopicRoute route in _routes.Match(message.Name!, message.IsSharded))
+            foreach (TopicRoute route in _routes.Match(message.Name!, message.IsSharded is true))
             {
                 receivers += countsPatterns || !route.Filter.IsPattern ? route.Count : 0;
                 if (first.Subscribers.Length == 0)

@@ -45,9 +45,6 @@ internal sealed class TopicLink(string local, string silo)
 
     public void OnListed() => _listed.TrySetResult();
 
-    /// <summary>Whether the other silo is known to separate shard channels from ordinary ones.</summary>
-    public bool HasShardChannels { get; set; }
-
     public void Enqueue(TopicEntry entry)
     {
         if (entry.Kind == TopicEntryKind.Message)

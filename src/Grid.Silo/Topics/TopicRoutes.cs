@@ -38,16 +38,14 @@ internal sealed class TopicRoutes
         return new(TopicEntryKind.Channel, filter.Name, Count: count + sharded, ShardCount: sharded);
     }
 
-    /// <summary>Returns the routes that match a channel of one kind, or of both. The list is valid until the next call.</summary>
-    public List<TopicRoute> Match(byte[] channel, bool? isSharded)
+    /// <summary>Returns the routes that match a channel. The list is valid until the next call.</summary>
+    public List<TopicRoute> Match(byte[] channel, bool isSharded)
     {
         _matches.Clear();
-        if (isSharded != false && _channels.TryGetValue(new TopicFilter(channel, IsSharded: true), out TopicRoute? sharded))
-            _matches.Add(sharded);
-        if (isSharded == true)
-            return _matches;
-        if (_channels.TryGetValue(new TopicFilter(channel), out TopicRoute? exact))
+        if (_channels.TryGetValue(new TopicFilter(channel, IsSharded: isSharded), out TopicRoute? exact))
             _matches.Add(exact);
+        if (isSharded)
+            return _matches;
         foreach (TopicRoute route in _patterns.Values)
         {
             if (Glob.IsMatch(route.Filter.Name, channel))
@@ -63,15 +61,15 @@ internal sealed class TopicRoutes
         switch (entry.Kind)
         {
             case TopicEntryKind.Message:
-                return Match(entry.Name!, entry.IsSharded);
+                return Match(entry.Name!, entry.IsSharded is true);
             case TopicEntryKind.Gap:
                 return All;
             case TopicEntryKind.Channel or TopicEntryKind.Pattern:
+                int sharded = entry.ShardCount ?? 0;
                 foreach (TopicFilter filter in FiltersOf(entry))
-                    SetRemote(filter, link, filter.IsSharded ? entry.ShardCount ?? entry.Count : entry.Count - (entry.ShardCount ?? 0));
+                    SetRemote(filter, link, filter.IsSharded ? sharded : entry.Count - sharded);
                 break;
             case TopicEntryKind.ListStart:
-                link.HasShardChannels = entry.ShardCount is not null;
                 RemoveRemote(link);
                 break;
             case TopicEntryKind.ListEnd:

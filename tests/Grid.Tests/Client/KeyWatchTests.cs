@@ -66,27 +66,17 @@ public sealed class KeyWatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task No_change_is_lost_when_the_primary_moves_to_an_older_silo_and_back()
+    public async Task A_watch_is_suspended_if_the_primary_ignores_its_key()
     {
-        await WatchAsync("job:1", "job:2");
+        await _dispatcher.OpenAsync(timeoutMs: 60_000, Token);
+        _shard.Do(Op.Set("first"));
         _shard.IsOld = true;
-        _shard.Do(Op.Set("job:1"));
-        Assert.Equal("job:1", await _changed.Reader.ReadAsync(Token));
+        TaskCompletionSource notified = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        // The older silo finds no key with the list as its prefix, and advances the position until the poll times out.
-        await _shard.WaitForPollAsync(hasKeyList: true);
-        _shard.Do(Op.Set("job:2"));
-        _shard.TimeOutPolls();
-        Assert.Equal("job:2", await _changed.Reader.ReadAsync(Token));
-        await _shard.WaitForPollAsync(hasKeyList: false);
-        _shard.IsOld = false;
-        foreach (string key in new[] { "job:1", "job:2" })
-        {
-            _shard.Do(Op.Set("job:3"), Op.Set(key));
-            Assert.Equal(key, await _changed.Reader.ReadAsync(Token));
-        }
+        using KeyWatch watch = _feeds.Keys.Start("ks", [1], _ => notified.TrySetResult());
 
-        await _shard.WaitForPollAsync(hasKeyList: true);
+        await notified.Task.WaitAsync(Token);
+        Assert.False(watch.IsActive);
     }
 
     [Fact]
@@ -128,7 +118,7 @@ public sealed class KeyWatchTests : IAsyncDisposable
                 started.SetResult();
         }))];
         await started.Task.WaitAsync(Token);
-        await _shard.WaitForPollAsync(hasKeyList: true);
+        await _shard.WaitForPollAsync();
         Assert.All(watches, static watch => Assert.True(watch.IsActive));
         return watches;
     }
@@ -155,13 +145,7 @@ public sealed class KeyWatchTests : IAsyncDisposable
                 _rig.Do(operations);
         }
 
-        public void TimeOutPolls()
-        {
-            lock (_rig)
-                _rig.Wait(ShardFeed.WaitMs + 1);
-        }
-
-        public async Task WaitForPollAsync(bool hasKeyList)
+        public async Task WaitForPollAsync()
         {
             while (!IsHolding())
                 await Task.Delay(1, Token);
@@ -169,7 +153,7 @@ public sealed class KeyWatchTests : IAsyncDisposable
             bool IsHolding()
             {
                 lock (_rig)
-                    return _lastPoll is { Ticket.Bytes.Task.IsCompleted: false } poll && poll.HasKeyList == hasKeyList;
+                    return _lastPoll is { Ticket.Bytes.Task.IsCompleted: false, HasKeyList: true };
             }
         }
 

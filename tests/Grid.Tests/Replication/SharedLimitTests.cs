@@ -265,13 +265,5 @@ public sealed class SharedLimitTests
         Assert.Equal((1, 100), (cluster.Shards[0].Copy.Store.Find("ks")!.Entries, cluster.UsageOf("ks").Entries));
     }
 
-    [Fact]
-    public void The_shards_of_an_older_silo_keep_their_equal_shares()
-    {
-        LimitCluster cluster = Start(silos: 3, new KeyspaceBounds { EntriesMax = 60 });
-        cluster.Silos[1].IsOld = true;
-        Assert.Equal(40, Enumerable.Range(0, 50).Count(i => cluster.Do(0, Op.Set($"{i}")).Status == OperationStatus.Ok));
-    }
-
     private static LimitCluster Start(int silos, KeyspaceBounds bounds, int seed = 1) => new(silos, Shards, new() { ["ks"] = bounds }, seed);
 }

@@ -83,20 +83,6 @@ public sealed class AffinityTests
         Assert.Equal(0, costs.CallsOf(Causes.Rebalancer));
     });
 
-    [Fact]
-    public void Nothing_moves_while_a_silo_of_the_previous_version_reports_no_traffic() => SimCluster.Run(Shards, static cluster =>
-    {
-        cluster.Start(3);
-        cluster.Grow(4, isEarlierVersion: true);
-        cluster.Until("the silo has its share", () => CountPrimaries(cluster) is [3, 3, 3, 3]);
-        foreach (int shard in cluster.Shards)
-            Write(cluster, shard);
-
-        Load(cluster, seconds: 30, cluster.Nodes.First());
-
-        Assert.Equal([3, 3, 3, 3], CountPrimaries(cluster));
-    });
-
     private static void RunOnThree(Action<SimCluster> scenario, bool hasData = true) => SimCluster.Run(Shards, cluster =>
     {
         cluster.Start(3);

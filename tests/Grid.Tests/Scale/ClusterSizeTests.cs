@@ -65,11 +65,11 @@ public sealed class ClusterSizeTests(ITestOutputHelper output)
     });
 
     [Fact]
-    public void A_rolling_upgrade_keeps_the_shards_available_and_ends_the_polls() => SimCluster.Run(Silos * ShardsPerSilo, cluster =>
+    public void A_rolling_upgrade_keeps_the_shards_available() => SimCluster.Run(Silos * ShardsPerSilo, cluster =>
     {
-        cluster.Start(Silos, isEarlierVersion: true);
+        cluster.Start(Silos);
         Print("Start, until all shards have their copies", cluster);
-        Costs before = Idle(cluster, calmDownMs: 0, idleMs: 2000);
+        Idle(cluster, calmDownMs: 0, idleMs: 2000);
 
         Costs upgrade = cluster.BeginPhase();
         foreach (SimNode[] zone in cluster.Nodes.GroupBy(static node => node.Zone).Select(static zone => zone.ToArray()).ToArray())
@@ -79,7 +79,6 @@ public sealed class ClusterSizeTests(ITestOutputHelper output)
         Print("Rolling upgrade, one zone at a time, until the layout is balanced", cluster);
         Costs after = Idle(cluster);
 
-        Assert.InRange(before.Rate / (Silos - 1), 6, 8);
         Assert.InRange(upgrade.LongestOutageMs, 0, MaxHandOverMs);
         Assert.InRange(after.Rate, 0, 20);
     });

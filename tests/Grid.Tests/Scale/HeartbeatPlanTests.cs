@@ -61,15 +61,6 @@ public sealed class HeartbeatPlanTests
     }
 
     [Fact]
-    public void All_silos_are_watched_until_the_last_one_of_an_earlier_version_has_left()
-    {
-        _plan.OnReport(Strangers[0], suspects: null, _nowMs);
-        Assert.Equal(Silos.Length - 1, Round().Length);
-        string[] rest = [.. Silos.Except([Strangers[0]])];
-        Assert.Equal(Neighbors, _plan.BeginRound(rest, rest, SuspendMs, PeriodMs, _nowMs));
-    }
-
-    [Fact]
     public void One_change_suspends_exactly_the_silos_that_have_a_quorum()
     {
         Dictionary<string, List<string>> witnesses = new() { ["a"] = ["d", "e", "f"], ["b"] = ["d"], ["c"] = ["d", "e", "f"] };

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using Grid.Formats.Operations;
 using Grid.Silo.Contracts;
 using Grid.Silo.Services;
 using Grid.Tests.Simulation;
@@ -55,37 +54,22 @@ internal sealed class SimCalls(SimCluster cluster, SimNode node) : IGridSiloServ
     private object CallSilo(SimNode to, string method, object?[] arguments) => method switch
     {
         nameof(IGridSiloService.GreetAsync) => Call(to, Causes.Heartbeats, () => to.Membership.Current.Version),
-        nameof(IGridSiloService.GetFactsAsync) => Call(to, Causes.Reports, () => OnWire(to, to.Facts.Answer())),
+        nameof(IGridSiloService.GetFactsAsync) => Call(to, Causes.Reports, to.Facts.Answer),
         nameof(IGridSiloService.NoteFactsAsync) => new ValueTask(Call(to, Causes.Reports, () => Note(to, (SiloFacts)arguments[0]!)).AsTask()),
         nameof(IGridSiloService.GetReignsAsync) => Call(to, Causes.Routing, to.Silo.Front.Shards.Shards),
-        nameof(IGridSiloService.GetReignsOfAsync) when !to.IsEarlierVersion => Call<int[]>(to.Silo, Causes.Routing, respond =>
+        nameof(IGridSiloService.GetReignsOfAsync) => Call<int[]>(to.Silo, Causes.Routing, respond =>
             to.Run(Causes.Routing, async () => respond(await to.Map.PollForRelayAsync((string)arguments[0]!)))),
         nameof(IGridSiloService.GetPlacesAsync) => Call(to, World.Cause, to.Facts.Placement.Read),
-        nameof(IGridSiloService.IsSilentAsync) =>
-            Call(to, Causes.Suspension, () => to.Suspicions.IsWitness((string)arguments[0]!, (long)arguments[1]!)),
-        nameof(IGridSiloService.FindSilentAsync) when !to.IsEarlierVersion =>
+        nameof(IGridSiloService.FindSilentAsync) =>
             Call(to, Causes.Suspension, () => to.Suspicions.FindSilent((string[])arguments[0]!, (long)arguments[1]!)),
         _ => throw World.Violation($"{node.Name} calls {method}, which {to.Name} does not have"),
     };
 
-    private bool Note(SimNode to, SiloFacts facts)
+    private static bool Note(SimNode to, SiloFacts facts)
     {
-        to.Rebalancer.OnReport(affectsLayout: to.Facts.Note(OnWire(to, facts)));
+        to.Rebalancer.OnReport(affectsLayout: to.Facts.Note(facts));
         return true;
     }
-
-    /// <summary>Removes the fields that version 0.3.0 neither sends nor reads. Both silos then poll, as that version does.</summary>
-    private SiloFacts OnWire(SimNode other, SiloFacts facts) => node.IsEarlierVersion || other.IsEarlierVersion
-        ? facts with
-        {
-            Revision = 0,
-            Shards = null,
-            Suspects = null,
-            Traffic = null,
-            Slowness = null,
-            SupportedFormatLevel = FormatLevels.Extended,
-        }
-        : facts;
 
     private ValueTask<string?> CallShard(int shard, string method, object?[] arguments)
     {

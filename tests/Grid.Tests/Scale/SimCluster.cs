@@ -17,7 +17,6 @@ internal sealed class SimCluster : IControlPlane
     private const int PhaseLimitMs = 180_000;
 
     private readonly Dictionary<string, SimNode> _nodes = [];
-    private bool _startsEarlierVersion;
 
     private SimCluster(int shards, int replicas)
     {
@@ -103,9 +102,9 @@ internal sealed class SimCluster : IControlPlane
     }
 
     /// <summary>Starts the silos and creates the shards.</summary>
-    public void Start(int silos, bool isEarlierVersion = false)
+    public void Start(int silos)
     {
-        Grow(silos, isEarlierVersion);
+        Grow(silos);
         Until("all silos have joined", AgreeOnMembers);
         World.Cause = Causes.Copies;
         foreach (int shard in Shards)
@@ -114,20 +113,19 @@ internal sealed class SimCluster : IControlPlane
     }
 
     /// <summary>Starts silos until there are the given number.</summary>
-    public void Grow(int silos, bool isEarlierVersion = false)
+    public void Grow(int silos)
     {
         while (World.Silos.Count < silos)
         {
-            Join(World.Silos.Count, isEarlierVersion);
+            Join(World.Silos.Count);
             if (World.Silos.Count >= Zones)
                 World.RunFor(JoinIntervalMs);
         }
     }
 
     /// <summary>Starts a silo or its next incarnation.</summary>
-    public void Join(int index, bool isEarlierVersion = false)
+    public void Join(int index)
     {
-        _startsEarlierVersion = isEarlierVersion;
         World.Cause = Causes.Copies;
         World.Join(index);
         NodeOf(World.Silos[index].Name).Join();
@@ -184,7 +182,7 @@ internal sealed class SimCluster : IControlPlane
 
     string IControlPlane.NameOf(int index, int generation) => $"10.0.{index / 250}.{(index % 250) + 1}:11111@{generation}";
 
-    ISiloControl IControlPlane.Create(SimSilo silo) => _nodes[silo.Name] = new SimNode(this, silo, _startsEarlierVersion);
+    ISiloControl IControlPlane.Create(SimSilo silo) => _nodes[silo.Name] = new SimNode(this, silo);
 
     void IControlPlane.OnStep(string cause, TimeSpan duration) => Costs.CountStep(cause, duration);
 

@@ -41,11 +41,10 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
     private readonly ServiceProvider _services;
     private readonly Dictionary<SimPrimary, ClusterChanges> _terms = [];
 
-    public SimNode(SimCluster cluster, SimSilo silo, bool isEarlierVersion)
+    public SimNode(SimCluster cluster, SimSilo silo)
     {
         _cluster = cluster;
         Silo = silo;
-        IsEarlierVersion = isEarlierVersion;
         SiloAddress = SiloAddress.FromParsableString(silo.Name);
         SimRegisters registers = new(cluster.Voters, silo);
         SimMembershipTable table = new(cluster, registers);
@@ -59,9 +58,6 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
     }
 
     public SimSilo Silo { get; }
-
-    /// <summary>Whether the silo behaves like version 0.3.0 toward the others.</summary>
-    public bool IsEarlierVersion { get; }
 
     public SimMembershipAgent Agent { get; }
 
@@ -241,6 +237,7 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
         services.AddSingleton(NamedCalls.Of<ILocalShards>(NotSimulated)).AddSingleton(NamedCalls.Of<ISiloConnections>(NotSimulated));
         services.AddSingleton(Lanes.One).AddSingleton(static _ => new SocketLoops(Lanes.One, static _ => { }));
         services.AddSingleton(_ => (Silo.Pairs ?? new SimPairs(Silo)).Sender);
+        services.AddSingleton<OutdatedSilos>();
         services.AddSingleton<ISiloReports>(static provider => provider.GetRequiredService<SiloFactsCache>());
         services.AddSingleton(_ => new DiskRecording(Get<CopyHost>(), writer: null!, Get<CopyDisk>(), time));
         services.AddSingleton<IMembershipTable>(_ => new LiveVoteFilter(

@@ -124,15 +124,6 @@ public sealed class SlowSiloTests
         AssertNoDemotion(cluster, slow);
     });
 
-    [Fact]
-    public void No_silo_is_demoted_while_one_runs_an_earlier_version() => Run(3, static (cluster, slow) =>
-    {
-        cluster.Grow(4, isEarlierVersion: true);
-        cluster.World.RunFor(3 * cluster.Options.JoinGraceMs);
-        slow.Silo.DelayMs = DelayMs;
-        AssertNoDemotion(cluster, slow);
-    });
-
     /// <summary>The silo that the scenario slows down is a voter and, in a small cluster, the leader of the rebalance.</summary>
     private static void Run(int silos, Action<SimCluster, SimNode> scenario) => SimCluster.Run(silos, cluster =>
     {

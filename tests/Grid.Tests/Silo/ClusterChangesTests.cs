@@ -46,7 +46,7 @@ public sealed class ClusterChangesTests : IDisposable
         SiloStalls stalls = new(TimeProvider.System, NullLogger<SiloStalls>.Instance);
         _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, null!, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);
         _siloFacts = new SiloFactsCache(
-            null!, membership, _host, new LocalShards(), _heartbeat, _role, settings, stalls, awaited, disk, traffic: null!,
+            null!, membership, _host, new LocalShards(), _heartbeat, _role, settings, stalls, awaited, outdated: null!, disk, traffic: null!,
             Options.Create(new GridZoneOptions()), NullLogger<SiloFactsCache>.Instance, TimeProvider.System);
         _changes = new ClusterChanges(membership, _heartbeat, _siloFacts, awaited, _role, settings, TimeProvider.System);
         _primary = new PrimaryRig(copy: PrimaryRig.NewCopy(_host.Silo)).Core;
@@ -100,5 +100,5 @@ public sealed class ClusterChangesTests : IDisposable
         return [.. _turns.Reported];
     }
 
-    private static SiloFacts Facts() => new(Other.ToParsableString(), "", 100, false, false, 0);
+    private static SiloFacts Facts() => new(Other.ToParsableString(), "", 100, false, false, 0) { Slowness = SlownessFacts.From(default) };
 }

@@ -26,7 +26,6 @@ public sealed class DeathCaseTests
     {
         DeathCase debugged = Expired with { SilenceMs = 3_600_000, TableSilenceMs = 3_600_000, IsDebugged = true };
         Assert.NotNull(debugged.MemberObjection(Limits));
-        Assert.NotNull((debugged with { IsClusterMixed = true }).MemberObjection(Limits));
         Assert.NotNull(debugged.JoinerObjection(Limits, hasOtherVoters: false));
         Assert.Null((debugged with { RefusesConnections = true }).MemberObjection(Limits));
         Assert.Null((debugged with { RefusesConnections = true }).JoinerObjection(Limits, hasOtherVoters: false));
@@ -43,12 +42,11 @@ public sealed class DeathCaseTests
     }
 
     [Fact]
-    public void Neither_an_exited_process_nor_a_mixed_cluster_waits_for_the_pause()
+    public void An_exited_process_is_voted_dead_without_waiting_for_the_pause()
     {
-        DeathCase brief = new() { SilenceMs = 1300 };
-        Assert.Null((brief with { RefusesConnections = true, IsSuspendedByQuorum = true }).MemberObjection(Limits));
-        Assert.Null((brief with { IsClusterMixed = true }).MemberObjection(Limits));
-        Assert.NotNull((brief with { IsClusterMixed = true, SilenceMs = 1299 }).MemberObjection(Limits));
+        DeathCase exited = new() { SilenceMs = 1300, RefusesConnections = true, IsSuspendedByQuorum = true };
+        Assert.Null(exited.MemberObjection(Limits));
+        Assert.NotNull((exited with { SilenceMs = 1299 }).MemberObjection(Limits));
     }
 
     [Fact]

@@ -7,7 +7,7 @@ using static Grid.Tests.Topics.RecordingSubscriber;
 
 namespace Grid.Tests.Topics;
 
-/// <summary>Tests that the channels of SPUBLISH and SSUBSCRIBE are separate, and that silos of version 0.2.0 lose no message.</summary>
+/// <summary>Tests that the channels of SPUBLISH and SSUBSCRIBE are separate.</summary>
 public sealed class ShardChannelTests : IDisposable
 {
     private static readonly byte[] News = Bytes("news");
@@ -38,35 +38,13 @@ public sealed class ShardChannelTests : IDisposable
         (TopicHub a, TopicHub b) = (_cluster.Join("a"), _cluster.Join("b"));
         await SubscribeAsync(b);
         Assert.Equal((1, 1), (await a.PublishToAsync(News, Bytes("1"), isSharded: true), await a.PublishAsync(News, Bytes("2"))));
-        await a.PublishToAsync(News, Bytes("3"), isSharded: null);
+        await a.PublishToAsync(News, Bytes("3"), isSharded: false);
         await a.PublishToAsync(News, Bytes("4"), isSharded: true);
         await _ordinary.ExpectAsync("news=2", "news=3");
         await _sharded.ExpectAsync("news=1", "news=4");
 
         await b.UnsubscribeAsync(new TopicFilter(News), _ordinary);
         Assert.Equal((0, 1), (await a.CountSubscribersAsync(News), await a.CountSubscribersAsync(News, isSharded: true)));
-    }
-
-    [Fact]
-    public async Task The_messages_and_subscriptions_of_an_older_silo_count_for_both_kinds()
-    {
-        TopicHub hub = _cluster.Join("new");
-        _cluster.Intercept = static (_, _, _) => Task.CompletedTask;
-        await SubscribeAsync(hub);
-        hub.Receive(new TopicBatch("old", 1,
-        [
-            new(TopicEntryKind.ListStart), new(TopicEntryKind.Channel, News, Count: 1), new(TopicEntryKind.ListEnd),
-            new(TopicEntryKind.Message, News, Bytes("1")),
-        ]));
-        Assert.Equal((2, 2), (await hub.PublishToAsync(News, Bytes("2"), isSharded: true), await hub.PublishAsync(News, Bytes("3"))));
-        await hub.PublishToAsync(News, Bytes("4"), isSharded: null);
-        await hub.FlushAsync();
-
-        await _ordinary.ExpectAsync("news=1", "news=3", "news=4");
-        await _sharded.ExpectAsync("news=1", "news=2", "news=4");
-        TopicEntry[] sent = [.. _cluster.Sent.SelectMany(static sent => sent.Batch.Entries)];
-        Assert.Equal(2, sent.Last(static entry => entry.Kind == TopicEntryKind.Channel).Count);
-        Assert.Equal(3, sent.Count(static entry => entry.Kind == TopicEntryKind.Message));
     }
 
     private async Task SubscribeAsync(TopicHub hub)

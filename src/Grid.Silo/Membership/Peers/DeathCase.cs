@@ -19,20 +19,17 @@ internal readonly record struct DeathCase
     /// <summary>Whether the suspensions, as just read from the store, allow this silo to vote against it.</summary>
     public bool IsSuspendedByQuorum { get; init; }
 
-    /// <summary>Whether the cluster has a silo of a version that does not support suspension.</summary>
-    public bool IsClusterMixed { get; init; }
-
     /// <summary>Returns why a member of the cluster must not vote yet, or null if it may.</summary>
     public string? MemberObjection(SilenceLimits limits)
     {
         if (IsDebugged && !RefusesConnections)
             return "a debugger is attached to it";
-        long limitMs = RefusesConnections || IsClusterMixed ? limits.QuickDeathMs : limits.DeathMs;
+        long limitMs = RefusesConnections ? limits.QuickDeathMs : limits.DeathMs;
         if (SilenceMs < limitMs)
             return $"it has been unresponsive for {SilenceMs} ms of {limitMs} ms";
 
         // A silo that does not write to the table cannot vote either, so the two sides of a partition cannot eliminate each other.
-        return IsSuspendedByQuorum || IsClusterMixed || TableSilenceMs >= limits.StaleMs
+        return IsSuspendedByQuorum || TableSilenceMs >= limits.StaleMs
             ? null
             : "it still writes to the membership table, and this silo is not part of a quorum that has suspended it";
     }

@@ -73,15 +73,16 @@ internal sealed partial class JoinCheck(
         }
     }
 
-    private Task<bool> RespondsAsync(string silo) => silos.AskAsync(
-        silo,
-        static async there =>
-        {
-            await there.GreetAsync().ConfigureAwait(false);
-            return true;
-        },
-        Timeout,
-        static _ => false);
+    /// <exception cref="OrleansConfigurationException">The silo's release is too old.</exception>
+    private async Task<bool> RespondsAsync(string silo)
+    {
+        SiloFacts? facts = await silos.AskAsync<SiloFacts?>(
+            silo, static async there => await there.GetFactsAsync().ConfigureAwait(false), Timeout, static _ => null).ConfigureAwait(false);
+        if (facts is not { } report)
+            return false;
+        OutdatedSilos.CheckMember(report);
+        return true;
+    }
 
     [LoggerMessage(EventId = 2112, Level = LogLevel.Information,
         Message = "Waiting to join until these silos respond or are declared dead: {Silos}")]

@@ -19,7 +19,7 @@ namespace Grid.Silo.Membership.Peers;
 
 /// <summary>
 /// Caches facts about the silos, such as zone, weight, draining state and primaries, and sends this silo's facts to them. A change is sent
-/// until each silo has confirmed it, so an idle cluster needs no polls. Silos of version 0.3.0 poll, and are polled.
+/// until each silo has confirmed it, so an idle cluster needs no polls.
 /// </summary>
 /// <remarks>Thread-safe. Bounded by the number of live silos.</remarks>
 internal sealed partial class SiloFactsCache(
@@ -32,6 +32,7 @@ internal sealed partial class SiloFactsCache(
     GridSettings settings,
     SiloStalls stalls,
     AwaitedSilos awaited,
+    OutdatedSilos outdated,
     CopyDisk disk,
     ITrafficMeter traffic,
     IOptions<GridZoneOptions> zone,
@@ -92,9 +93,6 @@ internal sealed partial class SiloFactsCache(
     /// <inheritdoc/>
     public long Changes => Volatile.Read(ref _changes);
 
-    /// <summary>Whether a joined silo runs a version without suspensions. Such a silo would wait for the suspended silo's death.</summary>
-    public bool IsClusterMixed => membership.Current.Joined.Any(silo => _known.TryGetValue(silo, out SiloFacts facts) && facts.Suspensions is null);
-
     /// <summary>Whether this silo's copies are on disk and therefore survive a restart.</summary>
     public bool IsOnDisk => disk is { IsKept: true, Trouble: null };
 
@@ -120,14 +118,11 @@ internal sealed partial class SiloFactsCache(
     /// <summary>Returns the facts about a live silo, or defaults if it has not responded yet.</summary>
     public SiloFacts Of(string silo) => silo == host.Silo ? Own : _known.TryGetValue(silo, out SiloFacts facts) ? facts : new SiloFacts(silo, "", 100, false, false, 0);
 
-    /// <inheritdoc/>
+    /// <summary>Returns whether a silo is known to run a version that supports a format level.</summary>
     public bool Supports(string silo, int formatLevel) => Of(silo).SupportedFormatLevel >= formatLevel;
 
     /// <inheritdoc/>
     public int[]? FindPrimaries(string silo) => Find(silo)?.Shards;
-
-    /// <summary>Returns whether another silo is known to send its changes.</summary>
-    public bool SendsChanges(string silo) => Find(silo)?.Revision > 0;
 
     /// <summary>Returns the facts that another silo has reported, or null if it has not responded yet.</summary>
     public SiloFacts? Find(string silo) => _known.TryGetValue(silo, out SiloFacts facts) ? facts : null;
@@ -183,8 +178,8 @@ internal sealed partial class SiloFactsCache(
     /// <summary>Polls all silos.</summary>
     public Task RefreshAsync() => PollAsync(static _ => true);
 
-    /// <summary>Polls the silos that are not known to send their changes.</summary>
-    public Task CompleteAsync() => PollAsync(silo => !SendsChanges(silo));
+    /// <summary>Polls the silos that have not reported yet.</summary>
+    public Task CompleteAsync() => PollAsync(silo => !_known.ContainsKey(silo));
 
     /// <summary>Sends this silo's facts to all other silos now.</summary>
     public async Task AnnounceAsync()
@@ -229,7 +224,7 @@ internal sealed partial class SiloFactsCache(
         {
             string[] others = [.. membership.Current.Reachable.Where(silo => silo != host.Silo)];
             string? next = others.Length > 0 ? others[turn++ % others.Length] : null;
-            await PollAsync(silo => silo == next || !SendsChanges(silo));
+            await PollAsync(silo => silo == next || !_known.ContainsKey(silo));
         }
         while (await timer.WaitForNextTickAsync(stopping));
     }
@@ -256,7 +251,7 @@ internal sealed partial class SiloFactsCache(
         SiloFacts facts = Report();
         foreach (string silo in membership.Current.Reachable)
         {
-            if (silo != host.Silo && _sent.GetValueOrDefault(silo) < facts.Revision && Find(silo) is not { Revision: 0 })
+            if (silo != host.Silo && _sent.GetValueOrDefault(silo) < facts.Revision)
                 SendAsync(silo, facts).Ignore();
         }
     }
@@ -304,6 +299,12 @@ internal sealed partial class SiloFactsCache(
     /// <returns>Whether the layout is affected.</returns>
     private bool Record(in SiloFacts facts)
     {
+        if (OutdatedSilos.IsOutdated(facts))
+        {
+            outdated.RemoveAsync(facts.Silo).Ignore();
+            return false;
+        }
+
         SiloFacts? before;
         lock (_recording)
         {
@@ -313,7 +314,7 @@ internal sealed partial class SiloFactsCache(
                 return false;
             _known[facts.Silo] = facts with { Traffic = facts.Traffic ?? before?.Traffic };
             awaited.Note(facts);
-            heartbeat.Plan.OnReport(facts.Silo, facts.Suspects, time.NowMs);
+            heartbeat.Plan.OnReport(facts.Silo, facts.Suspects ?? [], time.NowMs);
         }
 
         if (facts.Suspensions is { } reported)

@@ -92,7 +92,6 @@ internal sealed partial class Suspicions(
             SilenceMs = heartbeat.SilenceMs(silo),
             IsDebugged = siloFacts.Of(silo).IsDebugged,
             IsSuspendedByQuorum = isReadFresh && view.Suspensions.AllowsDeathVote(membership.Local, silo),
-            IsClusterMixed = siloFacts.IsClusterMixed,
         };
         return evidence.MemberObjection(limits) ?? WhyExempt(silo, hasStallGrace: true);
     }

@@ -10,6 +10,7 @@ using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace Grid.Silo.Metadata.Consensus;
@@ -38,15 +39,16 @@ internal sealed partial class VoterConnections(VoterPeers peers, RegisterSetting
                 port.Use<VoterConnections>(static (handler, next, context) => handler.RefuseOnGatewayAsync(next, context)));
         });
 
-        // Where version 0.1.0 accepts voters: before middleware that the application adds later.
+        // With Security:Encryption set to Accepted and no certificate, the voters of version 0.5.0 bypass the application's middleware.
         services.Configure<SiloConnectionOptions>(options => options.ConfigureSiloInboundConnection(port =>
         {
             if (isUsed?.Invoke() is false)
                 return;
-            if (VoterConnector.UpgradeStep(port.ApplicationServices) is var step && step == GridEncryption.Required)
+            GridSecurityOptions security = port.ApplicationServices.GetRequiredService<IOptions<GridSecurityOptions>>().Value;
+            if (security.Certificate.Length > 0 || security.Encryption == GridEncryption.Required)
                 return;
             ILogger logger = port.ApplicationServices.GetRequiredService<ILogger<VoterConnections>>();
-            LogBypassAllowed(logger, step);
+            LogBypassAllowed(logger, security.Encryption);
             port.Use<VoterConnections>(Handle);
         }));
 

@@ -132,9 +132,6 @@ internal sealed class LimitCluster
         /// <summary>Whether the silo neither calls nor responds.</summary>
         public bool IsSilent { get; set; }
 
-        /// <summary>Whether the others regard the silo as one of version 0.2.0.</summary>
-        public bool IsOld { get; set; }
-
         private void RequestRound()
         {
             _isRequested = true;
@@ -146,17 +143,16 @@ internal sealed class LimitCluster
         private void BeginRound()
         {
             _isRequested = false;
-            if (IsSilent || IsOld)
+            if (IsSilent)
                 return;
             Silo[] peers = [.. _cluster.Silos.Where(silo => silo != this)];
-            UsageReport report = Ledger.BeginRound(
-                new LedgerPeers([.. peers.Select(static silo => silo.Name)], peers.Any(static silo => silo.IsOld), _cluster.Shards.Length));
+            UsageReport report = Ledger.BeginRound([.. peers.Select(static silo => silo.Name)]);
             int left = peers.Length + 1;
             foreach (Silo peer in peers)
             {
                 _cluster._pending.Add(() =>
                 {
-                    UsageReport? response = peer.IsSilent || peer.IsOld ? null : peer.Ledger.Respond(report, _cluster.Shards[0].Ms);
+                    UsageReport? response = peer.IsSilent ? null : peer.Ledger.Respond(report, _cluster.Shards[0].Ms);
                     _cluster._pending.Add(() =>
                     {
                         if (response is null)
