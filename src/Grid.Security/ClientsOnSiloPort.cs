@@ -1,5 +1,6 @@
 using Grid.Client.Hosting;
 using Grid.Client.Security;
+using Grid.Security.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -14,7 +15,7 @@ namespace Grid.Security;
 /// </summary>
 /// <remarks>Thread-safe. Adds no cost to a connection after its handshake.</remarks>
 internal sealed class ClientsOnSiloPort(
-    IOptions<EndpointOptions> endpoints, Serializer<ClientPreamble> requests, Serializer<GatewayPreamble> responses)
+    IOptions<EndpointOptions> endpoints, OrleansCheck orleans, Serializer<ClientPreamble> requests, Serializer<GatewayPreamble> responses)
 {
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
@@ -52,6 +53,8 @@ internal sealed class ClientsOnSiloPort(
     /// <returns>Null if the peer is not a client.</returns>
     private async Task<byte[]?> RefuseHandshakeAsync(ConnectionContext context, CancellationToken cancellation)
     {
+        if (!orleans.CanParseMessages)
+            return null;
         (string? client, _) = await ClientPreamble.PeekAsync(context.Transport.Input, requests, cancellation).ConfigureAwait(false);
         if (client is null)
             throw new EndOfStreamException();

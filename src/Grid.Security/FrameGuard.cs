@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Security.OrleansInternals;
 
 namespace Grid.Security;
 

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Grid.Client.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Transport;
 using Grid.Transport.Connections;
 using Microsoft.AspNetCore.Connections;
@@ -12,7 +13,7 @@ namespace Grid.Security;
 /// Authenticates gateway connections by password, token or certificate if the cluster has users. <see cref="FrameGuard"/> then validates
 /// every message.
 /// </summary>
-/// <remarks>Thread-safe. Every Orleans connection is read through a <see cref="GatewayReader"/>.</remarks>
+/// <remarks>Thread-safe. With users, no connection reaches Orleans except through a <see cref="GatewayReader"/>.</remarks>
 internal sealed class GatewayLogin(
     Callers callers,
     ClientLimits limits,
@@ -20,6 +21,7 @@ internal sealed class GatewayLogin(
     Credentials credentials,
     TargetRules rules,
     AuditLog audit,
+    OrleansCheck orleans,
     ILocalSiloDetails local,
     Serializer<ClientPreamble> handshakes)
 {
@@ -30,7 +32,9 @@ internal sealed class GatewayLogin(
     {
         services.AddSingleton<Callers>();
         services.AddSingleton<CallGate>();
-        services.AddSingleton<IConfigurationValidator, OrleansLayout>();
+        services.AddSingleton<OrleansLayout>();
+        services.AddSingleton<OrleansCheck>();
+        services.AddSingleton<IConfigurationValidator>(static sp => sp.GetRequiredService<OrleansCheck>());
         services.AddSingleton<ClientNumbers>();
         services.AddSingleton<AuditLog>();
         services.AddSingleton<IAuditLog>(static sp => sp.GetRequiredService<AuditLog>());
@@ -55,7 +59,9 @@ internal sealed class GatewayLogin(
         try
         {
             if (callers.TryAdd(context))
-                await RunOpenAsync(next, context, deadline.Token).ConfigureAwait(false);
+                await (orleans.CanParseMessages ? RunOpenAsync(next, context, deadline.Token) : next(context)).ConfigureAwait(false);
+            else if (isLogin is not null && orleans.UsersObstacle is { } obstacle)
+                await RefuseAsync(context, "", obstacle).ConfigureAwait(false);
             else if (isLogin is not null)
                 await RunGuardedAsync(next, context, deadline.Token).ConfigureAwait(false);
         }
@@ -72,6 +78,8 @@ internal sealed class GatewayLogin(
         (string name, string password) = await LoginFrame.ReadLoginAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         if (!callers.Users.HasUsers)
             return await AnswerAsync(context, LoginAnswer.Welcome, "").ConfigureAwait(false);
+        if (orleans.UsersObstacle is { } obstacle)
+            return await RefuseAsync(context, "", obstacle).ConfigureAwait(false);
         Verdict verdict = await credentials.VerifyAsync(context, name, password, cancellation).ConfigureAwait(false);
         return verdict.Login is { } login
             ? await WelcomeAsync(context, login).ConfigureAwait(false)

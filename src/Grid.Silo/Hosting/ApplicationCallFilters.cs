@@ -1,5 +1,6 @@
 using System.Reflection;
 using Grid.Client.Contracts;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Membership;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,8 +14,6 @@ namespace Grid.Silo.Hosting;
 /// <remarks>The filters still see all calls of external clients, and the calls of <see cref="IKeyspaceGrain"/>.</remarks>
 internal sealed class ApplicationCallFilters(IServiceProvider services, IOptions<GridProcessOptions> process) : IDisposable
 {
-    private const string TracingFilter = "Orleans.Runtime.ActivityPropagationGrainCallFilter";
-
     private static readonly Assembly SiloAssembly = typeof(GridOptions).Assembly;
     private static readonly Assembly StreamsAssembly = typeof(GridStreamOptions).Assembly;
 
@@ -47,7 +46,7 @@ internal sealed class ApplicationCallFilters(IServiceProvider services, IOptions
         T filter = service.Create<T>(services);
         if (service.ImplementationInstance is null && filter is IDisposable disposable)
             _created.Add(disposable);
-        return process.Value.FilterInternalCalls || filter.GetType().BaseType?.FullName == TracingFilter ? filter : wrap(filter, this);
+        return process.Value.FilterInternalCalls || OrleansTypes.IsTracingFilter(filter) ? filter : wrap(filter, this);
     }
 
     private bool IsInternal(IGrainCallContext call)

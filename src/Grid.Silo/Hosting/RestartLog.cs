@@ -1,6 +1,6 @@
+using Grid.Security.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 
 namespace Grid.Silo.Hosting;
 
@@ -10,18 +10,16 @@ namespace Grid.Silo.Hosting;
 /// </summary>
 internal static class RestartLog
 {
-    private const string Source = "Orleans.Runtime.MembershipService.MembershipTableManager";
-
     /// <summary>Replaces the logger of the internal Orleans type, if this version of Orleans has it.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        if (typeof(DevelopmentClusterMembershipOptions).Assembly.GetType(Source) is { } source)
+        if (OrleansTypes.MembershipManager is { } source)
             services.AddSingleton(typeof(ILogger<>).MakeGenericType(source), typeof(Lowered<>).MakeGenericType(source));
     }
 
     private sealed class Lowered<T>(ILoggerFactory factory) : ILogger<T>
     {
-        private readonly ILogger _inner = factory.CreateLogger(Source);
+        private readonly ILogger _inner = factory.CreateLogger(typeof(T).FullName!);
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => _inner.BeginScope(state);

@@ -1,4 +1,5 @@
 using Grid.Consensus;
+using Grid.Security.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Hosting;
@@ -11,7 +12,6 @@ namespace Grid.Silo.Hosting;
 internal sealed class SiloSetup(IServiceCollection services)
 {
     private const string WebTestServer = "Microsoft.AspNetCore.TestHost.TestServer";
-    private const string DevelopmentMembership = "SystemTargetBasedMembershipTable";
 
     private readonly IServiceCollection _services = services;
     private readonly ServiceDescriptor? _hostTable = LastTable(services);
@@ -62,5 +62,5 @@ internal sealed class SiloSetup(IServiceCollection services)
     private static ServiceDescriptor? LastTable(IServiceCollection services) => services.LastOrDefault(Is<IMembershipTable>);
 
     private static bool IsDevelopment(IServiceCollection services) =>
-        LastTable(services) is { } table && services[services.IndexOf(table) - 1].ServiceType.Name == DevelopmentMembership;
+        LastTable(services) is { } table && services[services.IndexOf(table) - 1].ServiceType == OrleansTypes.DevelopmentTable;
 }

@@ -1,4 +1,5 @@
 using Grid.Client.Pipelines;
+using Grid.Security.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -7,15 +8,12 @@ namespace Grid.Silo.Hosting;
 /// <summary>Reports the progress of the startup to <see cref="LocalSiloStart"/>.</summary>
 internal sealed class StartProgress(LocalSiloStart start) : ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>The internal hosted service of Orleans that starts the silo.</summary>
-    private const string SiloService = "SiloHostedService";
-
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<LocalSiloStart>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StartProgress>();
         ServiceDescriptor[] hosted = [.. services.Where(static one => one.ServiceType == typeof(IHostedService) && !one.IsKeyedService)];
-        int silo = Array.FindIndex(hosted, static service => service.ImplementationType?.Name == SiloService);
+        int silo = Array.FindIndex(hosted, static service => service.ImplementationType is { } type && type == OrleansTypes.SiloService);
         if (hosted.Take(silo).FirstOrDefault(IsOfApplication) is { } first)
             services.Insert(services.IndexOf(first) + 1, ServiceDescriptor.Singleton<IHostedService, AfterFirstService>());
         services.Insert(silo < 0 ? 0 : services.IndexOf(hosted[silo]), ServiceDescriptor.Singleton<IHostedService, BeforeSilo>());

@@ -2,13 +2,20 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Node.Telemetry;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 
 namespace Grid.Silo.Resources;
 
 /// <summary>Reads this silo's certificates, connections and ports for its metrics, its warnings and its readiness.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class SiloResources(
-    ClusterSecurity security, Callers callers, IFeatureResources features, GridSettings settings, ILocalSiloDetails silo, TimeProvider time)
+    ClusterSecurity security,
+    Callers callers,
+    OrleansCheck orleans,
+    IFeatureResources features,
+    GridSettings settings,
+    ILocalSiloDetails silo,
+    TimeProvider time)
 {
     private static readonly TimeSpan FileReadPeriod = TimeSpan.FromSeconds(5);
 
@@ -40,6 +47,8 @@ internal sealed class SiloResources(
     {
         if (!callers.Known.IsCompleted)
             yield return "the client ports are waiting for the cluster's users";
+        if (callers.Users.HasUsers && orleans.UsersObstacle is { } obstacle)
+            yield return obstacle;
         if (security.Connects && CertificateExpiresAt is { } expiry && expiry < time.GetUtcNow())
             yield return $"no port can accept TLS connections, because the silo's certificate or its authority expired at {expiry:u}";
         if (features.RespObstacle is { } resp)

@@ -44,7 +44,7 @@ internal sealed partial class TopicNetwork(
 
     public IReadOnlyList<string> Silos => membership.Current.Alive;
 
-    /// <summary>A silo's manifest arrives some time after it joins. Until then, calls to a silo without Grid fail and are retried.</summary>
+    /// <summary>A silo's manifest arrives after it joins. Until then, calls to a silo without Grid fail and are retried.</summary>
     public bool IsExcluded(string silo) =>
         membership.IsDead(silo)
         || (manifests.Current.Silos.TryGetValue(SiloAddress.FromParsableString(silo), out Orleans.Metadata.GrainManifest? manifest)

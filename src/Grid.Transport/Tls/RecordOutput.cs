@@ -5,7 +5,7 @@ using System.IO.Pipelines;
 namespace Grid.Transport.Tls;
 
 /// <summary>Passes the session's TLS records to the transport, and keeps the flush results that a stream cannot return.</summary>
-/// <remarks>Writes may overlap, because a read of the session can write too: it answers renegotiation and, on Windows, key updates.</remarks>
+/// <remarks>Writes may overlap, because a read of the session can write too, for example to answer a renegotiation.</remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, and a write may outlast the connection.")]
 internal sealed class RecordOutput(PipeWriter transport)
 {

@@ -1,32 +1,85 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using System.Text;
+using Grid.Client;
+using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
+using Grid.Silo;
+using Grid.Silo.Resources;
+using Grid.Silo.Security.Users;
+using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Serialization;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Security;
 
-/// <summary>What the gateway's checks assume about Orleans, tested against a real silo.</summary>
+/// <summary>What Grid assumes about Orleans, tested against a real silo.</summary>
 public sealed class OrleansFormatTests(EmbeddedSilo silo) : IClassFixture<EmbeddedSilo>
 {
     private IServiceProvider Services => silo.Host.Services;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public void Every_assumption_holds_for_this_version_of_Orleans() => Assert.All(
+        Services.GetRequiredService<OrleansCheck>().Assumptions, static assumption => Assert.True(assumption.Holds, $"{assumption}"));
+
+    [Fact]
+    public async Task With_another_format_a_silo_serves_clients_but_adds_no_user()
+    {
+        ConcurrentQueue<string> log = new();
+        using IHost host = await StartWithAnotherFormatAsync(log);
+        Assert.Equal(2, log.Count(static line => line.StartsWith("Grid does not recognize", StringComparison.Ordinal)));
+        string gateway = $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(host)}";
+        using IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(), gateway);
+        await client.StartAsync(Token);
+        await EmbeddedHost.GridOf(client).GetKeyspace<int, int>("orders").SetAsync(1, 2, cancellationToken: Token);
+        await client.StopAsync(Token);
+
+        Assert.Empty(host.Services.GetRequiredService<SiloResources>().GetPortObstacles());
+        AssertNamesFormat((await host.Services.GetRequiredService<ClusterUsers>().ChangeAsync(static _ => ([], null))).Problem);
+        await host.StopAsync(Token);
+    }
+
+    [Fact]
+    public async Task With_another_format_and_users_a_silo_refuses_clients_and_is_not_ready()
+    {
+        string[] users = ["Security:Administrator=boss", $"Security:AdministratorPassword={CheapHash.Of("secret")}"];
+        using IHost host = await StartWithAnotherFormatAsync(new(), users);
+
+        // A client whose certificate names its user sends no login.
+        foreach (byte[] opening in new[] { LoginFrame.Login("boss", "secret"), new byte[64] })
+        {
+            using TcpClient client = new();
+            await client.ConnectAsync(EmbeddedHost.GatewayOf(host), Token);
+            await client.GetStream().WriteAsync(opening, Token);
+            byte[] answer = new byte[1024];
+            AssertNamesFormat(Encoding.UTF8.GetString(answer, 0, await client.GetStream().ReadAsync(answer, Token)));
+        }
+
+        AssertNamesFormat(Assert.Single(host.Services.GetRequiredService<SiloResources>().GetPortObstacles()));
+        await host.StopAsync(Token);
+    }
 
     /// <summary>Byte 10 of a message holds the direction, and byte 8 the flag for directory updates.</summary>
     [Theory]
     [InlineData(10, 0x03)]
     [InlineData(8, 0x80)]
-    public void A_silo_does_not_start_with_another_message_format(int position, byte bits)
+    public void Another_message_format_is_detected(int position, byte bits)
     {
-        Assert.Contains(Services.GetServices<IConfigurationValidator>(), static validator => validator is OrleansLayout);
         OrleansLayout layout = new(Services, Services.GetRequiredService<TargetRules>())
         {
             Tamper = bytes => bytes[position] ^= bytes.AsSpan().IndexOf("body"u8) < 0 ? (byte)0 : bits,
         };
-        Assert.Contains("wire format", Assert.Throws<OrleansConfigurationException>(layout.ValidateConfiguration).Message, StringComparison.Ordinal);
+        Assert.Equal("message format", Assert.Single(layout.Check(), static format => !format.Holds).Subject);
     }
 
     [Theory]
@@ -52,5 +105,22 @@ public sealed class OrleansFormatTests(EmbeddedSilo silo) : IClassFixture<Embedd
     {
         Assert.Contains(GrainType.Create(type), Services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest.Grains.Keys);
         Assert.Equal(isAllowed, Services.GetRequiredService<TargetRules>().MaySend(Encoding.UTF8.GetBytes(type), isAnswer: false));
+    }
+
+    private static void AssertNamesFormat(string? message) => Assert.Contains("unknown wire format", message, StringComparison.Ordinal);
+
+    private static async Task<IHost> StartWithAnotherFormatAsync(ConcurrentQueue<string> log, params string[] settings)
+    {
+        IHost host = EmbeddedHost.Build(
+            builder =>
+            {
+                builder.AddGrid();
+                builder.Logging.AddProvider(new LineLog(log));
+                builder.Services.AddSingleton(static services =>
+                    new OrleansLayout(services, services.GetRequiredService<TargetRules>()) { Tamper = Array.Clear });
+            },
+            ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=2", EmbeddedHost.LongTimeout, .. settings]);
+        await host.StartAsync(Token);
+        return host;
     }
 }

@@ -13,6 +13,7 @@ using Grid.Replication.Consensus;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Contracts;
 using Grid.Streams.Items;
 using Grid.Tests.Replication.Rigs;

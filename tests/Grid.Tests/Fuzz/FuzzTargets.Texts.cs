@@ -7,6 +7,7 @@ using Grid.Formats;
 using Grid.Formats.Aof;
 using Grid.Replication.Disk;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Security.Users;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Configuration;

@@ -17,6 +17,7 @@ using Grid.Formats.Vcs;
 using Grid.Replication.Consensus;
 using Grid.Replication.Sessions;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Security.Users;
 using Grid.Server.Commands.Backups;
 using Grid.Testing;

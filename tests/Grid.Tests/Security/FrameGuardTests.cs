@@ -6,6 +6,7 @@ using System.Net;
 using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Security.Users;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Options;

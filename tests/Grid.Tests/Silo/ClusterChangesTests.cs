@@ -46,8 +46,8 @@ public sealed class ClusterChangesTests : IDisposable
         SiloStalls stalls = new(TimeProvider.System, NullLogger<SiloStalls>.Instance);
         _heartbeat = new PeerHeartbeat(null!, membership, _members, settings, null!, TimeProvider.System, NullLogger<PeerHeartbeat>.Instance);
         _siloFacts = new SiloFactsCache(
-            null!, membership, _host, new LocalShards(), _heartbeat, _role, settings, stalls, awaited, outdated: null!, disk, traffic: null!,
-            Options.Create(new GridZoneOptions()), NullLogger<SiloFactsCache>.Instance, TimeProvider.System);
+            null!, membership, _host, new LocalShards(), _heartbeat, _role, settings, stalls, awaited, outdated: null!, disk,
+            traffic: null!, Options.Create(new GridZoneOptions()), NullLogger<SiloFactsCache>.Instance, TimeProvider.System);
         _changes = new ClusterChanges(membership, _heartbeat, _siloFacts, awaited, _role, settings, TimeProvider.System);
         _primary = new PrimaryRig(copy: PrimaryRig.NewCopy(_host.Silo)).Core;
     }

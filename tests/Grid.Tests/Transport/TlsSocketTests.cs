@@ -56,7 +56,7 @@ public sealed class TlsSocketTests
         Assert.True(connection.ConnectionClosed.IsCancellationRequested);
     }
 
-    /// <summary>The session then writes during a read, as it does on Windows for a key update.</summary>
+    /// <summary>The session then writes during a read.</summary>
     [Theory]
     [InlineData(SslProtocols.Tls12)]
     public async Task A_pending_read_answers_a_renegotiation(SslProtocols protocol)

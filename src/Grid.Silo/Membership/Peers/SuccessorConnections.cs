@@ -1,5 +1,5 @@
-using System.Reflection;
 using Grid.Client.Security;
+using Grid.Security.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
@@ -14,14 +14,12 @@ namespace Grid.Silo.Membership.Peers;
 /// </para>
 /// <para>
 /// Refusing the connection would lose messages too, because the successor uses it as soon as it has identified itself. This class therefore
-/// removes the predecessor's registration. It needs internal members of Orleans, and does nothing if one is missing, which a test detects.
+/// removes the predecessor's registration. It needs internal members of Orleans, and does nothing if one is missing.
 /// </para>
 /// </remarks>
 internal static class SuccessorConnections
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(500);
-    private static readonly Type? Connection = Type.GetType("Orleans.Runtime.Messaging.Connection, Orleans.Core");
-    private static readonly Type? Manager = Type.GetType("Orleans.Runtime.Messaging.ConnectionManager, Orleans.Core");
 
     public static void AddTo(IServiceCollection services) => services.ConfigureLast<SiloConnectionOptions>(static options =>
         options.ConfigureSiloOutboundConnection(static connections =>
@@ -30,19 +28,18 @@ internal static class SuccessorConnections
     private static Task RunAsync(IServiceProvider services, ConnectionDelegate next, ConnectionContext context)
     {
         // Grid's direct connections pass through this middleware too.
-        if (Connection is null || context.Features[Connection] is not { } connection || PeerOf(connection) is not { } intended)
+        if (OrleansTypes.FindPeerConnection(context) is not { Peer: { } intended } connection)
             return next(context);
         Task running = next(context);
         WatchAsync(services, connection, intended, running).Ignore();
         return running;
     }
 
-    private static async Task WatchAsync(IServiceProvider services, object connection, SiloAddress intended, Task running)
+    private static async Task WatchAsync(
+        IServiceProvider services, OrleansTypes.PeerConnection connection, SiloAddress intended, Task running)
     {
-        if (Read(connection, "Initialized") is not Task handshake || Manager?.GetMethod("OnConnectionTerminated") is not { } unregister)
-            return;
-        await handshake.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (intended.Equals(PeerOf(connection)))
+        await connection.Handshake.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (intended.Equals(connection.Peer))
             return;
 
         // The first delay lets Orleans register the connection. Until the death is known, it would replace a removed one.
@@ -51,12 +48,6 @@ internal static class SuccessorConnections
             await Task.Delay(PollPeriod).ConfigureAwait(false);
         while (!running.IsCompleted && !silos.IsDeadSilo(intended));
         if (!running.IsCompleted)
-            unregister.Invoke(services.GetRequiredService(Manager), [intended, connection, null]);
+            connection.Unregister(services, intended);
     }
-
-    /// <summary>Returns the intended silo before the handshake, and the actual one after it.</summary>
-    private static SiloAddress? PeerOf(object connection) => Read(connection, "RemoteSiloAddress") as SiloAddress;
-
-    private static object? Read(object connection, string property) =>
-        connection.GetType().GetProperty(property, BindingFlags.Instance | BindingFlags.Public)?.GetValue(connection);
 }

@@ -1,5 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Security.Users;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
@@ -20,6 +21,7 @@ namespace Grid.Silo.Security.Users;
 internal sealed partial class ClusterUsers(
     IServiceProvider services,
     Callers callers,
+    OrleansCheck orleans,
     NamedAdministrator administrator,
     AuditLog audit,
     SiloMembership membership,
@@ -55,10 +57,12 @@ internal sealed partial class ClusterUsers(
         string[] untold = await ChangeAsync(async there =>
         {
             (UserRecord[] users, problem) = change(there.Users);
+            if (there.Users.Count == 0)
+                problem ??= orleans.UsersObstacle;
 
-            // Before the first user is added, every silo must support authentication. An older silo would accept any client.
+            // Before the first user is added, every silo must respond. One that misses the change would accept any client.
             if (problem is null && there.Users.Count == 0 && await NotifyOthersAsync() is [string foreign, ..])
-                problem = $"silo {foreign} did not respond, or its version does not support users; upgrade all silos first, then the clients";
+                problem = $"silo {foreign} did not respond; retry when all silos are running";
             return problem is null ? new UserState { Version = there.Version + 1, Users = [.. users], Taken = there.Taken } : null;
         });
         return new UserAnswer(problem, untold);

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Orleans.Serialization;
 
-namespace Grid.Security;
+namespace Grid.Security.OrleansInternals;
 
 /// <summary>The part of an Orleans client's handshake that the login needs. Orleans' own type has more fields.</summary>
 [GenerateSerializer]

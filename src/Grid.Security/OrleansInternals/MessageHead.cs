@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Numerics;
 
-namespace Grid.Security;
+namespace Grid.Security.OrleansInternals;
 
 /// <summary>The header fields of an Orleans client message that <see cref="GatewayReader"/> needs: direction, sender and target.</summary>
 /// <remarks>

@@ -2,22 +2,24 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Reflection;
+using Grid.Client.Hosting;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 
-namespace Grid.Security;
+namespace Grid.Security.OrleansInternals;
 
 /// <summary>
 /// Verifies at startup that the loaded Orleans version has the wire format that <see cref="GatewayReader"/> parses. With another format
 /// the guard could pass forged messages. Orleans writes sample messages, the guard filters them, and Orleans reads them back.
 /// </summary>
 /// <remarks>Orleans' message types are internal, so this class uses reflection. A missing member also fails the check.</remarks>
-internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules) : IConfigurationValidator
+internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules)
 {
     private const BindingFlags Members = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
     private const string Client = "0123456789abcdef0123456789abcdef";
+    private const string Cluster = "cluster";
     private const string Body = "body";
 
     private static readonly GrainId ClientId = GrainId.Create(GrainTypePrefix.ClientGrainType, Client);
@@ -29,20 +31,19 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
     /// <summary>Changes the bytes that Orleans wrote. Tests use it to simulate another format.</summary>
     internal Action<byte[]>? Tamper { get; init; }
 
-    /// <exception cref="OrleansConfigurationException">The format differs.</exception>
-    public void ValidateConfiguration()
+    public OrleansAssumption[] Check() => [Check("handshake format", CheckHandshake), Check("message format", CheckMessages)];
+
+    private static OrleansAssumption Check(string subject, Action check)
     {
+        const string Effect = "the cluster cannot have users, and Orleans clients cannot connect through port mapping or a load balancer";
         try
         {
-            CheckHandshake();
-            CheckMessages();
+            check();
+            return new OrleansAssumption(subject, Holds: true, Effect);
         }
         catch (Exception failure)
         {
-            throw new OrleansConfigurationException(
-                $"Grid cannot enforce permissions with Orleans {VersionOf(typeof(IClusterClient).Assembly)}, whose wire format it does not "
-                + $"recognize ({failure.GetBaseException().Message.TrimEnd('.')}). Use the Orleans version that Grid.Silo depends on, or upgrade Grid.",
-                failure);
+            return new OrleansAssumption(subject, Holds: false, Effect, failure.GetBaseException());
         }
     }
 
@@ -50,6 +51,7 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
     {
         object preamble = Activator.CreateInstance(Type.GetType("Orleans.Runtime.Messaging.ConnectionPreamble, Orleans.Core", throwOnError: true)!)!;
         Set(preamble, "NodeIdentity", ClientId);
+        Set(preamble, "ClusterId", Cluster);
         Pipe pipe = new();
         DefaultConnectionContext connection = new() { Transport = new DuplexPipe(pipe.Reader, pipe.Writer) };
         object helper = services.GetRequiredService(Type.GetType("Orleans.Runtime.Messaging.ConnectionPreambleHelper, Orleans.Core", throwOnError: true)!);
@@ -58,6 +60,8 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
         Serializer<ClientPreamble> serializer = services.GetRequiredService<Serializer<ClientPreamble>>();
         (string?, int) read = ClientPreamble.PeekAsync(ReaderOf(bytes), serializer, CancellationToken.None).GetAwaiter().GetResult();
         Require(read == (Client, bytes.Length), "the client ID in the handshake");
+        GatewayPreamble? response = services.GetRequiredService<Serializer<GatewayPreamble>>().Deserialize(bytes.AsSpan(sizeof(int)));
+        Require(response?.ClusterId == Cluster, "the cluster ID in the handshake");
     }
 
     private void CheckMessages()
@@ -149,6 +153,4 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
         if (!condition)
             throw new InvalidDataException($"{part} is encoded differently");
     }
-
-    private static string? VersionOf(Assembly assembly) => assembly.GetCustomAttribute<AssemblyFileVersionAttribute>()?.Version;
 }

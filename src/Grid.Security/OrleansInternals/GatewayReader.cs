@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 
-namespace Grid.Security;
+namespace Grid.Security.OrleansInternals;
 
 /// <summary>
 /// Passes a client's messages to Orleans' gateway. It addresses requests for the grain manifest to this gateway, and applies a
