@@ -22,7 +22,8 @@ public sealed class OutdatedSiloTests
     [Fact]
     public async Task A_silo_does_not_join_an_outdated_cluster_and_leaves_it_running()
     {
-        using IHost outdated = BuildOutdated(Settings);
+        // The last silo's drain would wait for the silo that has failed to join.
+        using IHost outdated = BuildOutdated([.. Settings, "Grid:DrainMs=0"]);
         await outdated.StartAsync(Token);
         using IHost current = EmbeddedHost.BuildSilo(_log, Joining(outdated));
 
