@@ -2,8 +2,8 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Formats.Operations;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Shards;
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Placement;
 
@@ -28,7 +28,7 @@ internal sealed class RestoreSiloGrain(IEnumerable<GrainKeyspace> declared, Targ
     {
         if (!Array.Exists(keyspaces, IsUsedByGrains))
             return false;
-        IGrainContext[] activations = [.. Activations()
+        IGrainContext[] activations = [.. OrleansTypes.GetActivations(ServiceProvider)
             .Where(static grain => !grain.GrainId.IsClient())
             .GroupBy(static grain => grain.GrainId.Type)
             .Where(type => rules.IsOfApplication(type.Key.ToString()!))
@@ -46,12 +46,4 @@ internal sealed class RestoreSiloGrain(IEnumerable<GrainKeyspace> declared, Targ
     /// <summary>Streams and journals are built on the public API, so they are recognized by their names.</summary>
     private bool IsUsedByGrains(string keyspace) =>
         FeatureKeyspaces.IsOfStreams(keyspace) || FeatureKeyspaces.IsOfJournals(keyspace) || declared.Any(one => one.Name == keyspace);
-
-    /// <summary>Orleans' public API can collect only idle activations, and those of all grain types, including Grid's.</summary>
-    private IEnumerable<IGrainContext> Activations()
-    {
-        Type directory = Type.GetType("Orleans.Runtime.ActivationDirectory, Orleans.Runtime", throwOnError: true)!;
-        var all = (IEnumerable<KeyValuePair<GrainId, IGrainContext>>)ServiceProvider.GetRequiredService(directory);
-        return all.Select(static pair => pair.Value);
-    }
 }
