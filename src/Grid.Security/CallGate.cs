@@ -27,14 +27,16 @@ internal sealed class CallGate(
     /// <summary>Whether clients must go through a silo's front, which is the case if users or client limits are configured.</summary>
     public bool HasUsers => callers.Users.HasUsers || limits.IsOn;
 
-    /// <summary>Authorizes a call to a silo's front.</summary>
-    public Task FrontAsync(IIncomingGrainCallContext call)
+    /// <summary>Identifies the client that calls a silo's front. Its requests are authorized one by one, as on a connection.</summary>
+    /// <returns>Null if the caller needs no login.</returns>
+    public async ValueTask<Caller?> IdentifyAtFrontAsync(IIncomingGrainCallContext call)
     {
-        if (!IsFree(call))
-            return CheckFrontAsync(call);
-        if (IsOfClient(call) && call.Request.GetArgumentCount() == 1 && call.Request.GetArgument(0) is BatchBundle bundle)
-            AuditAnonymous(bundle);
-        return limits.FrontAsync(call);
+        if (IsFree(call))
+            return null;
+        (Caller caller, KnownUser user) = await FindAsync(call);
+        return call.Request.GetInterfaceType() == typeof(IFrontGrain)
+            ? caller
+            : throw Denied(user, $"call {call.InterfaceName} of {call.TargetId.Type}");
     }
 
     /// <summary>
@@ -57,8 +59,8 @@ internal sealed class CallGate(
         return call.Request.GetInterfaceType() == contract ? user : throw Denied(user, $"call {call.InterfaceName} of {call.TargetId.Type}");
     }
 
-    /// <summary>Authorizes a batch from a direct connection, and marks the operations that the user has no permission for.</summary>
-    /// <param name="caller">The client that owns the connection, or null if it has not logged in.</param>
+    /// <summary>Authorizes a batch, and marks the operations that the user has no permission for.</summary>
+    /// <param name="caller">The client, or null if it has not logged in.</param>
     /// <param name="from">The client's address.</param>
     /// <param name="batch">The batch. Borrowed bytes are replaced by a copy if they need a mark.</param>
     /// <returns>The reason why the whole batch is rejected, or null if it is accepted.</returns>
@@ -80,7 +82,7 @@ internal sealed class CallGate(
             await mayUse.ConfigureAwait(false) ? null : DeniedNumber(user).Message;
     }
 
-    /// <summary>Returns whether the client of a direct connection may read the keyspace with this UTF-8 name.</summary>
+    /// <summary>Returns whether a client may read the keyspace with this UTF-8 name.</summary>
     public bool MayRead(Caller? caller, ReadOnlySpan<byte> keyspace, GridPermissions needed = GridPermissions.Read) =>
         !callers.Users.HasUsers || (caller is not null && callers.Users.Find(caller.User) is { } user && user.On(keyspace).HasFlag(needed));
 
@@ -94,38 +96,6 @@ internal sealed class CallGate(
         if (call.Request.GetInterfaceType() == contract && DestructiveCalls.Describe(call) is { } what)
             audit.Destroys(caller?.User ?? (IsOfClient(call) ? "" : IAuditLog.SiloUser), caller?.Address, what);
         return contract == typeof(IKeyspaceGrain) ? limits.KeyspaceAsync(call) : call.Invoke();
-    }
-
-    private void AuditAnonymous(BatchBundle bundle)
-    {
-        for (int i = 0; i < bundle.Count; i++)
-            batches.Record("", from: null, bundle[i].Blob);
-    }
-
-    private async Task CheckFrontAsync(IIncomingGrainCallContext call)
-    {
-        (Caller caller, KnownUser user) = await FindAsync(call);
-        if (call.Request.GetArgumentCount() == 1 && call.Request.GetArgument(0) is BatchBundle own && !await numbers.MayUseAsync(caller, own))
-            throw DeniedNumber(user);
-        if (call.Request.GetInterfaceType() != typeof(IFrontGrain))
-            throw Denied(user, $"call {call.InterfaceName} of {call.TargetId.Type}");
-        switch (call.Request.GetArgumentCount() == 1 ? call.Request.GetArgument(0) : null)
-        {
-            case BatchBundle bundle:
-                for (int i = 0; i < bundle.Count; i++)
-                {
-                    BatchBytes batch = bundle[i].Blob;
-                    Inspect(user, caller.Address, ref batch);
-                }
-
-                break;
-            case long ticket when !caller.Take(ticket):
-                throw new InvalidOperationException($"Ticket {ticket:x} is unknown to this silo.");
-        }
-
-        await limits.FrontAsync(call);
-        if (call.Result is BatchBundle { Ticket: not 0 } answer)
-            caller.Give(answer.Ticket);
     }
 
     /// <summary>Marks the operations that the user has no permission for, and audits the destructive ones among the others.</summary>
@@ -163,8 +133,7 @@ internal sealed class CallGate(
     }
 
     /// <summary>
-    /// Identifies the caller by its <see cref="Caller.Sender"/>, or by its ID if a gateway of version 0.1.0 forwarded the call. Queries the
-    /// other silos if the client is connected to another gateway.
+    /// Identifies the caller by its <see cref="Caller.Sender"/>. Queries the other silos if it is connected to another gateway.
     /// </summary>
     /// <param name="call">The call.</param>
     /// <param name="isSoonAgain">Whether the call is part of a series, so that the cached caller can be reused.</param>
@@ -188,7 +157,7 @@ internal sealed class CallGate(
         return (caller, user);
     }
 
-    /// <summary>Returns the same instance for every call, because it holds the client's tickets.</summary>
+    /// <summary>Returns the same instance for every call, because the client's numbers and tickets belong to it.</summary>
     private Caller GuestOf(string user, string client)
     {
         if (_guests.Count >= GuestsMax)

@@ -15,10 +15,8 @@ internal sealed class Caller(string user, string client)
     /// <summary>The most client numbers of one caller. A client needs one; the limit keeps a caller from guessing other numbers.</summary>
     public const int MaxNumbers = 256;
 
-    private const int MaxTickets = 16_384;
     private const int MaxIdLength = 64;
 
-    private readonly HashSet<long> _tickets = [];
     private readonly Dictionary<ulong, Task<bool>> _numbers = [];
 
     /// <summary>The user name.</summary>
@@ -51,27 +49,6 @@ internal sealed class Caller(string user, string client)
     /// <see cref="ObjectMark"/>, and the IDs of silos and of bundle connections contain a hyphen.
     /// </summary>
     public static bool IsValidId(string id) => id.Length is > 0 and <= MaxIdLength && id.All(char.IsAsciiLetterOrDigit);
-
-    /// <summary>
-    /// Records that this client may collect a bundle's remaining replies. Tickets are sequential, so other clients could guess them.
-    /// </summary>
-    public void Give(long ticket)
-    {
-        lock (_tickets)
-        {
-            // This many tickets can only be abandoned ones. The front also discards them after a minute.
-            if (_tickets.Count == MaxTickets)
-                _tickets.Clear();
-            _tickets.Add(ticket);
-        }
-    }
-
-    /// <summary>Redeems a ticket and returns whether it belongs to this client. Each ticket is valid once.</summary>
-    public bool Take(long ticket)
-    {
-        lock (_tickets)
-            return _tickets.Remove(ticket);
-    }
 
     /// <summary>Returns whether this caller may use a client number. Calls <paramref name="claim"/> unless it is granted or pending.</summary>
     public Task<bool> MayUseAsync(ulong number, Func<Caller, ulong, Task<bool>> claim)

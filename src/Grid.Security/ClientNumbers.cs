@@ -1,6 +1,3 @@
-using Grid.Client.Contracts;
-using Grid.Formats.Operations;
-
 namespace Grid.Security;
 
 /// <summary>
@@ -9,7 +6,7 @@ namespace Grid.Security;
 /// </summary>
 /// <remarks>
 /// Thread-safe. A number belongs to the first user who sends it to any silo, for as long as that user is connected to that silo. The first
-/// bundle with a number on a connection waits until the other silos have been asked.
+/// batch with a number on a connection waits until the other silos have been asked.
 /// </remarks>
 internal sealed class ClientNumbers
 {
@@ -27,23 +24,6 @@ internal sealed class ClientNumbers
 
     /// <summary>How many numbers are added before those that no open connection has sent are forgotten.</summary>
     internal int MaxIdleNumbers { get; init; } = 100_000;
-
-    /// <summary>Returns whether a caller may use all client numbers in a bundle. Completes synchronously for known numbers.</summary>
-    public async ValueTask<bool> MayUseAsync(Caller caller, BatchBundle bundle)
-    {
-        ulong last = 0;
-        for (int i = 0; i < bundle.Count; i++)
-        {
-            ulong number = RequestHeader.ReadClient(bundle[i].Blob.Span);
-            if (number == last)
-                continue;
-            last = number;
-            if (!await MayUseAsync(caller, number).ConfigureAwait(false))
-                return false;
-        }
-
-        return true;
-    }
 
     /// <summary>Returns whether a caller may use a client number. Batches with the number 0 belong to no session.</summary>
     public Task<bool> MayUseAsync(Caller caller, ulong number) => number == 0 ? Task.FromResult(true) : caller.MayUseAsync(number, _claim);

@@ -12,8 +12,27 @@ public sealed class CallAdapter
     private CallAdapter(ValueTask<PooledBuffer> call, IReplyReceiver receiver) =>
         (_call, _receiver) = (call.ConfigureAwait(false).GetAwaiter(), receiver);
 
+    /// <summary>Sends a batch, and calls <paramref name="receiver"/> exactly once.</summary>
+    public static void Send(IShardTransport transport, int shard, PooledBuffer request, IReplyReceiver receiver)
+    {
+        ValueTask<PooledBuffer> call;
+        try
+        {
+#pragma warning disable CA2012 // Consumed once, by the adapter.
+            call = transport.ExecuteAsync(shard, request);
+#pragma warning restore CA2012
+        }
+        catch (Exception fault)
+        {
+            receiver.OnFault(fault, wasSent: false);
+            return;
+        }
+
+        Forward(call, receiver);
+    }
+
     /// <summary>Calls <paramref name="receiver"/> when <paramref name="call"/> completes.</summary>
-    public static void Forward(ValueTask<PooledBuffer> call, IReplyReceiver receiver)
+    private static void Forward(ValueTask<PooledBuffer> call, IReplyReceiver receiver)
     {
         CallAdapter adapter = new(call, receiver);
 

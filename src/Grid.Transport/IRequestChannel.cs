@@ -1,4 +1,5 @@
 using Grid.Formats.Buffers;
+using Grid.Transport.Frames;
 
 namespace Grid.Transport;
 
@@ -19,6 +20,16 @@ public interface IRequestChannel
     /// <param name="inline">Whether to send on the calling thread, because no other batch is about to follow.</param>
     /// <returns>False if the channel is closed or full and nothing was sent.</returns>
     bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline);
+}
+
+/// <summary>Carries direct reads and queries to one silo, which executes and answers them in order. Thread-safe.</summary>
+public interface IReadChannel
+{
+    /// <summary>Gets whether the channel has ended. Its requests in flight then end within a second.</summary>
+    bool IsClosed { get; }
+
+    /// <summary>Sends a request, as <see cref="IRequestChannel.TrySend"/> does. The caller may release the buffer right away.</summary>
+    bool TrySend(FrameKind kind, PooledBuffer request, IReplyReceiver receiver, bool inline);
 }
 
 /// <summary>Receives the outcome of one request, on the thread that read it. Implementations must not block.</summary>

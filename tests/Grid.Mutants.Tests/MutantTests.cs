@@ -45,12 +45,22 @@ public sealed class MutantTests(ITestOutputHelper output)
             "pairs.txt" => new Search(300, typeof(Exception), static (seed, _) => new PairNetwork((int)seed).Run()),
             "following.txt" => new Search(2000, typeof(Exception), static (seed, _) => RunFollower(seed)),
             "regions.txt" => new Search(40, typeof(FailException), static (seed, _) => RunRegions((int)seed)),
+            "carriers.txt" when mutant == nameof(Mutant.MixesUpReads) => ThroughFronts(nameof(Mutant.ReadsWithoutLease)),
+            "carriers.txt" => ThroughFronts(FaultProfile.Callers),
             "demotion.txt" => new Search(300, typeof(SimulationException), static (seed, _) => new DemotionSimulation(seed).Run()),
             "rollbacks.txt" => new Search(100, typeof(FailException), static (seed, _) => new RollbackSimulation((int)seed).Run()),
             _ => Cluster(mutant, RuntimeBug.None),
         };
         Find(mutant, search, search.Run, Enum.Parse<Mutant>(mutant));
     }
+
+    /// <summary>The profiles of these mutants use only connections.</summary>
+    [Theory]
+    [InlineData(nameof(Mutant.ReadsPastWrites))]
+    [InlineData(nameof(Mutant.WritesPastReads))]
+    [InlineData(nameof(Mutant.ReadsWithoutLease))]
+    public void The_simulation_finds_through_grain_calls_a_product_that(string mutant) =>
+        Find($"{mutant} through fronts", ThroughFronts(mutant), ThroughFronts(mutant).Run, Enum.Parse<Mutant>(mutant));
 
     [Theory]
     [MemberData(nameof(OfTheRuntime))]
@@ -99,6 +109,9 @@ public sealed class MutantTests(ITestOutputHelper output)
         MaxClusterSeeds,
         typeof(SimulationException),
         (seed, endMs) => Simulator.RunUntil(endMs, seed, plan => FaultProfile.For(profile, plan) with { Broken = bug }, _pages));
+
+    private Search ThroughFronts(string profile) => new(MaxClusterSeeds, typeof(SimulationException), (seed, endMs) =>
+        Simulator.RunUntil(endMs, seed, plan => FaultProfile.For(profile, plan) with { Paths = [ClientPath.Fronts] }, _pages));
 
     /// <summary>Finds a seed that fails with the bug, and that gets past the failure without it.</summary>
     private void Find(string name, Search search, Simulate withoutBug, Mutant mutant = Mutant.None)

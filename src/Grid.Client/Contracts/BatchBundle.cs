@@ -1,3 +1,4 @@
+using Grid.Transport.Frames;
 using PooledBuffer = Grid.Formats.Buffers.PooledBuffer;
 
 namespace Grid.Client.Contracts;
@@ -21,14 +22,17 @@ public sealed class BatchBundle
     /// <summary>The maximum number of batches in a bundle.</summary>
     public const int CountMax = 4096;
 
-    private (int Place, PooledBuffer Blob)[] _items;
+    /// <summary>The ticket of a request that wants no response before all replies are ready. Silos of version 0.5.0 ignore it.</summary>
+    internal const long HoldTicket = -1;
+
+    private (int Place, FrameKind Kind, PooledBuffer Blob)[] _items;
 
     /// <summary>Creates an empty bundle.</summary>
     /// <param name="capacity">The expected number of batches.</param>
     /// <param name="ticket">See <see cref="Ticket"/>.</param>
     public BatchBundle(int capacity, long ticket = 0)
     {
-        _items = new (int, PooledBuffer)[Math.Max(capacity, 4)];
+        _items = new (int, FrameKind, PooledBuffer)[Math.Max(capacity, 4)];
         Ticket = ticket;
     }
 
@@ -40,16 +44,14 @@ public sealed class BatchBundle
     /// <summary>The number of blobs.</summary>
     public int Count { get; private set; }
 
+    /// <summary>Whether the blobs are direct reads and queries. A bundle never mixes them with batches.</summary>
+    internal bool HasReads => Count > 0 && KindAt(0) != FrameKind.Batch;
+
     /// <summary>Gets the position and blob at <paramref name="index"/>.</summary>
-    public (int Place, PooledBuffer Blob) this[int index] => _items[index];
+    public (int Place, PooledBuffer Blob) this[int index] => (_items[index].Place, _items[index].Blob);
 
     /// <summary>Appends a blob.</summary>
-    public void Add(int place, PooledBuffer blob)
-    {
-        if (Count == _items.Length)
-            Array.Resize(ref _items, Count * 2);
-        _items[Count++] = (place, blob);
-    }
+    public void Add(int place, PooledBuffer blob) => Add(place, FrameKind.Batch, blob);
 
     /// <summary>Sets the ticket. Call this before sending the bundle.</summary>
     public BatchBundle WithTicket(long ticket)
@@ -63,5 +65,14 @@ public sealed class BatchBundle
     {
         for (int i = 0; i < Count; i++)
             _items[i].Blob.ReleaseReceived();
+    }
+
+    internal FrameKind KindAt(int index) => _items[index].Kind;
+
+    internal void Add(int place, FrameKind kind, PooledBuffer blob)
+    {
+        if (Count == _items.Length)
+            Array.Resize(ref _items, Count * 2);
+        _items[Count++] = (place, kind, blob);
     }
 }

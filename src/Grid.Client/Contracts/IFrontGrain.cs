@@ -59,4 +59,8 @@ public sealed record FrontInfo(
     /// <summary>The number of the silo's lanes, for each of which a client opens a connection. It is 0 before version 0.5.0.</summary>
     [Id(5)]
     public int Lanes { get; init; }
+
+    /// <summary>Whether the silo accepts bundles of direct reads and queries, as it does from version 0.6.0 on.</summary>
+    [Id(6)]
+    internal bool AcceptsReads { get; init; }
 }

@@ -182,7 +182,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
 
     private async Task<PooledBuffer> SendAsync(PooledBuffer request)
     {
-        PooledBuffer reply = await dispatcher.Router.Grains.ExecuteAsync(shard, request).ConfigureAwait(false);
+        PooledBuffer reply = await dispatcher.Router.ExecuteAsync(shard, request).ConfigureAwait(false);
 
         // Release only after a reply. Until then the transport may still be reading the buffer.
         request.Release();

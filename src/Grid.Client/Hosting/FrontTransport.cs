@@ -26,7 +26,7 @@ internal sealed class FrontTransport : IGridTransport
     private static readonly TimeSpan MaxRouteAge = TimeSpan.FromMinutes(1);
 
     private readonly IGrainFactory _grains;
-    private readonly GrainCalls _calls;
+    private readonly ClusterInfoCalls _calls;
     private readonly RouteTable _routes = new(throughOtherSilos: true);
     private readonly int _maxBundles;
     private readonly IWorkQueue _work;
@@ -34,12 +34,16 @@ internal sealed class FrontTransport : IGridTransport
     private readonly CancellationTokenSource _closing = new();
     private readonly GatewayLossSignal _alarm;
     private readonly IConnector? _connector;
+    private readonly BalancedConnections? _balanced;
     private readonly Dictionary<string, Front> _fronts = [];
     private HashSet<string> _silos = [];
     private int _nextKey;
     private int _keysEnd = KeysMax;
     private bool _complete;
     private int _isRefreshing;
+
+    /// <summary>Whether the latest attempt to connect found that a front's own address is not among the gateways.</summary>
+    private volatile bool _isBehindProxy;
 
     public FrontTransport(
         IGrainFactory grains,
@@ -56,14 +60,17 @@ internal sealed class FrontTransport : IGridTransport
         _maxBundles = maxBundles;
         _work = work;
         _clock = new MonotonicClock(time);
-        _calls = new GrainCalls(grains, watch);
-        Router = new ShardRouter(_calls, _routes);
+        _calls = new ClusterInfoCalls(grains, watch);
+        _balanced = connector is null ? null : new BalancedConnections(connector, time);
+        Router = new ShardRouter(new AnyFront(grains, watch), _routes);
     }
 
     /// <summary>A silo's front, the grain key that reaches it, and a connection for each of its lanes.</summary>
     private sealed record Front(int Key, ConnectionSlot[] Connections, SiloRoute Route)
     {
-        public bool IsConnected => Enumerable.Range(0, Connections.Length).All(lane => Route.FindOpenConnection(lane) is not null);
+        /// <summary>Whether every lane has a connection to the silo's own address.</summary>
+        public bool IsConnected => Enumerable.Range(0, Connections.Length).All(lane =>
+            Route.FindOpenConnection(lane) is { } open && open == Connections[lane].Current);
     }
 
     public ShardRouter Router { get; }
@@ -83,7 +90,6 @@ internal sealed class FrontTransport : IGridTransport
         if (OwnClient is not null)
             await OwnClient.ConnectForCallAsync().ConfigureAwait(false);
         ClusterInfo info = await _calls.GetAsync().ConfigureAwait(false);
-        _calls.UsesFronts = info.HasUsers;
         if (_maxBundles > 0 && Interlocked.Exchange(ref _isRefreshing, 1) == 0)
             _ = KeepRefreshingAsync(_closing.Token);
         return info;
@@ -117,6 +123,7 @@ internal sealed class FrontTransport : IGridTransport
         catch (OperationCanceledException) when (closing.IsCancellationRequested)
         {
             SetRoutes(null);
+            _balanced?.Dispose();
             foreach (ConnectionSlot connection in Connections)
                 connection.Dispose();
         }
@@ -156,10 +163,10 @@ internal sealed class FrontTransport : IGridTransport
             if (!received.Add(info.Silo))
                 continue;
             Front front = _fronts[info.Silo] = Renew(_fronts.GetValueOrDefault(info.Silo), key, info);
-            if (_connector is not { } connector || info.BundleAddress is null)
+            if (_connector is null || info.BundleAddress is null)
                 continue;
             foreach ((int lane, ConnectionSlot connection) in front.Connections.Index())
-                connection.EnsureConnected(cancellation => connector.ConnectAsync(info, lane, cancellation));
+                connection.EnsureConnected(cancellation => ConnectAsync(info, lane, cancellation));
         }
 
         foreach (string silo in _fronts.Keys.Where(silo => !received.Contains(silo)).ToArray())
@@ -177,12 +184,19 @@ internal sealed class FrontTransport : IGridTransport
             _keysEnd = _nextKey + KeysMax;
         }
 
-        if (newest is not null)
-            _calls.UsesFronts = newest.HasUsers;
+        if (newest is not null && _isBehindProxy)
+            _balanced!.EnsureConnected([.. newest.Silos.Where(silo => _fronts.GetValueOrDefault(silo) is not { IsConnected: true })]);
         _complete = newest is not null && newest.Silos.All(_fronts.ContainsKey);
         if (_fronts.Count == 0)
             _nextKey = 0;
         SetRoutes(newest);
+    }
+
+    private async Task<RequestConnection?> ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation)
+    {
+        RequestConnection? connection = await _connector!.ConnectAsync(front, lane, cancellation).ConfigureAwait(false);
+        _isBehindProxy = connection is null;
+        return connection;
     }
 
     private async Task<(int Key, FrontInfo? Info)> AskAsync(int key)
@@ -193,7 +207,7 @@ internal sealed class FrontTransport : IGridTransport
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            // No front is reachable by this key now. Plain grain calls still work, and discovery continues.
+            // No front is reachable by this key now. Discovery continues.
             return (key, null);
         }
     }
@@ -207,17 +221,28 @@ internal sealed class FrontTransport : IGridTransport
         ConnectionSlot[] connections = front?.Connections
             ?? [.. Enumerable.Range(0, Math.Clamp(info.Lanes, 1, Lanes.MaxCount)).Select(_ => new ConnectionSlot(_clock.Time))];
 
-        // Divert a broken route's batches through another front. A plain call gets no response if its target silo dies.
-        BundleChannel bundles = new(new FrontCarrier(_grains.GetGrain<IFrontGrain>(key)), Router, _maxBundles, _work, _clock);
-        return new Front(key, connections, new SiloRoute(new Lanes(connections.Length), lane => connections[lane].Current, bundles));
+        FrontCarrier carrier = new(_grains.GetGrain<IFrontGrain>(key));
+        SiloRoute route = new(
+            new Lanes(connections.Length),
+            lane => connections[lane].Current ?? _balanced?.Find(info.Silo),
+            CreateChannel(_maxBundles),
+            info.AcceptsReads ? CreateChannel(maxInFlight: 1) : null);
+        return new Front(key, connections, route);
+
+        BundleChannel CreateChannel(int maxInFlight) => new(carrier, Router, maxInFlight, _work, _clock) { SendsInline = true };
     }
+
+    /// <summary>Behind a load balancer, Orleans reaches the front of one silo, and the others have only a connection.</summary>
+    private SiloRoute? FindRoute(string silo) => _fronts.GetValueOrDefault(silo)?.Route
+        ?? (_balanced?.Find(silo) is { } connection ? new SiloRoute(Lanes.One, _ => connection, bundles: null) : null);
 
     private void SetRoutes(FrontInfo? info)
     {
         SiloRoute[] all = [.. _fronts.OrderBy(static front => front.Key, StringComparer.Ordinal).Select(static front => front.Value.Route)];
+        SiloRoute?[] ofSilo = Array.ConvertAll(info?.Silos ?? [], FindRoute);
         SiloRoute?[] primaries = info is null
             ? []
-            : [.. info.SiloOfShard.Select(silo => (uint)silo < (uint)info.Silos.Length ? _fronts.GetValueOrDefault(info.Silos[silo])?.Route : null)];
+            : [.. info.SiloOfShard.Select(silo => (uint)silo < (uint)info.Silos.Length ? ofSilo[silo] : null)];
         _routes.PrimaryRoutes = primaries;
         _routes.Routes = [.. primaries.Select((route, shard) => route ?? (all.Length == 0 ? null : all[shard % all.Length]))];
     }

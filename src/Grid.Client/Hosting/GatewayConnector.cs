@@ -23,20 +23,43 @@ internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue wor
 {
     private readonly ConnectionDelegate _pipeline = Build(services);
     private readonly bool _isStandardConnection = !ClientMiddleware.HasApplicationMiddleware(services);
+    private uint _lastGateway;
 
     /// <inheritdoc cref="GridClientOptions.PollForReplies"/>
     public bool PollsForReplies { get; } = services.GetService<IOptions<GridClientOptions>>()?.Value.PollForReplies is true;
 
     public async Task<RequestConnection?> ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation)
     {
-        if (!_isStandardConnection || !IPEndPoint.TryParse(front.BundleAddress ?? "", out IPEndPoint? address) || services.GetService<IGatewayListProvider>() is not { } gateways)
+        IPEndPoint[] gateways = await GetGatewaysAsync().ConfigureAwait(false);
+        return IPEndPoint.TryParse(front.BundleAddress ?? "", out IPEndPoint? address) && gateways.Contains(address)
+            ? await OpenAsync(address, front.Silo, front.Lanes > 1 ? lane : null, cancellation).ConfigureAwait(false)
+            : null;
+    }
+
+    public async Task<RequestConnection?> ConnectToAnyAsync(CancellationToken cancellation)
+    {
+        IPEndPoint[] gateways = await GetGatewaysAsync().ConfigureAwait(false);
+        if (gateways.Length == 0)
             return null;
-        if (!(await gateways.GetGateways().ConfigureAwait(false)).Any(gateway => address.Equals(gateway.ToGatewayAddress()?.Endpoint)))
-            return null;
+        IPEndPoint address = gateways[Interlocked.Increment(ref _lastGateway) % gateways.Length];
+        return await OpenAsync(address, Handshake.AnySilo, lane: null, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the addresses to which this client may connect directly.</summary>
+    private async Task<IPEndPoint[]> GetGatewaysAsync()
+    {
+        if (!_isStandardConnection || services.GetService<IGatewayListProvider>() is not { } provider)
+            return [];
+        IList<Uri> gateways = await provider.GetGateways().ConfigureAwait(false);
+        return [.. gateways.Select(static gateway => gateway.ToGatewayAddress()?.Endpoint).OfType<IPEndPoint>()];
+    }
+
+    private async Task<RequestConnection> OpenAsync(IPEndPoint address, string silo, int? lane, CancellationToken cancellation)
+    {
         SocketConnection socket = PollsForReplies && SocketPoller.GetShared() is { } poller
             ? await SocketConnection.ConnectAsync(address, SocketSettings.Default, poller, cancellation).ConfigureAwait(false)
             : await SocketConnection.ConnectAsync(address, cancellation).ConfigureAwait(false);
-        ConnectionOpener opener = new(front.Silo, work, time, cancellation) { Lane = front.Lanes > 1 ? lane : null };
+        ConnectionOpener opener = new(silo, work, time, cancellation) { Lane = lane };
         return await opener.OpenAsync(socket, _pipeline).ConfigureAwait(false);
     }
 

@@ -13,6 +13,13 @@ internal static class AmbientContext
     public static bool IsEmpty =>
         ExecutionContext.Capture() == Empty && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default;
 
+    /// <summary>Calls an action on the current thread, with an empty context.</summary>
+    public static void RunWithout(Action action) => RunWithout(() =>
+    {
+        action();
+        return true;
+    });
+
     /// <summary>Calls a function on the current thread, with an empty context.</summary>
     public static T RunWithout<T>(Func<T> function)
     {

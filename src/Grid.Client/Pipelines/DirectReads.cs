@@ -1,6 +1,6 @@
 using Grid.Client.Operations;
 using Grid.Formats.Operations;
-using Grid.Transport.Connections;
+using Grid.Transport;
 
 namespace Grid.Client.Pipelines;
 
@@ -10,7 +10,7 @@ namespace Grid.Client.Pipelines;
 /// </summary>
 /// <remarks>
 /// Thread-safe. A read uses its shard's pipeline instead if that has other operations (<see cref="ReadGates"/>), or if there is no
-/// direct connection.
+/// channel for reads.
 /// </remarks>
 internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates)
 {
@@ -27,49 +27,49 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
     {
         if (!Allows(operation) || gates.IsClosed(shard))
             return false;
-        if (dispatcher.Router.FindConnection(shard) is not { } connection)
+        if (dispatcher.Router.FindReadChannel(shard) is not { } channel)
             return false;
-        ReadLane lane = LaneOf(connection);
+        ReadLane lane = LaneOf(channel);
         if (!gates.TryEnter(shard, lane.Id))
             return false;
         lane.Add(new DirectRead(operation, index, shard), data);
         return true;
     }
 
-    /// <summary>Fails the reads that have timed out, and forgets the lanes of closed connections.</summary>
+    /// <summary>Fails the reads that have timed out, and forgets the lanes of closed channels.</summary>
     public void Tick(long now)
     {
         foreach (ReadLane lane in Volatile.Read(ref _lanes))
         {
             lane.Expire(now);
-            if (!lane.Connection.IsClosed)
+            if (!lane.Channel.IsClosed)
                 continue;
 
-            // A closed connection fails its requests, so the lane's reads need no timeout.
+            // A closed channel fails its requests, so the lane's reads need no timeout.
             lock (_lock)
                 Volatile.Write(ref _lanes, Array.FindAll(_lanes, other => other != lane));
         }
     }
 
-    private ReadLane LaneOf(RequestConnection connection) => Find(connection) ?? AddLane(connection);
+    private ReadLane LaneOf(IReadChannel channel) => Find(channel) ?? AddLane(channel);
 
-    private ReadLane? Find(RequestConnection connection)
+    private ReadLane? Find(IReadChannel channel)
     {
         foreach (ReadLane lane in Volatile.Read(ref _lanes))
         {
-            if (lane.Connection == connection)
+            if (lane.Channel == channel)
                 return lane;
         }
 
         return null;
     }
 
-    private ReadLane AddLane(RequestConnection connection)
+    private ReadLane AddLane(IReadChannel channel)
     {
         lock (_lock)
         {
-            if (Find(connection) is not { } lane)
-                Volatile.Write(ref _lanes, [.. _lanes, lane = new ReadLane(dispatcher, pipelines, gates, connection, ++_lastLane)]);
+            if (Find(channel) is not { } lane)
+                Volatile.Write(ref _lanes, [.. _lanes, lane = new ReadLane(dispatcher, pipelines, gates, channel, ++_lastLane)]);
             return lane;
         }
     }

@@ -2,17 +2,16 @@ using Grid.Client.Operations;
 using Grid.Formats.Binary;
 using Grid.Formats.Operations;
 using Grid.Transport;
-using Grid.Transport.Connections;
 using Grid.Transport.Frames;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>The direct reads of one client on one connection. Reads that start while a request is being sent share the next request.</summary>
+/// <summary>The direct reads of one client on one channel. Reads that start while a request is being sent share the next request.</summary>
 /// <remarks>
 /// Thread-safe. The silo answers every request immediately and in order. A read that it declines, or whose request is lost, goes back to
 /// its shard's pipeline, which has the retries. Reads always end in the order in which they started.
 /// </remarks>
-internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates, RequestConnection connection, int id)
+internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates, IReadChannel channel, int id)
     : IThreadPoolWorkItem
 {
     private const int MaxPooledFrames = 16;
@@ -33,7 +32,7 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] p
 
     public int Id => id;
 
-    public RequestConnection Connection => connection;
+    public IReadChannel Channel => channel;
 
     /// <summary>Appends a read that has passed its gate.</summary>
     public void Add(in DirectRead read, in Operation data)
@@ -64,7 +63,7 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] p
         {
             if (!frame.IsSettled)
             {
-                // An older frame that is still here has failed, and the connection is about to report it.
+                // An older frame that is still here has failed, and the channel is about to report it.
                 ReturnSent(before: frame);
                 Settle(frame, reply, CompletionRun.In(ref continuations, dispatcher.Work));
             }
@@ -73,7 +72,7 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] p
         }
     }
 
-    /// <summary>Handles a frame that was not sent or got no reply. A connection reports those in any order, so this ends all of them.</summary>
+    /// <summary>Handles a frame that was not sent or got no reply. A channel reports those in any order, so this ends them all.</summary>
     public void OnFault(ReadFrame frame)
     {
         lock (_settleLock)
@@ -141,7 +140,7 @@ internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] p
         lock (_lock)
             (frame, _unsent) = (_unsent!, _unsent!.Next);
         dispatcher.Meter.OnSent(frame.Reads.Length, false);
-        if (!connection.TrySend(FrameKind.Reads, frame.Request, frame, inline: true))
+        if (!channel.TrySend(FrameKind.Reads, frame.Request, frame, inline: true))
             OnFault(frame);
         bool hasMore;
         lock (_lock)

@@ -6,7 +6,6 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Transport;
-using Grid.Transport.Connections;
 using Grid.Transport.Frames;
 
 namespace Grid.Client.Queries;
@@ -24,8 +23,8 @@ internal sealed class DirectQuery
     private readonly KeyspaceCalls _calls;
     private readonly int _shardCount;
 
-    /// <summary>The shards of each silo. The silo in this process has no connection, and is last so that the others start first.</summary>
-    private readonly List<(RequestConnection? Connection, List<int> Shards)> _silos = new(4);
+    /// <summary>The shards of each silo. The silo in this process has no channel, and is last so that the others start first.</summary>
+    private readonly List<(IReadChannel? Channel, List<int> Shards)> _silos = new(4);
     private readonly ILocalShards? _local;
 
     /// <summary>Groups shards by the silo that can be asked for them.</summary>
@@ -37,10 +36,10 @@ internal sealed class DirectQuery
         foreach (int shard in shards)
         {
             ILocalShards? local = dispatcher.Router.FindLocal(shard);
-            RequestConnection? connection = local is null ? dispatcher.Router.FindConnection(shard) : null;
-            bool isDirect = mayStart && (local is not null || connection is { AcceptsQueries: true })
+            IReadChannel? channel = local is null ? dispatcher.Router.FindReadChannel(shard) : null;
+            bool isDirect = mayStart && (local is not null || channel is not null)
                 && !pipelines[shard].For(_calls.Name).HasUnsettledWrites;
-            (isDirect ? ShardsOf(connection) : Excluded).Add(shard);
+            (isDirect ? ShardsOf(channel) : Excluded).Add(shard);
             _local ??= local;
         }
     }
@@ -66,15 +65,15 @@ internal sealed class DirectQuery
         Task<SiloResult?[]> replies = call.UnwrapAsync().AsTask();
         for (int i = 0; i < silos.Length; i++)
         {
-            (RequestConnection? connection, List<int> shards) = _silos[i];
+            (IReadChannel? channel, List<int> shards) = _silos[i];
             silos[i].Request = new SiloQuery(_calls.Name, query, after, limitOf(shards.Count), shards)
             {
                 RoutingVersion = dispatcher.Routing.Version,
                 ShardCount = _shardCount,
             };
-            if (connection is not null)
+            if (channel is not null)
             {
-                new Receiver(call, i, shards[0], dispatcher.Work).Send(connection, silos[i].Request);
+                new Receiver(call, i, shards[0], dispatcher.Work).Send(channel, silos[i].Request);
                 continue;
             }
 
@@ -97,27 +96,27 @@ internal sealed class DirectQuery
         }
     }
 
-    private List<int> ShardsOf(RequestConnection? connection)
+    private List<int> ShardsOf(IReadChannel? channel)
     {
-        foreach ((RequestConnection? known, List<int> shards) in _silos)
+        foreach ((IReadChannel? known, List<int> shards) in _silos)
         {
-            if (known == connection)
+            if (known == channel)
                 return shards;
         }
 
         List<int> added = new(_shardCount / 2);
-        _silos.Insert(connection is null ? _silos.Count : 0, (connection, added));
+        _silos.Insert(channel is null ? _silos.Count : 0, (channel, added));
         return added;
     }
 
     /// <summary>Completes one silo's part of the call.</summary>
     private sealed class Receiver(PendingOperation call, int index, int shard, IWorkQueue work) : IReplyReceiver
     {
-        public void Send(RequestConnection connection, SiloQuery query)
+        public void Send(IReadChannel channel, SiloQuery query)
         {
             PooledBuffer request = PooledBuffer.Rent(query.Query.Length + 256);
             query.Write(request);
-            if (!connection.TrySend(FrameKind.Query, request, this, inline: false))
+            if (!channel.TrySend(FrameKind.Query, request, this, inline: false))
                 Decline();
             request.Release();
         }

@@ -1,11 +1,15 @@
+using System.Diagnostics;
 using Grid.Client.Contracts;
+using Grid.Client.Local;
 using Grid.Formats.Buffers;
+using Grid.Formats.Operations;
 using Grid.Transport;
+using Grid.Transport.Frames;
 
 namespace Grid.Client.Routes;
 
 /// <summary>
-/// Carries batches to one silo in Orleans calls. A call costs as much as many operations, so the batches that arrive while calls are in
+/// Carries requests to one silo in Orleans calls. A call costs as much as many operations, so the requests that arrive while calls are in
 /// flight share the next call, as a bundle.
 /// </summary>
 /// <remarks>
@@ -24,7 +28,7 @@ namespace Grid.Client.Routes;
 /// <param name="work">Runs the sends.</param>
 /// <param name="clock">Measures silence.</param>
 internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewhere, int maxInFlight, IWorkQueue work, MonotonicClock clock)
-    : IRequestChannel, IThreadPoolWorkItem
+    : IRequestChannel, IReadChannel, IThreadPoolWorkItem
 {
     /// <summary>
     /// The silence after which the channel breaks. A silo answers every call within 500 ms, if need be without replies. The value is
@@ -43,7 +47,7 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     private const int CollectMs = 60_000;
 
     private readonly Lock _lock = new();
-    private readonly Queue<QueuedBatch> _queue = new();
+    private readonly Queue<QueuedRequest> _queue = new();
     private readonly HashSet<IReplyReceiver?[]> _carried = [];
     private bool _isFlushing;
     private int _sendingThread;
@@ -56,25 +60,34 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     /// <summary>Gets whether the channel accepts no more batches.</summary>
     public bool IsBroken => _isBroken;
 
-    /// <summary>Gets false, because an Orleans call captures the caller's request context.</summary>
-    public bool CanSendInline(int shard) => false;
+    /// <summary>Whether a lone request starts its call on the sending thread. In a silo, it would belong to that thread's grain.</summary>
+    public bool SendsInline { get; init; }
+
+    bool IReadChannel.IsClosed => _isBroken;
+
+    public bool CanSendInline(int shard) => SendsInline && !_isBroken;
 
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
     {
-        bool flush;
-        lock (_lock)
-        {
-            if (_calls > 0 && clock.NowMs - _silentSinceMs > SilenceMs)
-                Break();
-            if (_isBroken)
-                return false;
-            _queue.Enqueue(new QueuedBatch(shard, request, receiver));
-            flush = TakeFlush();
-        }
+        if (request.Length < Frame.LargeBatchBytes && !RequestHeader.IsUnordered(request.Span))
+            return TryEnqueue(new QueuedRequest(FrameKind.Batch, shard, request, receiver), inline);
 
-        if (flush)
-            work.QueueSending(this);
+        // A large batch or a long poll takes long even on a healthy silo. It must neither delay other batches nor count as silence.
+        if (_isBroken)
+            return false;
+        work.Queue(new HeldSend(new HeldBundles(carrier), shard, request, receiver));
         return true;
+    }
+
+    /// <remarks>Orleans reorders calls, so reads need a channel of their own, with one bundle in flight.</remarks>
+    bool IReadChannel.TrySend(FrameKind kind, PooledBuffer request, IReplyReceiver receiver, bool inline)
+    {
+        Debug.Assert(maxInFlight == 1, "Direct reads must stay in order.");
+        PooledBuffer copy = Frame.Copy(request.Span);
+        if (TryEnqueue(new QueuedRequest(kind, Shard: 0, copy, receiver), inline))
+            return true;
+        copy.Release();
+        return false;
     }
 
     /// <summary>Breaks the channel and fails the batches in flight immediately, because the silo is known to be gone.</summary>
@@ -93,10 +106,45 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
             FailAll(receivers, new RequestLostException(reason));
     }
 
-    void IThreadPoolWorkItem.Execute()
+    void IThreadPoolWorkItem.Execute() => Send(maxBundles: int.MaxValue);
+
+    private bool TryEnqueue(in QueuedRequest request, bool inline)
     {
-        while (TakeBundle() is (var bundle, var receivers))
+        lock (_lock)
+        {
+            if (_calls > 0 && clock.NowMs - _silentSinceMs > SilenceMs)
+                Break();
+            if (_isBroken)
+                return false;
+            _queue.Enqueue(request);
+            if (!TakeFlush())
+                return true;
+        }
+
+        // An Orleans call captures the request context, which must not depend on the thread that happens to send.
+        if (!inline || !SendsInline)
+            work.QueueSending(this);
+        else if (AmbientContext.IsEmpty)
+            Send(maxBundles: 1);
+        else
+            AmbientContext.RunWithout(() => Send(maxBundles: 1));
+        return true;
+    }
+
+    /// <summary>Sends bundles, and leaves the rest to the work queue, so that a caller never keeps sending for others.</summary>
+    private void Send(int maxBundles)
+    {
+        for (int sent = 0; sent < maxBundles && TakeBundle() is (var bundle, var receivers); sent++)
             _ = CarryAsync(bundle, receivers);
+        lock (_lock)
+        {
+            _isFlushing = false;
+            _sendingThread = 0;
+            if (!TakeFlush())
+                return;
+        }
+
+        work.QueueSending(this);
     }
 
     private bool TakeFlush()
@@ -111,11 +159,7 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
         lock (_lock)
         {
             if (_isBroken || _queue.Count == 0 || _inFlight >= maxInFlight)
-            {
-                (_isFlushing, _sendingThread) = (false, 0);
                 return null;
-            }
-
             bool isSplit = _inFlight == 0 && maxInFlight > 1 && _queue.Count >= MinBatchesToSplit;
             _inFlight++;
             _sendingThread = Environment.CurrentManagedThreadId;
@@ -123,10 +167,10 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
             BatchBundle bundle = new(receivers.Length);
             for (int bytes = 0; bundle.Count < receivers.Length && bytes < MaxBundleBytes;)
             {
-                QueuedBatch batch = _queue.Dequeue();
+                QueuedRequest batch = _queue.Dequeue();
                 bytes += batch.Request.Length;
                 receivers[bundle.Count] = batch.Receiver;
-                bundle.Add(bundle.Count, batch.Request);
+                bundle.Add(bundle.Count, batch.Kind, batch.Request);
             }
 
             _carried.Add(receivers);
@@ -142,12 +186,15 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
         try
         {
             BatchBundle replies = await CallAsync(bundle, 0).ConfigureAwait(false);
-            EndFlight(ref isInFlight);
-            missing -= Deliver(receivers, replies);
+
+            // The replies to reads must not overtake each other. The next batches need not wait for deserializers.
+            if (!bundle.HasReads)
+                EndFlight(ref isInFlight);
+            missing -= Deliver(receivers, replies, ref isInFlight);
             while (missing > 0 && replies.Ticket != 0 && clock.NowMs < untilMs && !_isAbandoned)
             {
                 replies = await CallAsync(null, replies.Ticket).ConfigureAwait(false);
-                missing -= Deliver(receivers, replies);
+                missing -= Deliver(receivers, replies, ref isInFlight);
             }
 
             if (missing > 0)
@@ -177,9 +224,21 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
 
         try
         {
-            return bundle is not null
-                ? await carrier.ExecuteAsync(bundle).ConfigureAwait(false)
-                : await carrier.CollectAsync(ticket).ConfigureAwait(false);
+            if (bundle is null)
+                return await carrier.CollectAsync(ticket).ConfigureAwait(false);
+            if (!bundle.HasReads)
+                return await carrier.ExecuteAsync(bundle).ConfigureAwait(false);
+
+            // Nothing resends a direct read, so it must fail before it can take another route.
+            Task<BatchBundle> call = carrier.ExecuteAsync(bundle).AsTask();
+            try
+            {
+                return await call.WaitAsync(TimeSpan.FromMilliseconds(SilenceMs), clock.Time).ConfigureAwait(false);
+            }
+            finally
+            {
+                call.Ignore();
+            }
         }
         finally
         {
@@ -207,8 +266,8 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
             work.QueueSending(this);
     }
 
-    /// <summary>Passes replies to their receivers and returns the number of batches that they complete.</summary>
-    private int Deliver(IReplyReceiver?[] receivers, BatchBundle replies)
+    /// <summary>Passes replies to their receivers, ends the flight, and returns the number of completed requests.</summary>
+    private int Deliver(IReplyReceiver?[] receivers, BatchBundle replies, ref bool isInFlight)
     {
         IContinuations? continuations = null;
         int completed = 0;
@@ -225,6 +284,7 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
         }
 
         replies.ReleaseReceived();
+        EndFlight(ref isInFlight);
 
         // Application code may block, so it must not run on a thread that still has replies to collect or bundles to send.
         if (replies.Ticket != 0 || Volatile.Read(ref _sendingThread) == Environment.CurrentManagedThreadId)
@@ -249,14 +309,28 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
         _queue.Clear();
     }
 
-    private readonly record struct QueuedBatch(int Shard, PooledBuffer Request, IReplyReceiver Receiver);
+    private readonly record struct QueuedRequest(FrameKind Kind, int Shard, PooledBuffer Request, IReplyReceiver Receiver);
 
-    private sealed class Diversion(ShardRouter elsewhere, QueuedBatch[] batches) : IThreadPoolWorkItem
+    private sealed class HeldSend(HeldBundles bundles, int shard, PooledBuffer request, IReplyReceiver receiver) : IThreadPoolWorkItem
+    {
+        public void Execute() => CallAdapter.Send(bundles, shard, request, receiver);
+    }
+
+    private sealed class Diversion(ShardRouter elsewhere, QueuedRequest[] requests) : IThreadPoolWorkItem
     {
         public void Execute()
         {
-            foreach (QueuedBatch batch in batches)
-                elsewhere.Send(batch.Shard, batch.Request, batch.Receiver);
+            foreach ((FrameKind kind, int shard, PooledBuffer request, IReplyReceiver receiver) in requests)
+            {
+                if (kind == FrameKind.Batch)
+                {
+                    elsewhere.Send(shard, request, receiver);
+                    continue;
+                }
+
+                request.Release();
+                receiver.OnFault(new RequestLostException("The silo stopped responding."), wasSent: false);
+            }
         }
     }
 }

@@ -10,4 +10,9 @@ internal interface IConnector
     /// <returns>The connection, or null if this client must not or cannot connect to that silo directly.</returns>
     /// <exception cref="Exception">The silo is unreachable or rejected the connection.</exception>
     Task<RequestConnection?> ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation);
+
+    /// <summary>Opens a connection to whichever silo is behind the next gateway address. The connection has the silo's name.</summary>
+    /// <returns>The connection, or null if this client must not connect directly.</returns>
+    /// <exception cref="Exception">The gateway is unreachable or rejected the connection.</exception>
+    Task<RequestConnection?> ConnectToAnyAsync(CancellationToken cancellation);
 }

@@ -37,6 +37,9 @@ internal sealed class RouteTable(bool throughOtherSilos = false)
     /// <summary>Returns the open connection to the silo of the shard's primary, or null if there is none.</summary>
     public RequestConnection? FindConnection(int shard) => Find(_primaryRoutes, shard)?.FindOpenConnection(shard);
 
+    /// <summary>Returns the channel for direct reads to the silo of the shard's primary, or null if there is none.</summary>
+    public IReadChannel? FindReadChannel(int shard) => Find(_primaryRoutes, shard)?.FindReadChannel(shard);
+
     /// <inheritdoc cref="IRequestChannel.CanSendInline"/>
     public bool CanSendInline(int shard) => Find(_routes, shard)?.CanSendInline(shard) is true;
 

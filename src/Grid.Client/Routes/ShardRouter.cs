@@ -2,6 +2,7 @@ using Grid.Client.Local;
 using Grid.Formats.Buffers;
 using Grid.Transport;
 using Grid.Transport.Connections;
+using Grid.Transport.Frames;
 
 namespace Grid.Client.Routes;
 
@@ -19,19 +20,16 @@ internal enum SendMode
 }
 
 /// <summary>
-/// Chooses the way to a shard's primary: its host in this process, the route to its silo, or a call to its grain. Thread-safe.
+/// Chooses the way to a shard's primary: its host in this process, or the route to its silo. Thread-safe.
 /// </summary>
 /// <remarks>The choice does not affect correctness: a batch's number decides whether it is applied, however and however often it arrives.</remarks>
-/// <param name="grains">Calls the shard grains.</param>
+/// <param name="unrouted">Takes the batches for which no route works.</param>
 /// <param name="routes">The routes to other silos, or null to use none.</param>
 /// <param name="local">The primaries in this process, or null in an external client.</param>
-internal sealed class ShardRouter(IShardTransport grains, RouteTable? routes = null, LocalChannel? local = null) : IShardTransport
+internal sealed class ShardRouter(IShardTransport unrouted, RouteTable? routes = null, LocalChannel? local = null) : IShardTransport
 {
-    /// <summary>The size from which a batch shares no connection or thread with small ones, which it would delay.</summary>
-    public const int LargeBatchBytes = 128 * 1024;
-
-    /// <summary>Calls the shard grains. Long polls use it, because a held call delays no other request.</summary>
-    public IShardTransport Grains => grains;
+    /// <inheritdoc cref="Frame.LargeBatchBytes"/>
+    public const int LargeBatchBytes = Frame.LargeBatchBytes;
 
     public bool HasLocalShards => local is not null;
 
@@ -47,7 +45,10 @@ internal sealed class ShardRouter(IShardTransport grains, RouteTable? routes = n
     /// <summary>Returns the open connection to the silo of the shard's primary, or null if there is none or the primary is local.</summary>
     public RequestConnection? FindConnection(int shard) => FindLocal(shard) is null ? routes?.FindConnection(shard) : null;
 
-    /// <summary>Returns whether <see cref="SendMode.Inline"/> would write a batch to a connection, which never blocks.</summary>
+    /// <summary>Returns the channel for the direct reads of a shard, or null if there is none or the primary is local.</summary>
+    public IReadChannel? FindReadChannel(int shard) => FindLocal(shard) is null ? routes?.FindReadChannel(shard) : null;
+
+    /// <summary>Returns whether the shard's route supports <see cref="SendMode.Inline"/>, which never blocks.</summary>
     public bool CanWriteInline(int shard) => routes is not null && routes.CanSendInline(shard);
 
     /// <summary>Sends a batch. The receiver is called exactly once.</summary>
@@ -63,9 +64,9 @@ internal sealed class ShardRouter(IShardTransport grains, RouteTable? routes = n
                 return local!.Execute(shard, request, receiver);
             local!.LaneOf(shard).Enqueue(shard, request, receiver, isShort: mode == SendMode.Queued && !isLarge);
         }
-        else if (isLarge || routes is null || !routes.TrySend(shard, request, receiver, mode == SendMode.Inline))
+        else if (routes is null || !routes.TrySend(shard, request, receiver, mode == SendMode.Inline))
         {
-            CallGrain(shard, request, receiver);
+            CallAdapter.Send(unrouted, shard, request, receiver);
         }
 
         return null;
@@ -76,23 +77,5 @@ internal sealed class ShardRouter(IShardTransport grains, RouteTable? routes = n
         ReplyTask reply = new();
         Send(shard, request, reply);
         return new ValueTask<PooledBuffer>(reply.Task);
-    }
-
-    private void CallGrain(int shard, PooledBuffer request, IReplyReceiver receiver)
-    {
-        ValueTask<PooledBuffer> call;
-        try
-        {
-#pragma warning disable CA2012 // Consumed once, by the adapter.
-            call = grains.ExecuteAsync(shard, request);
-#pragma warning restore CA2012
-        }
-        catch (Exception fault)
-        {
-            receiver.OnFault(fault, wasSent: false);
-            return;
-        }
-
-        CallAdapter.Forward(call, receiver);
     }
 }

@@ -7,23 +7,29 @@ namespace Grid.Client.Routes;
 /// <summary>The route to one silo: the direct connection of a shard's lane if that is open, and Orleans calls otherwise.</summary>
 /// <remarks>
 /// <para>
-/// Orleans calls are needed while the connection is being opened, behind a load balancer or port mapping, with custom client
-/// middleware, and for silos of version 0.1.0.
+/// Orleans calls are needed by a plain Orleans client, with custom client middleware, and while the connection is being opened.
 /// </para>
 /// <para>Thread-safe. A route that has failed stays broken, and its owner creates another one when the silo responds again.</para>
 /// </remarks>
 /// <param name="lanes">Divides the shards among the connections.</param>
 /// <param name="findConnection">Returns the latest connection of a lane, or null.</param>
-/// <param name="bundles">The Orleans calls to the silo.</param>
-internal sealed class SiloRoute(Lanes lanes, Func<int, RequestConnection?> findConnection, BundleChannel bundles) : IRequestChannel
+/// <param name="bundles">The Orleans calls that carry batches, or null if Orleans has no gateway on the silo.</param>
+/// <param name="reads">The Orleans calls that carry direct reads, or null to send none.</param>
+internal sealed class SiloRoute(
+    Lanes lanes, Func<int, RequestConnection?> findConnection, BundleChannel? bundles, BundleChannel? reads = null)
+    : IRequestChannel
 {
     private readonly RequestConnection?[] _connections = new RequestConnection?[lanes.Count];
     private bool _isUsed;
 
     /// <summary>Gets whether the silo has failed to respond on this route.</summary>
-    public bool IsBroken => bundles.IsBroken || Array.Exists(_connections, static connection => connection is { IsClosed: true });
+    public bool IsBroken => bundles is { IsBroken: true } || reads is { IsBroken: true }
+        || Array.Exists(_connections, static connection => connection is { IsClosed: true });
 
-    public bool CanSendInline(int shard) => _connections[lanes.Of(shard)] is { IsOpen: true };
+    public bool CanSendInline(int shard) => _connections[lanes.Of(shard)] is { IsOpen: true } || bundles?.CanSendInline(shard) is true;
+
+    /// <summary>Returns the channel for the direct reads of a shard, or null if there is none.</summary>
+    public IReadChannel? FindReadChannel(int shard) => (IReadChannel?)FindOpenConnection(shard) ?? (IsBroken ? null : reads);
 
     /// <summary>Returns the direct connection for a shard if it accepts requests.</summary>
     public RequestConnection? FindOpenConnection(int shard)
@@ -42,8 +48,12 @@ internal sealed class SiloRoute(Lanes lanes, Func<int, RequestConnection?> findC
 
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) =>
         FindOpenConnection(shard)?.TrySend(shard, request, receiver, inline) is true
-        || (!IsBroken && bundles.TrySend(shard, request, receiver, inline));
+        || (!IsBroken && bundles?.TrySend(shard, request, receiver, inline) is true);
 
     /// <summary>Fails the Orleans calls in flight immediately, because the silo is known to be gone.</summary>
-    public void Abandon(string reason) => bundles.Abandon(reason);
+    public void Abandon(string reason)
+    {
+        bundles?.Abandon(reason);
+        reads?.Abandon(reason);
+    }
 }

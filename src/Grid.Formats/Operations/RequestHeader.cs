@@ -165,6 +165,10 @@ public readonly record struct RequestHeader(
     /// <summary>Reads only <see cref="Client"/>. Returns 0 if the blob is too short.</summary>
     public static ulong ReadClient(ReadOnlySpan<byte> blob) => blob.Length < Length ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(blob[8..]);
 
+    /// <summary>Returns whether <see cref="Number"/> is 0. The client sends only polls for changes without a number.</summary>
+    internal static bool IsUnordered(ReadOnlySpan<byte> blob) =>
+        blob.Length >= Length && BinaryPrimitives.ReadInt64LittleEndian(blob[16..]) == 0;
+
     /// <summary>Reads the number of a blob's first operation; 0 if they have none. The blob must be long enough.</summary>
     internal static long ReadFirstOperation(ReadOnlySpan<byte> blob) => BinaryPrimitives.ReadInt64LittleEndian(blob[FirstOffset..]);
 

@@ -19,7 +19,7 @@ namespace Grid.Node.Pairs;
 internal sealed partial class ServedSilo(
     string silo, ConnectionContext context, IWorkQueue work, PairReceiver replicas, BatchDispatcher dispatcher, ISiloRoutes routes,
     ILogger logger)
-    : ServedBatches(context, work, dispatcher, routes.Elsewhere)
+    : ServedBatches(context, work, new RequestHandler(dispatcher, routes.Elsewhere))
 {
     private const int AnswerBytes = 4096;
 
@@ -42,7 +42,7 @@ internal sealed partial class ServedSilo(
             Replicate(request.Id, request.Payload, _results, _answer);
         else if (request.Kind == FrameKind.Replicate)
             ReplicateOnPool(request.Id, request.Keep());
-        else if (request.Kind is FrameKind.StreamItem or FrameKind.SnapshotItem && Streams is not null)
+        else if (request.Kind == FrameKind.StreamItem && Streams is not null)
             _ = ReplyWhenDeliveredAsync(request.Id, Streams.ReceiveAsync(request));
         else if (request.Kind == FrameKind.ShardMessage)
             routes.ReceiveMessage(request.Id, request.Payload);

@@ -81,7 +81,7 @@ internal sealed partial class PairListener(
         (string to, string from) = PairFrames.ReadSilos(handshake.Text);
         string? problem = WhyRejected(handshake.Version, to, from);
         Handshake response = Handshake.Response(
-            problem, Handshake.Queries, Handshake.Snapshots, Handshake.Duplex, Handshake.Streams, Handshake.Lanes);
+            problem, Handshake.Queries, Handshake.Duplex, Handshake.Streams, Handshake.Lanes, Handshake.Parts);
         await context.Transport.Output.WriteAsync(response.ToBytes(), cancellation).ConfigureAwait(false);
         if (problem is not null)
         {

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Grid.Client.Contracts;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Node.Pairs;
@@ -13,9 +12,8 @@ namespace Grid.Silo.Pairs;
 /// Passes the items that <see cref="StreamRoutes"/> sends to this silo's stream provider. src/docs/reference/formats.md describes the frames.
 /// </summary>
 /// <param name="services">Provides the inbox. The provider sends on this silo's connections, so it is resolved on first use.</param>
-/// <param name="local">This silo.</param>
 /// <param name="time">The clock.</param>
-internal sealed class StreamFrames(IServiceProvider services, ILocalSiloDetails local, TimeProvider time) : IStreamReceiver
+internal sealed class StreamFrames(IServiceProvider services, TimeProvider time) : IStreamReceiver
 {
     /// <summary>The maximum encoded size of a replication stream's ID, whose key has a shard number and a silo's address.</summary>
     public const int MaxIdBytes = 128;
@@ -41,28 +39,20 @@ internal sealed class StreamFrames(IServiceProvider services, ILocalSiloDetails 
         Span<byte> head = stackalloc byte[Math.Min(frame.PayloadBytes, MaxIdBytes)];
         frame.CopyPayload(0, head);
         SpanReader reader = new(head);
-        StreamId stream = frame.Kind == FrameKind.StreamItem
-            ? StreamId.Create(reader.ReadBytes(), reader.ReadBytes())
-            : SnapshotStreamOf((int)reader.ReadUInt32());
+        StreamId stream = StreamId.Create(reader.ReadBytes(), reader.ReadBytes());
         int idBytes = head.Length - reader.Remaining;
         PooledBuffer item = PooledBuffer.Rent(frame.PayloadBytes - idBytes);
         item.Advance(frame.PayloadBytes - idBytes);
         frame.CopyPayload(idBytes, item.WritableSpan);
-        return ConfirmAsync(Inbox.DeliverAsync(stream, item), frame.Kind, receivedAt);
+        return ConfirmAsync(Inbox.DeliverAsync(stream, item), receivedAt);
     }
 
     /// <summary>Returns the processing time, which the sender subtracts from the round trip to measure the link.</summary>
-    private async Task<byte[]> ConfirmAsync(Task delivery, FrameKind kind, long receivedAt)
+    private async Task<byte[]> ConfirmAsync(Task delivery, long receivedAt)
     {
         await delivery.ConfigureAwait(false);
-        if (kind == FrameKind.SnapshotItem)
-            return [];
         byte[] receipt = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(receipt, time.GetElapsedTime(receivedAt).Ticks);
         return receipt;
     }
-
-    /// <summary>A silo of version 0.4.0 sends only the shard's number.</summary>
-    private StreamId SnapshotStreamOf(int shard) =>
-        StreamId.Create(GridConstants.SnapshotStreams, SiloBoundKey.ForReplica(shard, local.SiloAddress.ToParsableString()));
 }

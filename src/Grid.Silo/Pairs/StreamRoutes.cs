@@ -14,8 +14,7 @@ namespace Grid.Silo.Pairs;
 /// several times, and delay the cluster's own messages behind snapshots.
 /// </summary>
 /// <remarks>
-/// Thread-safe. A stream falls back to Orleans messages if the other silo has version 0.4.0, the connection fails, or an item exceeds the
-/// size of a frame.
+/// Thread-safe. A stream falls back to Orleans messages if the connection fails, or an item exceeds the size of a frame.
 /// </remarks>
 internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetails local, LinkSpeeds speeds, TimeProvider time) : IDirectRoutes
 {
@@ -73,7 +72,7 @@ internal sealed class StreamRoutes(PairConnections connections, ILocalSiloDetail
             if (connections.ForStreams(silo, stream.GetNamespace()!) is not { } slot)
                 return null;
             await slot.Attempt.WaitAsync(MaxConnectWait, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return slot.Current is { AcceptsStreams: true } connection ? connection : null;
+            return slot.Current;
         }
 
         /// <returns>The connection, or null if this item or an earlier one was not sent.</returns>

@@ -86,7 +86,8 @@ internal sealed partial class ClientListener(
 
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false);
         string? problem = WhyRejected(handshake);
-        Handshake response = Handshake.Response(problem, Handshake.Queries, Handshake.Lanes);
+        Handshake response = Handshake.Response(
+            problem, Handshake.Queries, Handshake.Lanes, Handshake.Parts, Handshake.SiloPrefix + membership.Local);
         await context.Transport.Output.WriteAsync(response.ToBytes(), deadline.Token).ConfigureAwait(false);
         if (problem is null)
             await ReceiveAsync(context).ConfigureAwait(false);
@@ -98,12 +99,23 @@ internal sealed partial class ClientListener(
     {
         if (handshake.Version != Handshake.CurrentVersion)
             return $"the client's protocol version is {handshake.Version}, but this silo's is {Handshake.CurrentVersion}";
+
+        // A client that searches for silos opens spare connections, which could use up the quota of its user.
+        if (handshake.Text == Handshake.AnySilo)
+            return limits.BoundsConnections ? "the client is behind a load balancer, and Grid:ClientConnectionsMax is set" : null;
         return handshake.Text == membership.Local ? null : $"this is silo {membership.Local}, not {handshake.Text}";
     }
 
     private async Task ReceiveAsync(ConnectionContext context)
     {
-        ServedClient connection = new(context, front, transport.Relay, gate, limits);
+        Caller? caller = context.Features.Get<Caller>();
+        ClientRequestHandler handler = new(front.Batches, transport.Relay, gate, limits)
+        {
+            Caller = caller,
+            Address = context.RemoteEndPoint,
+            Account = new ClientAccount(IdSpan.Create(caller?.Client ?? context.ConnectionId)),
+        };
+        ServedClient connection = new(context, handler, front.Counts);
         lock (_lock)
         {
             _connections.Add(connection);

@@ -17,7 +17,13 @@ internal sealed class ClientRoutes
 
     public ClientRoutes(PrimaryMap primaries, CallGate gate, ClientListener listener)
         : this(
-            () => primaries.Describe() with { HasUsers = gate.HasUsers, BundleAddress = listener.Address, Lanes = listener.Lanes },
+            () => primaries.Describe() with
+            {
+                HasUsers = gate.HasUsers,
+                BundleAddress = listener.Address,
+                Lanes = listener.Lanes,
+                AcceptsReads = true,
+            },
             listener.NotifyRoutesChanged) =>
         primaries.Updated += () =>
         {

@@ -14,12 +14,14 @@ internal sealed class FrontCalls : IDisposable
 
     private readonly Lock _lock = new();
     private readonly Dictionary<long, FrontCall> _calls = [];
+    private readonly Dictionary<long, FrontCall> _held = [];
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly List<FrontCall> _examined = [];
     private long _nextId = RandomNumberGenerator.GetInt32(1, int.MaxValue);
     private bool _ticking;
-    private bool _ended;
+    private volatile bool _ended;
+    private volatile int _count;
 
     public FrontCalls(TimeProvider time)
     {
@@ -36,49 +38,47 @@ internal sealed class FrontCalls : IDisposable
     public BundleCounts Counts { get; } = new();
 
     /// <summary>The number of open bundles.</summary>
-    public int Count
-    {
-        get
-        {
-            lock (_lock)
-                return _calls.Count;
-        }
-    }
+    public int Count => _count;
 
-    /// <summary>
-    /// Opens a call for a bundle of <paramref name="count"/> batches. Returns null if too many are open or the silo has stopped.
-    /// </summary>
-    public FrontCall? TryOpen(int count)
+    /// <summary>Whether another bundle may start. Concurrent callers can each exceed the limit by one.</summary>
+    public bool HasCapacity => _count < CallsMax && !_ended;
+
+    /// <summary>Tracks a call that must wait for replies, and returns its ID. Returns 0 if the silo has stopped.</summary>
+    public long Register(FrontCall call)
     {
         lock (_lock)
         {
-            if (_calls.Count >= CallsMax || _ended)
-                return null;
-            Counts.Add(count);
-            FrontCall call = new(this, _nextId++, count, NowMs);
-            _calls.Add(call.Id, call);
-            if (!_ticking)
+            if (_ended)
+                return 0;
+            (call.IsHeld ? _held : _calls).Add(_nextId, call);
+            _count = _calls.Count + _held.Count;
+            if (!_ticking && !call.IsHeld)
                 SetTicking(true);
-            return call;
+            return _nextId++;
         }
     }
 
-    /// <summary>Collects more replies; see <see cref="IFrontGrain.CollectAsync"/>.</summary>
-    /// <exception cref="InvalidOperationException">The ticket is unknown.</exception>
-    public ValueTask<BatchBundle> Collect(long ticket)
+    /// <summary>Collects more replies for the sender of their bundle; see <see cref="IFrontGrain.CollectAsync"/>.</summary>
+    /// <exception cref="InvalidOperationException">The ticket is unknown, or belongs to another sender.</exception>
+    public ValueTask<BatchBundle> Collect(long ticket, object? owner = null)
     {
         FrontCall? call;
         lock (_lock)
             call = _calls.GetValueOrDefault(FrontCall.IdOf(ticket));
-        return call?.Collect(ticket, NowMs)
-            ?? throw new InvalidOperationException($"Ticket {ticket:x} is unknown to this silo: its replies were already collected, or were discarded after {FrontCall.ForgottenMs} ms.");
+        if (call is not null && call.Owner == owner)
+            return call.Collect(ticket);
+        throw new InvalidOperationException(
+            $"Ticket {ticket:x} is unknown to this silo: its replies were collected, or discarded after {FrontCall.ForgottenMs} ms.");
     }
 
     /// <summary>Removes a finished call.</summary>
     public void Forget(FrontCall call)
     {
         lock (_lock)
-            _calls.Remove(call.Id);
+        {
+            (call.IsHeld ? _held : _calls).Remove(call.Id);
+            _count = _calls.Count + _held.Count;
+        }
     }
 
     /// <summary>
@@ -90,8 +90,7 @@ internal sealed class FrontCalls : IDisposable
         lock (_lock)
         {
             _ended = true;
-            open = [.. _calls.Values];
-            _calls.Clear();
+            open = [.. _calls.Values, .. _held.Values];
         }
 
         foreach (FrontCall call in open)
@@ -123,11 +122,7 @@ internal sealed class FrontCalls : IDisposable
 
             long now = NowMs;
             foreach (FrontCall call in _examined)
-            {
-                if (!call.Tick(now))
-                    Forget(call);
-            }
-
+                call.Tick(now);
             _examined.Clear();
         }
     }

@@ -1,13 +1,17 @@
+using System.Diagnostics;
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
+using Grid.Node.Requests;
 using Grid.Transport;
+using Grid.Transport.Connections;
+using Grid.Transport.Frames;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Requests;
 
-/// <summary>Receives the batches that reach this silo in bundles or on connections.</summary>
+/// <summary>Receives the requests that grain calls carry to this silo, as <see cref="ServedBatches"/> does for a connection.</summary>
 internal sealed partial class SiloFront(BatchDispatcher batches, FrontCalls calls, ILogger<SiloFront> logger)
 {
     /// <summary>How much of a bundle executes on the thread of its grain call. The rest runs in parallel, on the turns of its shards.</summary>
@@ -19,29 +23,55 @@ internal sealed partial class SiloFront(BatchDispatcher batches, FrontCalls call
     /// <summary>Counts bundles. The batches that a connection reads at once are one bundle.</summary>
     public BundleCounts Counts => calls.Counts;
 
-    /// <summary>Executes a bundle.</summary>
-    /// <param name="bundle">The bundle. This method takes ownership of its buffers.</param>
-    /// <param name="elsewhere">The transport to shards on other silos.</param>
-    public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle, IShardTransport elsewhere)
+    /// <summary>Executes a bundle from another silo, and forwards its misdirected batches to <paramref name="elsewhere"/>.</summary>
+    public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle, IShardTransport elsewhere) =>
+        ExecuteAsync(bundle, new RequestHandler(Batches, elsewhere));
+
+    /// <summary>Passes the requests of a bundle to their sender's handler, and takes ownership of their buffers.</summary>
+    public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle, RequestHandler handler)
     {
         if (bundle.Count == 0)
             return new(new BatchBundle(0));
-        if (calls.TryOpen(bundle.Count) is not { } call)
+        Counts.Add(bundle.Count);
+        if (bundle.HasReads)
+            return new(Read(bundle, handler));
+        if (!calls.HasCapacity)
             return new(RefuseAll(bundle));
-        ValueTask<BatchBundle> task = call.Task;
-        using FlushScope scope = FlushScope.Begin();
-        long bytes = 0;
-        for (int i = 0; i < bundle.Count; i++)
+        FrontCall call = new(calls, bundle.Count) { Owner = handler.Identity, IsHeld = bundle.Ticket == BatchBundle.HoldTicket };
+        using (FlushScope.Begin())
         {
-            bytes += bundle[i].Blob.Length;
-            Batches.Dispatch(call.At(bundle[i].Place, canExecuteInline: bytes <= MaxInlineBundleBytes), bundle[i].Blob, elsewhere);
+            long bytes = 0;
+            for (int i = 0; i < bundle.Count; i++)
+            {
+                (int place, PooledBuffer batch) = bundle[i];
+                bytes += batch.Length;
+                handler.Execute(call.At(place, batch.Length, canExecuteInline: bytes <= MaxInlineBundleBytes), batch);
+            }
         }
 
-        return task;
+        return call.RespondAsync();
     }
 
-    /// <summary>Collects more replies; see <see cref="IFrontGrain.CollectAsync"/>.</summary>
-    public ValueTask<BatchBundle> CollectAsync(long ticket) => calls.Collect(ticket);
+    /// <inheritdoc cref="FrontCalls.Collect"/>
+    public ValueTask<BatchBundle> CollectAsync(long ticket, object? owner = null) => calls.Collect(ticket, owner);
+
+    private static BatchBundle Read(BatchBundle requests, RequestHandler handler)
+    {
+        BatchBundle replies = new(requests.Count);
+        long arrivedAt = Stopwatch.GetTimestamp();
+        long bytes = 0;
+        for (int i = 0; i < requests.Count; i++)
+        {
+            Frame request = new(requests.KindAt(i), requests[i].Place, requests[i].Blob.Span);
+            bool isFull = bytes >= ServedConnection.MaxWaitingBytes;
+            BatchBytes reply = isFull ? handler.Decline(request, arrivedAt) : handler.Read(request, arrivedAt);
+            bytes += reply.Length;
+            replies.Add(request.Id, reply.ToBuffer());
+        }
+
+        requests.ReleaseReceived();
+        return replies;
+    }
 
     private static BatchDispatcher LogFailures(BatchDispatcher batches, ILogger logger)
     {

@@ -23,7 +23,8 @@ internal sealed class SiloTransport : IGridTransport
     private const int MaxRelayedBundles = 256;
 
     private readonly ILocalShards _shards;
-    private readonly GrainCalls _grains;
+    private readonly ClusterInfoCalls _cluster;
+    private readonly ShardGrainCalls _grains;
     private readonly SiloRoutes _own;
     private readonly SiloRoutes _relayed;
 
@@ -40,7 +41,8 @@ internal sealed class SiloTransport : IGridTransport
         SocketLoops loops)
     {
         _shards = shards;
-        _grains = new GrainCalls(grains, new SuspensionWatch(membership));
+        _cluster = new ClusterInfoCalls(grains, new SuspensionWatch(membership));
+        _grains = new ShardGrainCalls(grains, new SuspensionWatch(membership));
         int maxBundles = options.Value.BundlesInFlightMax;
         _own = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, maxBundles));
         _relayed = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, MaxRelayedBundles));
@@ -70,9 +72,9 @@ internal sealed class SiloTransport : IGridTransport
     /// <summary>Creates a router that executes the batches of local primaries on up to <paramref name="lanes"/> threads of a queue.</summary>
     public ShardRouter CreateRouter(IWorkQueue work, int lanes) => new(_grains, _own.Table, new LocalChannel(_shards, work, lanes));
 
-    public ValueTask<ClusterInfo> GetAsync() => _grains.GetAsync();
+    public ValueTask<ClusterInfo> GetAsync() => _cluster.GetAsync();
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _grains.RaiseFormatLevelAsync(level);
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _cluster.RaiseFormatLevelAsync(level);
 
     /// <summary>Sets the silo of each shard's primary; null means unknown or local. Not thread-safe.</summary>
     public void SetSilos(IReadOnlyList<string?> siloOfShard)

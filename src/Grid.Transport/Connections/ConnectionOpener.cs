@@ -62,6 +62,7 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
         if (Serve is not null && response.Offers(Handshake.Duplex))
         {
             ServedConnection served = Serve(context);
+            served.PeerAcceptsParts = response.Offers(Handshake.Parts);
             _opened.TrySetResult(served.MakeDuplex(time, isOpener: true));
             await served.RunAsync().ConfigureAwait(false);
             return;
@@ -69,8 +70,8 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
 
         RequestConnection connection = new(context.Transport, work, time)
         {
-            AcceptsQueries = response.Offers(Handshake.Queries),
-            AcceptsStreams = response.Offers(Handshake.Streams),
+            Silo = response.FindSilo(),
+            AcceptsParts = response.Offers(Handshake.Parts),
             IsFallback = IsFallback,
             Socket = context as SocketConnection,
         };

@@ -17,13 +17,10 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
     /// <summary>The version of the frames. A peer with another version is rejected and uses Orleans calls instead.</summary>
     public const byte CurrentVersion = 4;
 
-    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Query"/>.</summary>
+    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Query"/>. Version 0.5.0 checks it.</summary>
     public const string Queries = "queries";
 
-    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.SnapshotItem"/>.</summary>
-    public const string Snapshots = "snapshots";
-
-    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.StreamItem"/>.</summary>
+    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.StreamItem"/>. Version 0.5.0 checks it.</summary>
     public const string Streams = "streams";
 
     /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Duplex"/>.</summary>
@@ -31,6 +28,15 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
 
     /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.Lane"/>.</summary>
     public const string Lanes = "lanes";
+
+    /// <summary>The capability of a silo that accepts <see cref="Frames.FrameKind.BatchPart"/>.</summary>
+    public const string Parts = "parts";
+
+    /// <summary>The text of a client that cannot choose the silo, because it connects through a load balancer.</summary>
+    public const string AnySilo = "*";
+
+    /// <summary>Precedes the silo's name among the capabilities.</summary>
+    public const string SiloPrefix = "silo=";
 
     private const int Magic = 0x4249_5247;
     private const int MagicBytes = 4;
@@ -73,6 +79,10 @@ public readonly record struct Handshake(byte Version, bool IsRejected, string Te
 
     /// <summary>Returns whether a response that accepts a connection lists a capability.</summary>
     public bool Offers(string capability) => Text.Split(' ').Contains(capability);
+
+    /// <summary>Returns the silo that a response names, or null.</summary>
+    public string? FindSilo() =>
+        Array.Find(Text.Split(' '), static word => word.StartsWith(SiloPrefix, StringComparison.Ordinal))?[SiloPrefix.Length..];
 
     /// <summary>Returns the wire format. A text above the limit is truncated.</summary>
     public byte[] ToBytes()

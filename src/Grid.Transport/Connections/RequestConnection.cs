@@ -16,12 +16,13 @@ namespace Grid.Transport.Connections;
 /// </para>
 /// <para>When the connection closes, the requests in flight fail and their outcome is unknown.</para>
 /// </remarks>
-public sealed class RequestConnection : IRequestChannel
+public sealed class RequestConnection : IRequestChannel, IReadChannel
 {
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PipeReader _input;
     private readonly FrameWriter _writer;
     private readonly RequestTable _requests;
+    private readonly PartSender _parts;
     private readonly IWorkQueue _work;
     private readonly Action _onRead;
     private ConfiguredValueTaskAwaitable<ReadResult>.ConfiguredValueTaskAwaiter _reading;
@@ -44,6 +45,7 @@ public sealed class RequestConnection : IRequestChannel
         _work = work;
         _writer = writer ?? new FrameWriter(pipe.Output, work, Close);
         _requests = new RequestTable(time, Ping, () => Close(new RequestLostException("The silo stopped responding.")));
+        _parts = new PartSender(_writer, _requests, Close);
         _onRead = OnRead;
     }
 
@@ -53,11 +55,11 @@ public sealed class RequestConnection : IRequestChannel
     /// <summary>Gets whether the connection accepts requests.</summary>
     public bool IsOpen => !_requests.IsClosed && !_isLeaving;
 
-    /// <summary>Gets whether the silo accepts <see cref="FrameKind.Query"/>. One of version 0.2.0 would close the connection.</summary>
-    public bool AcceptsQueries { get; init; }
+    /// <summary>Gets whether the silo accepts <see cref="FrameKind.BatchPart"/>. Version 0.5.0 would close the connection.</summary>
+    public bool AcceptsParts { get; init; }
 
-    /// <summary>Gets whether the silo accepts <see cref="FrameKind.StreamItem"/>. One of version 0.4.0 would close the connection.</summary>
-    public bool AcceptsStreams { get; init; }
+    /// <summary>Gets the silo that the handshake has named, or null.</summary>
+    public string? Silo { get; init; }
 
     /// <summary>Gets whether the connection is duplex, so that the silo accepts heartbeats and lease requests on it.</summary>
     public bool IsDuplex { get; init; }
@@ -95,8 +97,12 @@ public sealed class RequestConnection : IRequestChannel
     /// <summary>Starts reading. Call once.</summary>
     public void Start() => Read(null);
 
-    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) =>
-        TrySend(FrameKind.Batch, request, receiver, inline);
+    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) => request.Length < Frame.LargeBatchBytes
+        ? TrySend(FrameKind.Batch, request, receiver, inline)
+        : AcceptsParts && !_isLeaving && _parts.TrySend(request, receiver);
+
+    bool IReadChannel.TrySend(FrameKind kind, PooledBuffer request, IReplyReceiver receiver, bool inline) =>
+        TrySend(kind, request, receiver, inline);
 
     /// <summary>Sends a request of any kind, as <see cref="IRequestChannel.TrySend"/> does. Its payload starts with the prefix.</summary>
     /// <remarks>Like an Orleans call, sending releases a buffer that was received or handed over.</remarks>
@@ -142,6 +148,7 @@ public sealed class RequestConnection : IRequestChannel
         if (_requests.Close() is not { } unanswered)
             return;
         _routesChanged.TrySetResult();
+        _parts.Clear();
         _input.CancelPendingRead();
         if (unanswered.Length > 0)
             _work.Queue(new Failure(unanswered, reason));

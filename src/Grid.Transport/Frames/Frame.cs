@@ -38,8 +38,7 @@ public enum FrameKind : byte
     /// <summary>A request with a query for several shards. The silo answers it immediately, if its handshake offered to.</summary>
     Query = 10,
 
-    /// <summary>A request from a silo of version 0.4.0 or 0.3.0 with an item of a shard's snapshot stream.</summary>
-    SnapshotItem = 11,
+    // 11 is retired.
 
     /// <summary>A transaction's message from another silo, at format level 3. The id is the receiving shard, and there is no reply.</summary>
     ShardMessage = 12,
@@ -58,6 +57,9 @@ public enum FrameKind : byte
 
     /// <summary>The first frame of a connection, if the handshake offered lanes. The id is the lane, and there is no reply.</summary>
     Lane = 17,
+
+    /// <summary>A request with a part of a large batch, if the handshake offered parts. The last one gets the batch's reply.</summary>
+    BatchPart = 18,
 }
 
 /// <summary>One message on a connection. The layout is in src/docs/reference/formats.md.</summary>
@@ -71,6 +73,9 @@ public readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> payl
 
     /// <summary>The largest payload that a client accepts, which is more than the largest reply.</summary>
     public const int MaxReplyBytes = 128 * 1024 * 1024;
+
+    /// <summary>The size from which a batch shares no message or thread with small ones, which it would delay.</summary>
+    public const int LargeBatchBytes = 128 * 1024;
 
     public FrameKind Kind { get; } = kind;
 
@@ -118,7 +123,7 @@ public readonly ref struct Frame(FrameKind kind, int id, ReadOnlySpan<byte> payl
         int length = BinaryPrimitives.ReadInt32LittleEndian(source);
         kind = (FrameKind)source[4];
         id = BinaryPrimitives.ReadInt32LittleEndian(source[5..]);
-        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.Lane)
+        if ((uint)length > (uint)maxPayloadBytes || kind is < FrameKind.Batch or > FrameKind.BatchPart)
             ThrowInvalid(kind, length, maxPayloadBytes);
         return length;
     }

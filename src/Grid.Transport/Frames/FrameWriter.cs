@@ -45,15 +45,15 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     /// <summary>Gets the number of bytes that wait for a write to start.</summary>
     public long WaitingBytes => Volatile.Read(ref _waitingBytes);
 
-    /// <summary>Appends a frame and copies its payload.</summary>
+    /// <summary>Appends a frame and copies its payload, which starts with <paramref name="prefix"/>.</summary>
     /// <returns>True if the caller must arrange a flush.</returns>
-    public bool Append(FrameKind kind, int id, ReadOnlySpan<byte> payload)
+    public bool Append(FrameKind kind, int id, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> prefix = default)
     {
         lock (_lock)
         {
             if (_hasFailed)
                 return false;
-            AppendHeader(kind, id, payload.Length, [], payload);
+            AppendHeader(kind, id, prefix.Length + payload.Length, prefix, payload);
             return TakeFlush();
         }
     }

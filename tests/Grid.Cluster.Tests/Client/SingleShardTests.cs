@@ -142,9 +142,10 @@ public sealed class SingleShardTests
     /// <summary>Returns a client that has loaded the current routing.</summary>
     private static async Task<GridClient> ConnectAsync(GridCluster cluster)
     {
-        GrainCalls calls = new(cluster.Client);
+        ClusterInfoCalls calls = new(cluster.Client);
+        ShardRouter router = new(new AnyFront(cluster.Client, watch: null));
         GridClientOptions options = new() { Timeout = Until.Limit };
-        OperationDispatcher dispatcher = new(options, new ShardRouter(calls), calls, TimeProvider.System, new ThreadPoolWorkQueue(), new Random());
+        OperationDispatcher dispatcher = new(options, router, calls, TimeProvider.System, new ThreadPoolWorkQueue(), new Random());
         await dispatcher.OpenAsync((int)Until.Limit.TotalMilliseconds, Token);
         return new GridClient(dispatcher, new NoSerializer());
     }

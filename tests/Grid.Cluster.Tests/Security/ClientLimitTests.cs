@@ -6,6 +6,7 @@ using Grid.Client.Security;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Security;
 using Grid.Silo;
+using Grid.Silo.Requests;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;
@@ -22,19 +23,34 @@ public sealed class ClientLimitTests
     [Fact]
     public async Task Excess_requests_are_rejected_without_effect()
     {
-        IHost silo = await EmbeddedHost.StartSiloAsync("Grid:ShardCount=1", "Grid:ClientRequestsMax=1");
+        ClientAccount account = default;
+        IHost silo = EmbeddedHost.Build(
+            builder =>
+            {
+                builder.AddGrid();
+                builder.UseOrleans(orleans => orleans.AddIncomingGrainCallFilter(call =>
+                {
+                    if (CallGate.IsOfClient(call))
+                        account = ClientLimits.AccountOf(call);
+                    return call.Invoke();
+                }));
+            },
+            "Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=1", "Grid:ClientRequestsMax=1");
+        await silo.StartAsync(Token);
 
-        // Without bundles, batches use the same path as watch polls and count toward the same limit.
+        // Without shared bundles, the client opens no direct connection, so it has one account.
         using IHost client = EmbeddedHost.Build(static builder => builder.AddGridClient(static options => options.BundlesInFlightMax = 0), $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(silo)}");
         await client.StartAsync(Token);
         IKeyspace<int, int> keyspace = EmbeddedHost.GridOf(client).GetKeyspace<int, int>("orders");
 
-        // A watcher has a request in flight for as long as nothing changes.
+        // A watcher has a request in flight for as long as nothing changes, which must not keep out the others.
         using CancellationTokenSource enough = CancellationTokenSource.CreateLinkedTokenSource(Token);
         Task watching = WatchAsync(keyspace, enough.Token);
+        await Until.TrueAsync("the poll waits", () => silo.Services.GetRequiredService<FrontCalls>().Count > 0);
+        Assert.Null(silo.Services.GetRequiredService<ClientLimits>().Enter(account, bytes: 1, out _));
         int key = 0;
         GridOverloadedException? refused = null;
-        await Until.AnswersAsync("a write is refused beside the watch", async () =>
+        await Until.AnswersAsync("a write is refused alongside another request", async () =>
             (refused = await Record.ExceptionAsync(() => keyspace.SetAsync(++key, 1, options: Soon, cancellationToken: Token).AsTask()) as GridOverloadedException) is not null);
         Assert.Contains("Grid:ClientRequestsMax", refused!.Message, StringComparison.Ordinal);
         Assert.False((await EmbeddedHost.GridOf(silo).GetKeyspace<int, int>("orders").GetAsync(key, cancellationToken: Token)).Found);

@@ -1,5 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
+using Grid.Transport.Frames;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Xunit;
@@ -22,6 +23,20 @@ public sealed class BatchBundleTests
             "0201000000000000" + "02000000" + "05000000" + "02000000" + "AABB" + "00000000" + "00000000",
             Convert.ToHexString(bytes),
             StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_bundle_of_reads_has_a_count_that_older_silos_reject_and_no_batch()
+    {
+        BatchBundle sent = new(2);
+        sent.Add(0, FrameKind.Reads, Frame.Copy([0xAA]));
+        sent.Add(1, FrameKind.Query, Frame.Copy([]));
+        byte[] bytes = Serializer.SerializeToArray(sent);
+        Assert.EndsWith("02000040" + "000000000100000008AA" + "01000000000000000A", Convert.ToHexString(bytes), StringComparison.Ordinal);
+        Assert.Equal(FrameKind.Query, Serializer.Deserialize<BatchBundle>(bytes)!.KindAt(1));
+
+        bytes[^1] = (byte)FrameKind.Batch;
+        Assert.Throws<InvalidOperationException>(() => Serializer.Deserialize<BatchBundle>(bytes));
     }
 
     [Fact]

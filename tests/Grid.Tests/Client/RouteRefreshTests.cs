@@ -100,6 +100,8 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
 
     public void Dispose() => _transport.Dispose();
 
+    Task<RequestConnection?> IConnector.ConnectToAnyAsync(CancellationToken cancellation) => Task.FromResult<RequestConnection?>(null);
+
     Task<RequestConnection?> IConnector.ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation)
     {
         if (front.Silo == _unreachable)

@@ -5,6 +5,7 @@ using Grid.Formats.Operations;
 using Grid.Tests.Transport;
 using Grid.Transport;
 using Grid.Transport.Connections;
+using Grid.Transport.Frames;
 using Xunit;
 
 namespace Grid.Tests.Client;
@@ -108,16 +109,64 @@ public sealed class RouteTests
     }
 
     [Fact]
-    public void Large_batches_and_unknown_shards_go_by_plain_calls()
+    public void Only_shards_without_a_route_go_by_plain_calls()
     {
         ShardRouter transport = new(_plain, new RouteTable { Routes = [Route(maxInFlight: 2), null] });
-        PooledBuffer large = PooledBuffer.Rent(ShardRouter.LargeBatchBytes);
-        large.Write(new byte[ShardRouter.LargeBatchBytes]);
-        Assert.True(transport.ExecuteAsync(0, large).IsCompletedSuccessfully);
         Assert.True(transport.ExecuteAsync(1, Request(1)).IsCompletedSuccessfully);
         Assert.True(transport.ExecuteAsync(9, Request(9)).IsCompletedSuccessfully);
         Assert.False(transport.ExecuteAsync(0, Request(0)).IsCompleted);
-        Assert.Equal([0, 1, 9], _plain.Shards);
+        Assert.Equal([1, 9], _plain.Shards);
+    }
+
+    [Theory]
+    [InlineData(1, ShardRouter.LargeBatchBytes)]
+    [InlineData(0, 0)]
+    public void A_large_batch_or_a_poll_takes_the_route_and_delays_no_other_batch(long number, int bytes)
+    {
+        BundleChannel route = Route(maxInFlight: 1);
+        PooledBuffer request = Request(0, number);
+        request.Write(new byte[bytes]);
+        Task<PooledBuffer> slow = new ShardRouter(_plain, new RouteTable { Routes = [route] }).ExecuteAsync(0, request).AsTask();
+        _work.RunAll();
+        _time.AdvanceTo(_time.NowMs + (2 * BundleChannel.SilenceMs));
+        _ = Add(route, 1);
+        _work.RunAll();
+        Assert.Equal([1, 1], _carrier.Sent);
+        _carrier.Answer(0, ticket: 0, 0);
+        Assert.True(slow.IsCompletedSuccessfully);
+    }
+
+    [Fact]
+    public void A_lone_batch_is_one_call_without_a_work_item_or_the_context_of_its_caller()
+    {
+        RequestContext.Set("tenant", "shop");
+        ReplyTask reply = new();
+        Assert.True(Route(maxInFlight: 2).TrySend(0, Request(0), reply, inline: true));
+        _carrier.Answer(0, ticket: 0, 0);
+        Assert.True(reply.Task.IsCompletedSuccessfully);
+        Assert.Equal(0, _work.Queued);
+        Assert.Null(_carrier.Tenant);
+    }
+
+    [Fact]
+    public void Reads_wait_for_the_previous_ones_share_a_call_and_fail_on_a_silent_silo()
+    {
+        IReadChannel route = Route(maxInFlight: 1);
+        ReplyTask[] replies = [new(), new(), new()];
+        Assert.All(replies, reply => Assert.True(route.TrySend(FrameKind.Reads, Request(0), reply, inline: true)));
+        Assert.Equal([1], _carrier.Sent);
+        Assert.Equal(0, _work.Queued);
+        _carrier.Answer(0, ticket: 0, 0);
+        _work.RunAll();
+        Assert.Equal([1, 2], _carrier.Sent);
+
+        ReplyTask queued = new();
+        Assert.True(route.TrySend(FrameKind.Query, Request(0), queued, inline: true));
+        _time.AdvanceTo(_time.NowMs + BundleChannel.SilenceMs);
+        _work.RunAll();
+        Assert.True(route.IsClosed);
+        Assert.All([replies[1], replies[2], queued], static reply => Assert.NotNull(reply.Task.Exception));
+        Assert.Empty(_plain.Shards);
     }
 
     [Fact]
@@ -161,7 +210,7 @@ public sealed class RouteTests
     }
 
     private BundleChannel Route(int maxInFlight) =>
-        new(_carrier, new ShardRouter(_plain), maxInFlight, _work, new MonotonicClock(_time));
+        new(_carrier, new ShardRouter(_plain), maxInFlight, _work, new MonotonicClock(_time)) { SendsInline = true };
 
     private static Task<PooledBuffer> Add(IRequestChannel route, int shard)
     {
@@ -170,10 +219,10 @@ public sealed class RouteTests
         return reply.Task;
     }
 
-    private static PooledBuffer Request(int shard)
+    private static PooledBuffer Request(int shard, long number = 1)
     {
         PooledBuffer request = PooledBuffer.Rent(64);
-        new RequestHeader(shard, 1, 1, 1, 1, 1000, WriteDurability.Replicated, false).Write(request);
+        new RequestHeader(shard, 1, number, 1, 1, 1000, WriteDurability.Replicated, false).Write(request);
         return request;
     }
 
@@ -184,10 +233,13 @@ public sealed class RouteTests
         /// <summary>The number of batches in each bundle.</summary>
         public List<int> Sent { get; } = [];
 
+        public object? Tenant { get; private set; }
+
         public List<long> Collected { get; } = [];
 
         public ValueTask<BatchBundle> ExecuteAsync(BatchBundle bundle)
         {
+            Tenant = RequestContext.Get("tenant");
             Sent.Add(bundle.Count);
             return Call();
         }

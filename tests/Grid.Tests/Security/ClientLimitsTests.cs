@@ -9,20 +9,20 @@ namespace Grid.Tests.Security;
 /// <summary>Tests the limits on a client's calls in flight at a silo.</summary>
 public sealed class ClientLimitsTests
 {
-    private static readonly IdSpan Shop = IdSpan.Create("shop");
-    private static readonly IdSpan Reports = IdSpan.Create("reports");
+    private static readonly ClientAccount Shop = new(IdSpan.Create("shop"));
+    private static readonly ClientAccount Reports = new(IdSpan.Create("reports"));
 
     [Fact]
     public void Each_client_has_its_own_limit()
     {
-        ClientLimits limits = Make(new GridOptions { ClientRequestsMax = 10, ClientBytesMax = 1000 });
-        Assert.Null(limits.Enter(Shop, new ClientWork(6, 100)));
-        Assert.Contains("6 requests in flight", limits.Enter(Shop, new ClientWork(5, 100)), StringComparison.Ordinal);
-        Assert.Null(limits.Enter(Shop, new ClientWork(4, 100)));
-        Assert.Null(limits.Enter(Reports, new ClientWork(10, 900)));
-        limits.Leave(Shop, new ClientWork(6, 100));
-        Assert.Contains("100 bytes", limits.Enter(Shop, new ClientWork(1, 901)), StringComparison.Ordinal);
-        Assert.Null(limits.Enter(Shop, new ClientWork(1, 900)));
+        ClientLimits limits = Make(new GridOptions { ClientRequestsMax = 2, ClientBytesMax = 1000 });
+        Assert.Null(limits.Enter(Shop, 100, out IDisposable? first));
+        Assert.Null(limits.Enter(Shop, 100, out _));
+        Assert.Contains("2 requests in flight", limits.Enter(Shop, 100, out _), StringComparison.Ordinal);
+        Assert.Null(limits.Enter(Reports, 900, out _));
+        first!.Dispose();
+        Assert.Contains("100 bytes", limits.Enter(Shop, 901, out _), StringComparison.Ordinal);
+        Assert.Null(limits.Enter(Shop, 900, out _));
         Assert.Equal((0, 1, 1), limits.Refused);
     }
 
@@ -31,10 +31,10 @@ public sealed class ClientLimitsTests
     public void A_single_call_is_never_over_the_limit()
     {
         ClientLimits limits = Make(new GridOptions { ClientRequestsMax = 10, ClientBytesMax = 1000 });
-        Assert.Null(limits.Enter(Shop, new ClientWork(4096, 1 << 20)));
-        Assert.NotNull(limits.Enter(Shop, new ClientWork(1, 1)));
-        limits.Leave(Shop, new ClientWork(4096, 1 << 20));
-        Assert.Null(limits.Enter(Shop, new ClientWork(4096, 1 << 20)));
+        Assert.Null(limits.Enter(Shop, 1 << 20, out IDisposable? large));
+        Assert.NotNull(limits.Enter(Shop, 1, out _));
+        large!.Dispose();
+        Assert.Null(limits.Enter(Shop, 1 << 20, out _));
     }
 
     [Fact]
@@ -48,5 +48,6 @@ public sealed class ClientLimitsTests
         Assert.Contains("2 connections", limits.RefuseConnection(3), StringComparison.Ordinal);
     }
 
-    private static ClientLimits Make(GridOptions options) => new(new GridSettings(Options.Create(options)), new Callers(), new AuditLog(NullLoggerFactory.Instance), TimeProvider.System);
+    private static ClientLimits Make(GridOptions options) =>
+        new(new GridSettings(Options.Create(options)), new Callers(), new AuditLog(NullLoggerFactory.Instance));
 }

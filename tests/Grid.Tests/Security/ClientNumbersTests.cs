@@ -1,7 +1,4 @@
-using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Buffers;
-using Grid.Formats.Operations;
 using Grid.Security;
 using Grid.Security.Users;
 using Microsoft.AspNetCore.Connections;
@@ -77,17 +74,9 @@ public sealed class ClientNumbersTests
 
         public async Task<bool> MaySendAsync(params ulong[] numbers)
         {
-            BatchBundle bundle = new(numbers.Length);
+            bool may = true;
             foreach (ulong number in numbers)
-            {
-                PooledBuffer blob = PooledBuffer.Rent(RequestHeader.Length);
-                new RequestHeader(0, number, 1, 1, 1, 1000, WriteDurability.Replicated, false).Write(blob);
-                bundle.Add(bundle.Count, blob);
-            }
-
-            bool may = await Gateway.Numbers.MayUseAsync(Caller, bundle);
-            for (int i = 0; i < bundle.Count; i++)
-                bundle[i].Blob.Release();
+                may = may && await Gateway.Numbers.MayUseAsync(Caller, number);
             return may;
         }
     }

@@ -123,7 +123,7 @@ public sealed class DuplexConnectionTests : IDisposable
     private async Task AcceptAsOlderVersionAsync(ConnectionContext context)
     {
         await Handshake.ReadAsync(context.Transport.Input, Ending);
-        await context.Transport.Output.WriteAsync(Handshake.Response(null, Handshake.Queries, Handshake.Snapshots).ToBytes(), Ending);
+        await context.Transport.Output.WriteAsync(Handshake.Response(null, Handshake.Queries).ToBytes(), Ending);
         await _higher.Listener.Serve(_lower.Name, context).RunAsync();
     }
 }

@@ -1,7 +1,9 @@
+using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
+using Grid.Node.Requests;
 using Grid.Silo.Requests;
 using Grid.Tests.Client;
 using Xunit;
@@ -79,7 +81,7 @@ public sealed class FrontCallTests : IDisposable
         _calls.Dispose();
 
         Assert.Equal([1], Places(waiting, out _));
-        Assert.Null(_calls.TryOpen(1));
+        Assert.False(_calls.HasCapacity);
         tokens[0].Complete(Reply());
         later[0].Complete(Reply());
         Assert.Equal(0, _calls.Count);
@@ -160,10 +162,62 @@ public sealed class FrontCallTests : IDisposable
         Assert.Throws<ObjectDisposedException>(() => second.Span.Length);
     }
 
+    [Fact]
+    public void A_call_whose_replies_are_ready_is_not_registered()
+    {
+        FrontCall call = new(_calls, count: 1);
+        SlotOf(call, 0).Complete(Reply());
+        Assert.Equal([0], Places(call.RespondAsync().AsTask(), out _));
+        Assert.Equal(0, call.Id);
+    }
+
+    [Fact]
+    public void A_held_call_has_one_response_however_long_it_waits()
+    {
+        FrontCall call = new(_calls, count: 1) { IsHeld = true };
+        Task<BatchBundle> answer = call.RespondAsync().AsTask();
+        Pass(10 * FrontCall.EmptyMs);
+        Assert.False(answer.IsCompleted);
+        SlotOf(call, 0).Complete(Reply());
+        Assert.Equal([0], Places(answer, out _));
+        Assert.Equal(0, _calls.Count);
+    }
+
+    [Fact]
+    public void Only_the_sender_can_collect_a_reply_and_it_counts_toward_the_quota_until_then()
+    {
+        FrontCall call = new(_calls, count: 1) { Owner = this };
+        using MemoryStream quota = new();
+        ServedBatch batch = SlotOf(call, 0);
+        batch.Quota = quota;
+        Task<BatchBundle> answer = call.RespondAsync().AsTask();
+        Pass(FrontCall.PartialMs * 2);
+        Places(answer, out long ticket);
+        batch.Complete(Reply());
+
+        Assert.Throws<InvalidOperationException>(() => { _ = _calls.Collect(ticket, new object()).AsTask(); });
+        Assert.True(quota.CanRead);
+        Assert.Equal([0], Places(_calls.Collect(ticket, this).AsTask(), out _));
+        Assert.False(quota.CanRead);
+    }
+
+    [Fact]
+    public void A_call_fails_only_if_all_its_batches_are_denied()
+    {
+        FrontCall denied = new(_calls, count: 1), mixed = new(_calls, count: 2);
+        SlotOf(denied, 0).Fail("no permission");
+        SlotOf(mixed, 0).Fail("no permission");
+        SlotOf(mixed, 1).Complete(Reply());
+        Assert.IsType<GridAccessDeniedException>(denied.RespondAsync().AsTask().Exception?.InnerException);
+        Assert.Equal([0, 1], Places(mixed.RespondAsync().AsTask(), out _));
+    }
+
+    private static ServedBatch SlotOf(FrontCall call, int place) => call.At(place, bytes: 100, canExecuteInline: true);
+
     private (Task<BatchBundle> Answer, ReplyToken[] Tokens) Open(int count)
     {
-        FrontCall call = _calls.TryOpen(count)!;
-        return (call.Task.AsTask(), [.. Enumerable.Range(0, count).Select(place => call.At(place, canExecuteInline: true))]);
+        FrontCall call = new(_calls, count);
+        return (call.RespondAsync().AsTask(), [.. Enumerable.Range(0, count).Select(place => SlotOf(call, place))]);
     }
 
     private Task<BatchBundle> Collect(long ticket) => _calls.Collect(ticket).AsTask();

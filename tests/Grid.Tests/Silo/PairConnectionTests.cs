@@ -182,41 +182,8 @@ public sealed class PairConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task The_snapshot_items_of_version_0_4_reach_the_same_stream()
-    {
-        await ConnectAsync();
-        ReplyTask reply = new();
-
-        Assert.True(_connections.Find(Other)!.TrySend(FrameKind.SnapshotItem, Item(1, 10), reply, inline: true, prefix: [7, 0, 0, 0]));
-
-        await reply.Task.WaitAsync(Limit, Ending);
-        Assert.Equal([(StreamOf(GridConstants.SnapshotStreams), 1, 10)], _inbox.Items);
-    }
-
-    [Fact]
     public void The_layout_of_a_stream_id_is_stable() =>
         Assert.Equal("026162" + "0163", Convert.ToHexString(StreamFrames.WriteId(StreamId.Create("ab", "c"))));
-
-    [Fact]
-    public async Task Stream_items_are_not_sent_to_a_silo_that_does_not_offer_to_accept_them()
-    {
-        Task<long>? received = null;
-        await ConnectAsync();
-        _peers.Port = context => received = ReceiveAsync(context);
-        await _connections.ForStreams(Other, GridConstants.SnapshotStreams)!.Attempt;
-
-        Assert.False(await RouteOf(StreamOf(GridConstants.SnapshotStreams))(Item(1, 10)).WaitAsync(Limit, Ending));
-
-        _peers.Cut();
-        Assert.Equal(0, await received!);
-
-        static async Task<long> ReceiveAsync(ConnectionContext context)
-        {
-            await Handshake.ReadAsync(context.Transport.Input, Ending);
-            await context.Transport.Output.WriteAsync(Handshake.Response(null).ToBytes(), Ending);
-            return (await context.Transport.Input.ReadAsync(Ending)).Buffer.Length;
-        }
-    }
 
     [Theory]
     [InlineData(Handshake.CurrentVersion + 1, 2, 1)]

@@ -62,7 +62,7 @@ internal sealed class PairEnd : IDisposable
         Responder = new ControlResponder(Copies, membership, Control, ControlTime) { CountPendingWork = () => PendingWork };
         Listener = new PairListener(
             new PairReceiver(Copies, static () => default), front, transport, null!, Connections, membership,
-            NullLogger<PairListener>.Instance, Responder, new StreamFrames(_services, silo, StreamTime))
+            NullLogger<PairListener>.Instance, Responder, new StreamFrames(_services, StreamTime))
         {
             HandshakeTimeout = Limit,
         };

@@ -270,11 +270,16 @@ internal sealed class SimClient : IClusterInfoSource
     }
 }
 
-/// <summary>The best path on which a client reaches the shards. Each one falls back to those before it.</summary>
+/// <summary>The best path on which a client reaches the shards. Each one falls back to grain calls.</summary>
 internal enum ClientPath
 {
     GrainCalls,
+
+    /// <summary>Bundles of batches, as between silos and to a silo of version 0.5.0.</summary>
     Bundles,
+
+    /// <summary>Bundles of batches and of direct reads to the real front, as from <c>GetGrid()</c>.</summary>
+    Fronts,
     Connections,
     InProcess,
 }

@@ -1,14 +1,13 @@
 using System.IO.Pipelines;
 using Grid.Node.Requests;
 using Grid.Transport.Connections;
-using Grid.Transport.Frames;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Tests.Simulation;
 
 /// <summary>A silo's end of a client's direct connection.</summary>
 internal sealed class SimConnection(IDuplexPipe pipe, SimSilo silo)
-    : ServedBatches(new DefaultConnectionContext(silo.Name) { Transport = pipe }, silo.Scheduler, silo.Front.Batches, silo.Front.Elsewhere)
+    : ServedBatches(new DefaultConnectionContext(silo.Name) { Transport = pipe }, silo.Scheduler, new SimRequestHandler(silo.Front))
 {
     /// <summary>Connects a client to a silo, and returns the client's end.</summary>
     /// <param name="from">The silo of the client, or null for an external client.</param>
@@ -18,12 +17,10 @@ internal sealed class SimConnection(IDuplexPipe pipe, SimSilo silo)
     {
         SimSocket socket = new(from, to);
         socket.Serve(new SimConnection(socket.ServerEnd, to));
-        RequestConnection client = new(socket.ClientEnd, scheduler, scheduler);
+        RequestConnection client = new(socket.ClientEnd, scheduler, scheduler) { AcceptsParts = true };
         client.Start();
         return client;
     }
-
-    protected override void Read(in Frame request) => Reply(request.Id, silo.Front.Read(request.Payload));
 
     protected override void OnBatchesRead(int batches) => silo.World.Count("ConnectionRead");
 }

@@ -61,11 +61,16 @@ internal sealed class SimRoutes
     {
         if (silo is not { Up: true } || silo == _home)
             return null;
-        if (_path != ClientPath.Bundles && _connections.GetValueOrDefault(silo) is not { IsOpen: true })
+        if (_path >= ClientPath.Connections && _connections.GetValueOrDefault(silo) is not { IsOpen: true })
             _connections[silo] = SimConnection.Open(_home, _scheduler, silo);
         if (_routes.GetValueOrDefault(silo) is { IsBroken: false } route)
             return route;
+        if (_path == ClientPath.Fronts)
+            return _routes[silo] = new SiloRoute(Lanes.One, static _ => null, ToFront(silo, _maxBundles), ToFront(silo, maxInFlight: 1));
         BundleChannel bundles = new(new SimBundleCalls(_world, _home, silo), new ShardRouter(_grains), _maxBundles, _scheduler, new MonotonicClock(_scheduler));
         return _routes[silo] = new SiloRoute(Lanes.One, _ => _connections.GetValueOrDefault(silo), bundles);
     }
+
+    private BundleChannel ToFront(SimSilo silo, int maxInFlight) =>
+        new(new SimFrontCalls(_world, silo), Router, maxInFlight, _scheduler, new MonotonicClock(_scheduler)) { SendsInline = true };
 }
