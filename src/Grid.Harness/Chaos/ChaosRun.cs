@@ -2,6 +2,7 @@ using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Load;
 using Grid.Harness.Databases;
 using Grid.Harness.Networks;
+using Orleans.Configuration;
 
 namespace Grid.Harness.Chaos;
 
@@ -20,7 +21,7 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
         try
         {
             for (int i = 0; i < options.Clients; i++)
-                clients.Add(await ConnectAsync());
+                clients.Add(await ConnectAsync(usesGrainCalls: i % 2 == 1));
             await using HarnessClient observing =
                 await ChaosClient.ConnectAsync(network.Silos, log, cancellation, client => security.LogInAsAdministrator(client.Services));
             while (reports.Count < options.Rounds.Count && (reports.Count == 0 || reports[^1].IsGood))
@@ -37,8 +38,15 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
 
         return reports;
 
-        Task<HarnessClient> ConnectAsync() => options.Messages > 0
+        Task<HarnessClient> ConnectAsync(bool usesGrainCalls) => options.Messages > 0
             ? ChaosApplication.Of(options).ConnectAsync(log, cancellation)
-            : ChaosClient.ConnectAsync(network.Silos, log, cancellation, client => security.LogInAsApplication(client.Services));
+            : ChaosClient.ConnectAsync(network.Silos, log, cancellation, client =>
+            {
+                security.LogInAsApplication(client.Services);
+
+                // Grid opens no direct connection for an application that configures its own connections.
+                if (usesGrainCalls)
+                    client.Configure<ClientConnectionOptions>(static _ => { });
+            });
     }
 }
