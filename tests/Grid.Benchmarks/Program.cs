@@ -34,6 +34,10 @@ else if (args is [HitRates.CommandName])
     await HitRates.RunAsync();
 else if (args is [GrainCallCost.CommandName])
     await GrainCallCost.RunAsync();
+else if (args is [GrainFloor.CommandName, string grid, .. string[] floor])
+    await GrainFloor.RunAsync(grid, floor);
+else if (args is [FloorCluster.SiloArgument, string firstPort, string index])
+    await FloorCluster.RunOrleansSiloAsync(firstPort, index);
 else if (args is [StreamCost.CommandName, .. string[] streams])
     await StreamCost.RunAsync(streams);
 else
