@@ -39,7 +39,8 @@ public sealed class InstallerTests : IAsyncDisposable
         await Hosts.BootAsync("127.0.0.1 127.0.0.3");
         await Hosts.BootAsync("127.0.0.2", shell: "/bin/tcsh");
         await _machine.ExpectAsync(BareTool + Init);
-        await ExpectFailedCheckToInstallNothingAsync();
+        if (Suite.IsFullRun)
+            await ExpectFailedCheckToInstallNothingAsync();
         await _machine.ExpectAsync("grid-cluster/start");
         await using ClusterConnection cluster = await _machine.ConnectAsync();
         IKeyspace<string, string> orders = cluster.Grid.GetKeyspace<string, string>("orders");
@@ -54,7 +55,8 @@ public sealed class InstallerTests : IAsyncDisposable
         await _machine.ExpectAsync($"""cp -Rs "$PROGRAM" next && touch next/new-build && {BareTool} cluster upgrade --program next""");
 
         // The tool does not copy a runtime that a distribution has built for itself.
-        await Hosts.BootAsync(Added, hasRuntime: LocalRuntime.Platform is not ("linux-x64" or "linux-arm64"));
+        bool copiesRuntime = Suite.IsFullRun && LocalRuntime.Platform is "linux-x64" or "linux-arm64";
+        await Hosts.BootAsync(Added, hasRuntime: !copiesRuntime);
         await _machine.ExpectAsync($"rm -r next && {BareTool} cluster add {Added}");
 
         Assert.Equal("paid", (await orders.GetAsync("1", cancellationToken: Token)).Value);
