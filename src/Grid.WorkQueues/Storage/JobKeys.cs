@@ -21,7 +21,7 @@ internal sealed class JobKeys(IKeyspace keyspace, string queue, TimeSpan period)
     /// <summary>A marker expires even if its job seems unfinished, because a worker of version 0.4.0 does not release it.</summary>
     private static readonly TimeSpan MaxUnfinishedTime = TimeSpan.FromDays(365);
 
-    /// <summary>The time in which a worker learns of an aborted job and its handler returns.</summary>
+    /// <summary>The time in which a worker learns of an aborted job and renews its marker.</summary>
     private static readonly TimeSpan AbortTime = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns whether an ID comes from <see cref="IdOf"/>. Only recurring jobs of version 0.5.0 then lack a marker.</summary>
@@ -66,6 +66,13 @@ internal sealed class JobKeys(IKeyspace keyspace, string queue, TimeSpan period)
         if (lingers)
             transaction.Add(MarkerOf(job), static marker => marker.SetAsync(StageField, (long)JobStage.Finished));
         transaction.Add(MarkerOf(job), marker => lingers ? marker.ExpireAsync(AbortTime) : marker.DeleteAsync());
+    }
+
+    /// <summary>Extends a lingering marker, because the job's handler is still running.</summary>
+    public async Task RenewAbortedAsync(Guid job, CancellationToken token)
+    {
+        if (await ReadAsync(job, token).ConfigureAwait(false) is { Stage: JobStage.Finished })
+            await MarkerOf(job).ExpireAsync(AbortTime, cancellationToken: token).ConfigureAwait(false);
     }
 
     /// <summary>Adds the step that frees a job's key at once.</summary>

@@ -65,7 +65,7 @@ internal sealed class ScheduleStore(IKeyspace keyspace, QueueStore queue)
             if (await ReadAsync(name, token).ConfigureAwait(false) is not { Stored: { } stored } reading)
                 return null;
             if (await FindOverlapAsync(name, stored, token).ConfigureAwait(false) is { } other)
-                throw new GridConflictException($"{refusal} it prevents overlap, and job {other} is unfinished. Wait, or cancel that job.");
+                throw new GridConflictException($"{refusal} it prevents overlap, and job {other} is unfinished or stopping. Retry later.");
             GridBatch batch = new();
             Guid id = AddJob(batch, name, stored, queue.Time.GetUtcNow(), occurrence: Random.Shared.NextInt64());
             if (await TryMoveAsync(batch, name, reading, reading.Next, token).ConfigureAwait(false))

@@ -12,6 +12,7 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
     /// <summary>The time that a handler has to return after its cancellation. It is shorter than a stopping worker waits.</summary>
     private static readonly TimeSpan CancellationGrace = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The delay of a job that has met back pressure or an older worker.</summary>
     private static readonly TimeSpan PostponementDelay = TimeSpan.FromSeconds(2);
@@ -56,7 +57,14 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
         Task handling = Task.Run(() => InvokeAsync(job, token), CancellationToken.None);
         await handling.WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Task grace = handling.WaitAsync(CancellationGrace, context.Time, CancellationToken.None);
-        if (timeout is { IsCancellationRequested: true } && !handling.IsCompletedSuccessfully)
+        bool hasTimedOut = timeout is { IsCancellationRequested: true } && !handling.IsCompletedSuccessfully;
+
+        // The end of a recurring job admits the next one, which must not overlap a handler that is still stopping.
+        if (job.Tag.IsRecurring && aborted.IsCancellationRequested)
+            _ = HoldScheduleAsync(handling, job, session);
+        else if (job.Tag.IsRecurring)
+            await grace.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (hasTimedOut)
             settle(Fail(entry, job, new TimeoutException($"The handler did not finish within {limit}."), span));
         else
             settle(await GetOutcomeAsync(entry, job, grace, span, interrupted).ConfigureAwait(false));
@@ -100,6 +108,16 @@ internal sealed class JobRunner(WorkerContext context, Func<StoredJob, Cancellat
 
     private bool AwaitsDeployment(StoredJob job, Exception error) =>
         error is UnreadableJobException && context.Time.GetUtcNow() - job.EnqueuedAt < context.Options.UnreadableJobTimeout;
+
+    /// <summary>Keeps an aborted job unfinished for its schedule until the handler returns. The next renewal retries a failed one.</summary>
+    private async Task HoldScheduleAsync(Task handling, StoredJob job, CancellationToken session)
+    {
+        while (!handling.IsCompleted && !session.IsCancellationRequested)
+        {
+            await context.Store.Keys.RenewAbortedAsync(job.Id, session).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await handling.WaitAsync(RenewalInterval, context.Time, session).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
 
     /// <summary>Reports a handler that ignores its cancellation until it returns.</summary>
     private async Task WatchStuckAsync(Task handling, StoredJob job)

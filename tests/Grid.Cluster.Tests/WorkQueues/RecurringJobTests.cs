@@ -146,6 +146,44 @@ public sealed class RecurringJobTests : QueueTest
     }
 
     [Fact]
+    public async Task A_job_that_times_out_holds_back_its_schedule_while_its_handler_stops()
+    {
+        await SetAsync(Hourly with { PreventOverlap = true });
+        await TriggerAsync();
+        _ = StartWorker(new() { MaxAttempts = 1, JobTimeout = TimeSpan.FromSeconds(2) });
+        Attempt attempt = await NextAsync();
+        await EnqueueAsync("ada");
+        await NextAsync();
+
+        // Both attempts time out together, and only the plain job ends at once.
+        Time.Advance(TimeSpan.FromSeconds(2));
+        await UntilStatusAsync(running: 1, dead: 1);
+        await Assert.ThrowsAsync<GridConflictException>(TriggerAsync);
+        attempt.Outcome.SetResult();
+        await UntilStatusAsync(dead: 2);
+    }
+
+    [Fact]
+    public async Task A_worker_renews_the_marker_of_an_aborted_job_whose_handler_still_runs()
+    {
+        await SetAsync(Hourly with { PreventOverlap = true });
+        Guid id = await TriggerAsync();
+        _ = StartWorker();
+        await NextAsync();
+        await Queue.AbortJobAsync(id, Token);
+
+        // Without an expiry, the marker outlasts a slow worker, and only a renewal changes it.
+        GridHash<string, long> marker = Queue.Store.Keys.MarkerOf(id);
+        await marker.PersistAsync(default, Token);
+        ulong version = await marker.GetVersionAsync(default, Token);
+        await Until.AnswersAsync("the marker is renewed", async () =>
+        {
+            Time.Advance(TimeSpan.FromMilliseconds(100));
+            return await marker.GetVersionAsync(default, Token) != version;
+        });
+    }
+
+    [Fact]
     public async Task A_job_that_an_older_worker_has_finished_does_not_hold_back_its_schedule()
     {
         await SetAsync(Hourly with { PreventOverlap = true });
