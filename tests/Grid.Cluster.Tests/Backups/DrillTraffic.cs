@@ -1,5 +1,4 @@
 using Grid.Client;
-using Grid.Cluster.Tests.Server;
 using Grid.WorkQueues;
 using Xunit;
 

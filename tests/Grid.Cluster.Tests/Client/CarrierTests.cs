@@ -10,7 +10,6 @@ using Grid.Client.Routes;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Security;
 using Grid.Server.Balancing;
-using Grid.Silo;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;

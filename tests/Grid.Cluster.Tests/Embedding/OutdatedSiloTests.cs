@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
-using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Xunit;

@@ -12,7 +12,6 @@ using Grid.Security.OrleansInternals;
 using Grid.Silo;
 using Grid.Silo.Resources;
 using Grid.Silo.Security.Users;
-using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

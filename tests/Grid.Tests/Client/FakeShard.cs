@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Text;
-using Grid.Client.Pipelines;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 

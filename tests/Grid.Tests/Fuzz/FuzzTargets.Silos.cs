@@ -12,7 +12,6 @@ using Grid.Node.Pairs;
 using Grid.Replication.Consensus;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
-using Grid.Security;
 using Grid.Security.OrleansInternals;
 using Grid.Silo.Contracts;
 using Grid.Streams.Items;

@@ -6,7 +6,6 @@ using Grid.Client.Hosting;
 using Grid.Formats;
 using Grid.Formats.Aof;
 using Grid.Replication.Disk;
-using Grid.Security;
 using Grid.Security.OrleansInternals;
 using Grid.Security.Users;
 using Grid.Server.Commands.Transfer;
