@@ -58,6 +58,12 @@ internal sealed class Installer(ProgramRunner runner)
     /// <summary>Tries a password on its own. After a wrong one, sudo would count the following input as further attempts.</summary>
     private async Task AuthenticateAsync(string host, string refusal)
     {
+        if (refusal.Contains("must have a tty", StringComparison.Ordinal))
+        {
+            throw new CommandException(ExitCode.Failed,
+                $"cannot become root on {host}: {refusal}\nLog in as root, or add 'Defaults:USER !requiretty' to its sudoers file.");
+        }
+
         if (Console.IsInputRedirected)
         {
             throw new CommandException(ExitCode.Failed,

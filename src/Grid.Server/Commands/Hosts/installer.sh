@@ -28,8 +28,29 @@ clean_up() {
     rm -rf $work $check_unit $settings/candidate.json $settings/.incoming /etc/.grid-incoming
 }
 
+create_user() {
+    groupadd --system --force grid
+    useradd --system --gid grid --home-dir /var/lib/grid --shell /usr/sbin/nologin grid
+}
+
+is_empty() {
+    [ -z "$(ls -A "$1" 2>/dev/null)" ]
+}
+
+expect_replaceable() {
+    ! mountpoint -q "$1" || fail "$1 is a mount point, so the installer cannot replace it. Mount the volume elsewhere."
+}
+
+# A partial copy would keep the disk full, and a running silo may share that disk.
+unpack_staged() {
+    errors=$(tar -C $staged "$@" -xzof - 2>&1) && return
+    rm -rf $staged
+    echo "$errors" | head -n 3 >&2
+    fail "Failed to unpack into $staged. Check the free disk space, and that the archive is complete."
+}
+
 receive_files() {
-    id grid >/dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/grid --shell /usr/sbin/nologin grid
+    id grid >/dev/null 2>&1 || create_user
     mkdir -p -m 711 $work
     mkdir -m 700 $received
     tar -C $received -xzof -
@@ -81,8 +102,10 @@ END
 # Completes an installation, including one that an earlier version has made.
 integrate() {
     write_launcher $program
-    mkdir -p "${link%/*}" $units/grid.service.d
-    [ -e $link ] || ln -sf $program/grid $link
+    # The service does not need the link, and /usr can be read-only.
+    mkdir -p "${link%/*}" || true
+    [ -e $link ] || ln -sf $program/grid $link || true
+    mkdir -p $units/grid.service.d
     cat >$units/grid.service.d/10-grid-boot.conf <<END
 # 'grid cluster' regenerates this file. A silo becomes ready only with its peers, so the boot must not wait for it.
 # These are the default dependencies of a service, except that multi-user.target is not ordered after it.
@@ -173,14 +196,15 @@ do_export_program() {
 }
 
 do_stage_program() {
+    expect_replaceable $program
     rm -rf $staged
     mkdir -p $staged
-    tar -C $staged --strip-components=1 -xzof -
+    unpack_staged --strip-components=1
     chmod -R u=rwX,go=rX $staged
 }
 
 do_stage_runtime() {
-    tar -C $staged -xzof -
+    unpack_staged
     chmod 755 $staged/dotnet/dotnet
     chmod -R u=rwX,go=rX $staged
 }
@@ -198,11 +222,17 @@ do_check_settings() {
 do_check_installation() {
     receive_files
     checked=$program
-    [ -e $program/grid.dll ] || checked=$staged
-    if [ -e $settings ]; then
-        cmp -s $received/ca.crt $settings/ca.crt || fail "$settings belongs to another cluster."
+    if [ ! -e $program/grid.dll ]; then
+        is_empty $program || fail "$program contains other files. Move them away."
+        checked=$staged
+    fi
+    if ! is_empty $settings; then
+        [ -e $settings/ca.crt ] || fail "$settings contains other files. Move them away."
+        tr -d '\r' <$received/ca.crt >$work/ca.crt
+        tr -d '\r' <$settings/ca.crt | cmp -s - $work/ca.crt || fail "$settings belongs to another cluster."
         validate $checked $settings/silo.json
     else
+        expect_replaceable $settings
         cp -a $received $work/settings
         chown -R grid: $work/settings
         validate $checked $work/settings/silo.json
@@ -219,7 +249,7 @@ do_install() {
     [ -e $units/grid.service ] || install -m 644 $received/grid.service $units
     integrate
     systemctl enable grid
-    if [ ! -e $settings ]; then
+    if is_empty $settings; then
         rm $received/grid.service
         cp -p $received/silo.json $received/applied.json
         place_directory $settings
@@ -276,7 +306,7 @@ do_uninstall() {
     if_installed grid disable --now
     rm -f $units/grid-backup.service $units/grid.service $units/grid.service.d/10-grid-boot.conf
     systemctl daemon-reload
-    [ "$(readlink $link)" != $program/grid ] || rm $link
+    [ "$(readlink $link)" != $program/grid ] || rm $link || true
     rm -rf $settings $settings-backup $program $staged $program.previous
 }
 

@@ -123,8 +123,9 @@ internal sealed class Rollout(
     /// <summary>Returns whether a host has a silo that does not trust this cluster's certificate authority.</summary>
     public async Task<bool> IsForeignAsync(PlannedSilo silo)
     {
-        string own = File.ReadAllText(Path.Combine(silo.Folder, "ca.crt")).Trim();
-        return await HostOf(silo).ReadAsync("ca.crt") is { } trusted && !trusted.Contains(own, StringComparison.Ordinal);
+        string own = File.ReadAllText(Path.Combine(silo.Folder, "ca.crt")).ReplaceLineEndings("\n").Trim();
+        return await HostOf(silo).ReadAsync("ca.crt") is { } trusted
+            && !trusted.ReplaceLineEndings("\n").Contains(own, StringComparison.Ordinal);
     }
 
     /// <summary>Checks the current status once. A cluster that does not respond is an obstacle too.</summary>
