@@ -25,6 +25,29 @@ internal static class KnownDifferences
         _ => command.Contains("IFEQ") || command.Contains("NOSCORES") || (command.Contains("NOVALUES") && server.Version.Major < 8),
     };
 
+    /// <summary>Returns whether a command can change only the metadata of a stream, which aborts a watcher only in Grid.</summary>
+    public static bool AbortsMoreWatchers(string[] command) =>
+        command[0] is "XGROUP" or "XREADGROUP" or "XACK" or "XCLAIM" or "XAUTOCLAIM" or "XSETID";
+
+    /// <summary>
+    /// Compares the events of a key. Grid has one for a key that MSET repeats, reports an expiry in the past as a deletion, and can have
+    /// none for a field that is set with an expiry in the past.
+    /// </summary>
+    public static bool HaveEquivalentEvents(string server, string grid)
+    {
+        bool setsExpiredField = server.Contains("hset hexpire hexpired", StringComparison.Ordinal);
+        return Normalize(server).SequenceEqual(Normalize(grid));
+
+        IEnumerable<string> Normalize(string events)
+        {
+            string[] names = events.Split(' ');
+            return names
+                .Where((name, i) => name != "set" || i == 0 || names[i - 1] != name)
+                .Where(name => !(setsExpiredField && name is "hset" or "hexpire" or "hexpired"))
+                .Select(static name => name == "expired" ? "del" : name);
+        }
+    }
+
     /// <summary>Returns whether Grid refused a command that the server accepts, or refuses in other words.</summary>
     public static bool IsStricter(RespConnection server, string[] command, string error) => command[0] switch
     {

@@ -151,7 +151,10 @@ public sealed class PipelineDifferentialTests(StableSilos live)
             string[] keys = [.. _observed];
             string[] reference = server.EndEvents(keys);
             foreach ((string expected, string single, string piped) in reference.Zip(alone.EndEvents(keys), behind.EndEvents(keys)))
-                Check("The events", server.Reader.IsValkey ? expected : single, single, piped);
+            {
+                bool isEquivalent = KnownDifferences.HaveEquivalentEvents(expected, single);
+                Check("The events", isEquivalent || !server.Reader.IsValkey ? single : expected, single, piped);
+            }
         }
 
         private void Check(string subject, string expected, string single, string piped)
@@ -171,6 +174,7 @@ public sealed class PipelineDifferentialTests(StableSilos live)
             bool isStricter = own.IsError && KnownDifferences.IsStricter(server.Reader, command, own.Text!);
             (Reply Reply, bool AbortsWatcher) expected = isStricter ? single : server.Run(keys, pipeline);
             Check(subject, Format(command[0], expected.Reply), Format(command[0], single.Reply), Format(command[0], piped.Reply));
+            expected.AbortsWatcher |= single.AbortsWatcher && KnownDifferences.AbortsMoreWatchers(command);
             Check($"WATCH during {subject}", $"{expected.AbortsWatcher}", $"{single.AbortsWatcher}", $"{piped.AbortsWatcher}");
             foreach (string key in keys)
             {
