@@ -30,7 +30,9 @@ public sealed class PipelineDifferentialTests(StableSilos live)
     public async Task A_command_has_the_same_reply_and_effects_alone_and_behind_scripts()
     {
         using TemporaryDirectory home = new();
-        await using RedisServer redis = await RedisServer.StartAsync(home.Sub("redis"), Tool.NeedReferenceServer());
+        string valkey = Path.Combine(ConfigurationPagesTests.Root(), "artifacts", "valkey", "bin", "valkey-server");
+        string program = File.Exists(valkey) ? valkey : Tool.NeedReferenceServer();
+        await using RedisServer redis = await RedisServer.StartAsync(home.Sub("redis"), program);
         GridCluster cluster = await live.HealthyAsync();
         int[] ports = [.. cluster.Silos.Select(silo => cluster.SettingsOf(silo).Current.RespPort)];
         await SetEventsAsync([redis.Port, .. ports], "KA");
