@@ -5,6 +5,7 @@ using Grid.Node.FullSync;
 using Grid.Node.Pairs;
 using Grid.Node.Requests;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Copies;
 using Grid.Silo.Features;
 using Grid.Silo.Keyspaces;
@@ -45,6 +46,7 @@ internal static class LogNames
         Add<AcknowledgementSender>("Fronts.AcknowledgementSender");
         Add<PrimaryMap>("Fronts.ReignMap");
         Add<SiloFront>("Fronts.SiloFront");
+        Add<OrleansCheck>("Hosting.OrleansCheck");
         Add<RefusedClients>("Hosting.RefusedClients");
         Add<ClusterKeyspaces>("Keyspaces.KeyspaceKeeper");
         Add<SiloStalls>("Membership.SiloStalls");
