@@ -87,8 +87,11 @@ public sealed class ReadThroughTests : BackingStoreTest
         Attach();
         Database.Rows["k"] = "old";
         TaskCompletionSource release = HoldLoads();
-        await Assert.ThrowsAsync<GridTimeoutException>(
-            () => Rows.GetAsync("k", new CallOptions { Timeout = TimeSpan.FromMilliseconds(200) }).AsTask());
+
+        // On a busy machine, a get can time out before it is sent.
+        CallOptions brief = new() { Timeout = TimeSpan.FromMilliseconds(200) };
+        await Until.AnswersAsync("a get has timed out during its load", async () =>
+            await Record.ExceptionAsync(() => Rows.GetAsync("k", brief).AsTask()) is GridTimeoutException && !Database.Loads.IsEmpty);
         await LoadsAsync(1);
         Database.AfterRead = static _ => Task.CompletedTask;
         Database.Rows["k"] = "new";

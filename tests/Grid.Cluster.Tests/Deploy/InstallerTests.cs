@@ -38,6 +38,7 @@ public sealed class InstallerTests : IAsyncDisposable
     {
         await Hosts.BootAsync("127.0.0.1 127.0.0.3");
         await Hosts.BootAsync("127.0.0.2", shell: "/bin/tcsh");
+        await Hosts.RunAsync("127.0.0.3", "groupadd --system grid && mkdir /etc/grid");
         await _machine.ExpectAsync(BareTool + Init);
         if (Suite.IsFullRun)
             await ExpectFailedCheckToInstallNothingAsync();
