@@ -24,9 +24,10 @@ public sealed class OutdatedSiloTests
         // The last silo's drain would wait for the silo that has failed to join.
         using IHost outdated = BuildOutdated([.. Settings, "Grid:DrainMs=0"]);
         await outdated.StartAsync(Token);
-        using IHost current = EmbeddedHost.BuildSilo(_log, Joining(outdated));
+        IHost current = EmbeddedHost.BuildSilo(_log, Joining(outdated));
 
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => current.StartAsync(Token));
+        await AbortAsync(current);
 
         Assert.Contains("Upgrade all silos to 0.5.0 first", refusal.Message, StringComparison.Ordinal);
         await EmbeddedHost.GridOf(outdated).GetKeyspace<int, int>("orders").SetAsync(1, 2, cancellationToken: Token);
@@ -39,7 +40,7 @@ public sealed class OutdatedSiloTests
     {
         using IHost current = EmbeddedHost.BuildSilo(_log, Settings);
         await current.StartAsync(Token);
-        using IHost outdated = BuildOutdated(Joining(current));
+        IHost outdated = BuildOutdated(Joining(current));
         string name = outdated.Services.GetRequiredService<SiloMembership>().Local;
         using CancellationTokenSource removed = new();
         Task starting = outdated.StartAsync(removed.Token);
@@ -49,10 +50,15 @@ public sealed class OutdatedSiloTests
         Assert.Contains(_log, line => line.StartsWith($"Removing silo {name}", StringComparison.Ordinal));
         await removed.CancelAsync();
         await Record.ExceptionAsync(() => starting);
-        await Record.ExceptionAsync(() => outdated.StopAsync(removed.Token));
+        await AbortAsync(outdated);
         await EmbeddedHost.GridOf(current).GetKeyspace<int, int>("orders").SetAsync(1, 2, cancellationToken: Token);
         await current.StopAsync(Token);
     }
+
+    /// <summary>Stops a silo whose startup may have failed, which Orleans doesn't do.</summary>
+    /// <remarks>Don't dispose of its host. Without this call, its grain directory would then spin, and after it, disposal can hang.</remarks>
+    private static Task AbortAsync(IHost silo) =>
+        silo.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(new CancellationToken(canceled: true)).WaitAsync(Until.Limit, Token);
 
     private static string[] Joining(IHost silo) =>
         [.. Settings, $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(silo).SiloPort}"];
