@@ -118,7 +118,7 @@ internal sealed class Subscriber(
     private static async Task<SetAsideSubscription?> FindSetAsideAsync(PartitionStore partition, Subscription subscription) =>
         (await partition.Subscriptions.SetAside.GetAsync(subscription.Id)).Value is { } bytes ? SetAsideSubscription.Decode(bytes) : null;
 
-    /// <summary>Restores a subscription if it was set aside, so that a late observer does not wait for events in vain.</summary>
+    /// <summary>Restores a subscription if it was set aside, so that an observer that resumes late receives events again.</summary>
     private async Task RestoreAsync(Subscription subscription, SubscriptionEndpoint endpoint)
     {
         StreamId stream = subscription.Stream;
