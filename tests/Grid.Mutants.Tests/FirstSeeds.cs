@@ -1,4 +1,5 @@
 using Grid.Replication;
+using Grid.Tests.Registers.Simulated;
 using Grid.Tests.Simulation;
 
 namespace Grid.Mutants.Tests;
@@ -80,7 +81,7 @@ internal static class FirstSeeds
         [nameof(Mutant.KeepsDeltaSnapshot)] = 2,
         [nameof(Mutant.KeepsDivergedTail)] = 12,
         [nameof(Mutant.KeepsHalfPatchedCopy)] = 4,
-        [nameof(Mutant.KeepsPromisesAcrossChange)] = 9,
+        [nameof(ShellMutant.KeepsPromisesAcrossChange)] = 9,
         [nameof(Mutant.LeavesInboxOpen)] = 60,
         [nameof(Mutant.LeavesNoMargin)] = 44,
         [nameof(Mutant.LetsEarlierRunReturn)] = 161,
@@ -96,7 +97,7 @@ internal static class FirstSeeds
         [nameof(Mutant.PinsWithoutBound)] = 8,
         [nameof(Mutant.PrefersDisk)] = 37,
         [nameof(Mutant.PreparesChangedKeys)] = 3,
-        [nameof(Mutant.PromisesBeforeFlush)] = 12,
+        [nameof(ShellMutant.PromisesBeforeFlush)] = 12,
         [nameof(Mutant.PromisesUnrecorded)] = 2,
         [nameof(Mutant.PromotesWithoutFence)] = 3,
         [nameof(Mutant.PushOvertakesWrites)] = 5,
