@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
 
 namespace Grid.Security.OrleansInternals;
 
@@ -33,6 +34,7 @@ internal sealed class GatewayReader(PipeReader input, int handshakeBytes, SiloAd
     /// <summary>The remaining bytes of the handshake or of a message, which pass unchanged.</summary>
     private long _passing = handshakeBytes;
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         ReadResult result;

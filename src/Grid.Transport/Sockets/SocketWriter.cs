@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Grid.Formats.Buffers;
@@ -18,16 +19,20 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
     /// <summary>Beyond this size, flushes gain little from sharing a system call.</summary>
     private const int MaxDeferredBytes = 32 << 10;
 
+    /// <summary>A flush after this pause is probably alone, so deferring it would only wake another thread.</summary>
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(1);
+
     private readonly Lock _lock = new();
     private PooledBuffer? _unflushed;
 
     /// <summary>The flushed bytes that wait for a thread pool thread. Guarded by the lock.</summary>
     private PooledBuffer? _deferred;
     private Task _deferredSend = Task.CompletedTask;
+    private long _flushedAt;
     private volatile bool _isSending;
     private volatile bool _isCanceled;
 
-    /// <summary>Whether small flushes complete at once, and a thread pool thread sends them together.</summary>
+    /// <summary>Whether small flushes in quick succession complete at once, and a thread pool thread sends them together.</summary>
     public bool Coalesces { get; set; }
 
     public override bool CanGetUnflushedBytes => true;
@@ -84,13 +89,17 @@ internal sealed class SocketWriter(Socket socket, Action abort) : PipeWriter, IT
         SendDeferred();
     }
 
-    /// <summary>Takes over the bytes of a flush, unless they are many or the peer is not keeping up.</summary>
+    /// <summary>Takes over the bytes of a flush, unless they are many, follow a pause, or the peer is not keeping up.</summary>
     private bool TryDefer(PooledBuffer? buffer)
     {
         lock (_lock)
         {
             if (buffer is null)
                 return _deferred is not null;
+            long previous = _flushedAt;
+            _flushedAt = Stopwatch.GetTimestamp();
+            if (_deferred is null && Stopwatch.GetElapsedTime(previous, _flushedAt) >= MinPause)
+                return false;
             if (!_deferredSend.IsCompleted || buffer.Length + (_deferred?.Length ?? 0) > MaxDeferredBytes)
                 return false;
             if (_deferred is not null)
