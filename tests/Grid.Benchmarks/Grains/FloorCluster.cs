@@ -8,7 +8,7 @@ using Orleans.Configuration;
 
 namespace Grid.Benchmarks.Grains;
 
-/// <summary>Three silo processes on the loopback interface, and plain Orleans clients of them.</summary>
+/// <summary>Three silo processes on the loopback interface, and Orleans clients of them.</summary>
 /// <param name="firstPort">The first of nine free ports.</param>
 internal sealed class FloorCluster(int firstPort) : IDisposable
 {
@@ -59,8 +59,9 @@ internal sealed class FloorCluster(int firstPort) : IDisposable
     }
 
     /// <summary>Connects clients that last until the process exits.</summary>
-    public Task<IClusterClient[]> ConnectAsync(int clients) => Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
-        (await StartClientAsync([.. Enumerable.Range(0, Silos)])).Services.GetRequiredService<IClusterClient>()));
+    public Task<IClusterClient[]> ConnectAsync(int clients, Action<IClientBuilder>? extend = null) =>
+        Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
+            (await StartClientAsync([.. Enumerable.Range(0, Silos)], extend)).Services.GetRequiredService<IClusterClient>()));
 
     public void Dispose()
     {
@@ -80,14 +81,18 @@ internal sealed class FloorCluster(int firstPort) : IDisposable
         await client.StopAsync();
     }
 
-    private Task<IHost> StartClientAsync(int[] silos) => CacheHosts.StartAsync(builder => builder.UseOrleansClient(orleans => orleans
-        .UseStaticClustering([.. silos.Select(silo => new IPEndPoint(IPAddress.Loopback, firstPort + Silos + silo))])
-        .Configure<ClusterOptions>(static cluster => cluster.ClusterId = cluster.ServiceId = Id)
-        .UseConnectionRetryFilter(async (_, stopping) =>
+    private Task<IHost> StartClientAsync(int[] silos, Action<IClientBuilder>? extend = null) =>
+        CacheHosts.StartAsync(builder => builder.UseOrleansClient(orleans =>
         {
-            await Task.Delay(TimeSpan.FromSeconds(1), stopping);
-            return !_silos.Exists(static silo => silo.HasExited);
-        })));
+            orleans.UseStaticClustering([.. silos.Select(silo => new IPEndPoint(IPAddress.Loopback, firstPort + Silos + silo))]);
+            orleans.Configure<ClusterOptions>(static cluster => cluster.ClusterId = cluster.ServiceId = Id);
+            orleans.UseConnectionRetryFilter(async (_, stopping) =>
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1), stopping);
+                return !_silos.Exists(static silo => silo.HasExited);
+            });
+            extend?.Invoke(orleans);
+        }));
 
     private void Start(string program, params string[] arguments)
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json;
 using Grid.Benchmarks.Caches;
 using Grid.Client;
 using Grid.Client.Contracts;
@@ -22,7 +23,9 @@ internal static class GrainFloor
     private const int RoundSeconds = 3;
 
     /// <param name="grid">The path of the <c>grid</c> program.</param>
-    /// <param name="arguments">Any of <c>--rate</c> per second, <c>--rounds</c>, <c>--warm-up</c> in rounds, and <c>--port</c>.</param>
+    /// <param name="arguments">
+    /// Any of <c>--rate</c> per second, <c>--rounds</c>, <c>--warm-up</c> in rounds, <c>--port</c>, and <c>--json true</c>.
+    /// </param>
     public static async Task RunAsync(string grid, string[] arguments)
     {
         IConfiguration options = new ConfigurationBuilder().AddCommandLine(arguments).Build();
@@ -34,10 +37,16 @@ internal static class GrainFloor
         {
             foreach (Row row in round % 2 == 0 ? rows : Enumerable.Reverse(rows))
             {
-                double cost = await MeasureAsync(row, options.GetValue("rate", 2000));
+                Round measured = await MeasureAsync(row, options.GetValue("rate", 2000));
                 if (round >= 0)
-                    row.Costs.Add(cost);
+                    row.Rounds.Add(measured);
             }
+        }
+
+        if (options.GetValue("json", false))
+        {
+            Console.WriteLine(JsonSerializer.Serialize(rows.SelectMany(static row => row.Rounds), JsonSerializerOptions.Web));
+            return;
         }
 
         foreach (Row row in rows)
@@ -53,6 +62,8 @@ internal static class GrainFloor
         IClusterClient[] plain = await orleans.ConnectAsync(Clients);
         IClusterClient[] clients = await ours.ConnectAsync(Clients);
         IKeyspace[] keyspaces = Array.ConvertAll(clients, static client => client.GetGrid().GetKeyspace(Keyspace));
+        IClusterClient[] gridClients = await ours.ConnectAsync(Clients, static client => client.AddGridClient());
+        IKeyspace[] direct = Array.ConvertAll(gridClients, static client => client.GetGrid().GetKeyspace(Keyspace));
         IKeyspaceGrain[] grains = Array.ConvertAll(clients, static client => client.GetGrain<IKeyspaceGrain>(Keyspace));
         await clients[0].GetGrid().WaitUntilReadyAsync(TimeSpan.FromMinutes(2));
         CallOptions patient = new() { Timeout = TimeSpan.FromMinutes(2) };
@@ -62,19 +73,28 @@ internal static class GrainFloor
         [
             new("Empty grain call", orleans, async (i, key) =>
                 await plain[i].GetGrain<IEmptyGrain>(key[0] % FloorCluster.Silos).GetAsync(key)),
+            new("AddGridClient()", ours, async (i, key) => await direct[i].GetAsync(key)),
             new("GetGrid()", ours, async (i, key) => await keyspaces[i].GetAsync(key)),
             new("IKeyspaceGrain", ours, async (i, key) => await grains[i].GetAsync(new GetRequest { Key = key })),
         ];
     }
 
-    /// <summary>Returns the silos' CPU time for each call, in microseconds.</summary>
-    private static async Task<double> MeasureAsync(Row row, int rate)
+    private static async Task<Round> MeasureAsync(Row row, int rate)
     {
-        Task[] calls = new Task[rate * RoundSeconds];
+        Task<double>[] calls = new Task<double>[rate * RoundSeconds];
         double before = row.Cluster.CpuMicroseconds;
         await Task.Factory.StartNew(StartCalls, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        await Task.WhenAll(calls);
-        return (row.Cluster.CpuMicroseconds - before) / calls.Length;
+        double[] latencies = await Task.WhenAll(calls);
+        double cost = (row.Cluster.CpuMicroseconds - before) / calls.Length;
+        Array.Sort(latencies);
+        return new Round(row.Name, cost, latencies[calls.Length / 2], latencies[calls.Length * 99 / 100]);
+
+        async Task<double> TimeCallAsync(int client)
+        {
+            long began = Stopwatch.GetTimestamp();
+            await row.Get(client, BitConverter.GetBytes(Random.Shared.Next(Keys)));
+            return Stopwatch.GetElapsedTime(began).TotalMicroseconds;
+        }
 
         void StartCalls()
         {
@@ -83,7 +103,7 @@ internal static class GrainFloor
             {
                 while (Stopwatch.GetElapsedTime(began).TotalSeconds * rate < i)
                     Thread.Sleep(1);
-                calls[i] = row.Get(i % Clients, BitConverter.GetBytes(Random.Shared.Next(Keys)));
+                calls[i] = TimeCallAsync(i % Clients);
             }
         }
     }
@@ -96,8 +116,13 @@ internal static class GrainFloor
 
     private sealed record Row(string Name, FloorCluster Cluster, Func<int, byte[], Task> Get)
     {
-        public List<double> Costs { get; } = [];
+        public List<Round> Rounds { get; } = [];
+
+        public IEnumerable<double> Costs => Rounds.Select(static round => round.SilosUs);
     }
+
+    /// <summary>The silos' CPU time for each call, and the latency, in microseconds.</summary>
+    private sealed record Round(string Api, double SilosUs, double P50Us, double P99Us);
 }
 
 /// <summary>A grain that does no work.</summary>

@@ -81,6 +81,9 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
     /// <summary>Whether Redis clients call the server instead of its own.</summary>
     public bool IsCalledThroughResp { get; init; }
 
+    /// <summary>Whether the server's clients can connect with TLS. A plain Orleans client cannot.</summary>
+    public bool SupportsTls => Setups.Contains(PeersSetup.Production) && Name is not (OursThroughOrleans or OursThroughGrain);
+
     /// <summary>Returns whether the server takes part in a row.</summary>
     public bool Supports(PeersRow row) => Setups.Contains(row.Setup) && (row.IsSet || !IsOnlyForSets);
 

@@ -31,11 +31,13 @@ internal sealed class PeerRunner(PeersOptions options, Peer peer) : IAsyncDispos
     /// <summary>Starts the server and writes all keys. A .NET server then runs every row's operations, so that they get compiled.</summary>
     public Task StartAsync(PeersSetup setup, IReadOnlyList<PeersRow> rows, CancellationToken cancellation) => GuardAsync(async () =>
     {
+        if (options.UsesTls)
+            setup = setup with { Certificates = await BenchCertificates.CreateAsync(Path.Combine(_folder.FullName, "tls")) };
         _server = await peer.StartAsync(setup, _folder.FullName, cancellation);
         if (peer.IsCalledThroughResp)
         {
             _host = _server;
-            _server = RedisPeer.ClientsOf(_host);
+            _server = RedisPeer.ClientsOf(_host, setup.Certificates);
         }
 
         await Driver.PreloadAsync(rows[0], setup.HasCollections ? CollectionData.Count : options.Keys, cancellation);

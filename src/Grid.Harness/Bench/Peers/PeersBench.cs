@@ -21,7 +21,11 @@ internal sealed class PeersBench(PeersOptions options, Action<string> progress)
             await MeasureSetupAsync(rows.Key, [.. rows], cancellation);
         ILookup<string, PeersMeasurement> measured = _measured.ToLookup(static one => one.Row);
         IEnumerable<PeersRow> reported = options.Rows.Where(row => measured.Contains(row.Name));
-        return new PeersReport([.. reported.Select(row => PeersRowReport.Of(row, measured[row.Name]))], _versions, missing);
+        return new PeersReport([.. reported.Select(row => PeersRowReport.Of(row, measured[row.Name]))], _versions, missing)
+        {
+            Tls = options.UsesTls,
+            Measurements = _measured,
+        };
     }
 
     private async Task MeasureSetupAsync(PeersSetup setup, PeersRow[] rows, CancellationToken cancellation)

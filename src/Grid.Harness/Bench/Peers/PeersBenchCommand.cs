@@ -33,11 +33,16 @@ internal static class PeersBenchCommand
         Option<int?> keys = command.AddOption<int?>(
             "--keys", "The number of keys per server. Default: 1000000, or 200000 for production and 100000 for resp and embedded rows.")
             .Limit(1, 100_000_000);
+        Option<bool> tls = command.AddOption<bool>(
+            "--tls", "Connect the clients and replicas of every server with mutual TLS. Only for the production rows of gets and sets.");
         return command.Runs(async run =>
         {
             IReadOnlyList<PeersRow> wanted = PeersRow.Choose(run.Get(rows));
             PeersOptions standard = PeersOptions.For(await BullMqDriver.KeepRunnableAsync(wanted));
-            PeerSelection selection = PeerSelection.Choose(run.Get(peers), Peer.All);
+            bool usesTls = run.Get(tls);
+            if (usesTls && standard.Rows.FirstOrDefault(static row => row.Setup != PeersSetup.Production) is { } plain)
+                throw new CommandException(ExitCode.Usage, $"the row {plain.Name} does not support --tls. Select others with --rows.");
+            PeerSelection selection = PeerSelection.Choose(run.Get(peers), [.. Peer.All.Where(peer => peer.SupportsTls || !usesTls)]);
             PeersOptions options = standard with
             {
                 Peers = selection.Installed,
@@ -45,6 +50,7 @@ internal static class PeersBenchCommand
                 Duration = run.GetSeconds(seconds) ?? standard.Duration,
                 WarmUp = run.GetSeconds(warmUp) ?? standard.WarmUp,
                 Keys = run.Get(keys) ?? standard.Keys,
+                UsesTls = usesTls,
             };
             if (!options.Peers.Any(peer => options.Rows.Any(peer.Supports)))
                 throw new CommandException(ExitCode.Usage, "none of the selected servers supports any of the selected rows. Change --peers or --rows.");

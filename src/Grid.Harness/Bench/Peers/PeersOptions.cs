@@ -24,6 +24,9 @@ internal sealed record PeersOptions
     /// <summary>The number of keys that each server is loaded with. Default: 1,000,000.</summary>
     public int Keys { get; init; } = 1_000_000;
 
+    /// <summary>Whether clients and replicas connect with mutual TLS. Only <see cref="PeersSetup.Production"/> supports it.</summary>
+    public bool UsesTls { get; init; }
+
     /// <summary>Returns the defaults for some rows. Runs of only production, resp and embedded rows are shorter and have fewer keys.</summary>
     public static PeersOptions For(IReadOnlyList<PeersRow> rows)
     {

@@ -10,6 +10,12 @@ namespace Grid.Harness.Bench.Peers;
 internal sealed record PeersReport(
     IReadOnlyList<PeersRowReport> Rows, IReadOnlyDictionary<string, string> Versions, IReadOnlyList<string> Missing)
 {
+    /// <summary>Whether clients and replicas connected with mutual TLS.</summary>
+    public bool Tls { get; init; }
+
+    /// <summary>The rounds that <see cref="Rows"/> summarizes.</summary>
+    public IReadOnlyList<PeersMeasurement> Measurements { get; init; } = [];
+
     /// <summary>The CPU's model name.</summary>
     public string Cpu { get; } = CpuModel.Read();
 

@@ -19,16 +19,18 @@ internal static class MeasureCommand
         Option<int> warmUp = new("--warm-up") { Description = "The number of unreported runs before those, which absorb JIT compilation.", DefaultValueFactory = _ => 0 };
         Option<int> shards = new("--shards") { Description = "The number of shards.", DefaultValueFactory = _ => 32 };
         Option<MetadataStore> provider = ChaosCommand.ProviderOption();
+        Option<bool> secure = new("--secure") { Description = "Use TLS and users. The handover scenario is then not available." };
         Option<string[]> set = new("--set") { Description = "A setting for all silos.", HelpName = "SECTION:KEY=VALUE" };
         Option<string?> logs = new("--logs") { Description = "The directory for the silos' logs. Default: a temporary directory, which is deleted after a successful run.", HelpName = "FOLDER" };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
         Option<string?> within = ChaosCommand.WithinOption();
-        Command measure = new("measure", "Measure how long writes stall when a silo is killed, frozen or stopped, during a handover, and in a rolling restart.") { what, runs, warmUp, shards, provider, set, logs, json, within };
+        Command measure = new("measure", "Measure how long writes stall when a silo is killed, frozen or stopped, during a handover, and in a rolling restart.") { what, runs, warmUp, shards, provider, secure, set, logs, json, within };
         runs.Limit(1, 1000);
         warmUp.Limit(0, 1000);
         shards.Limit(1, GridOptions.ShardCountMax);
         measure.SetAction((parsed, cancellation) =>
         {
+            string[] kinds = ChooseKinds(parsed.GetValue(what) ?? [], parsed.GetValue(secure));
             MetadataStore keeps = parsed.GetValue(provider);
             return ChaosCommand.RunWithinNetworkAsync(parsed.GetValue(within), 5, keeps, parsed.GetValue(logs), async (network, folder, token) =>
             {
@@ -36,10 +38,10 @@ internal static class MeasureCommand
                 {
                     Provider = keeps,
                     Shards = parsed.GetValue(shards),
+                    IsSecure = parsed.GetValue(secure),
                     Settings = parsed.GetValue(set) ?? [],
                     Folder = folder,
                 };
-                string[] kinds = parsed.GetValue(what) is { Length: > 0 } chosen ? chosen : Kinds;
                 IReadOnlyList<FailoverTimes> all = await new MeasureRun(network, options, Console.Error.WriteLine).RunAsync(kinds, parsed.GetValue(warmUp), parsed.GetValue(runs), token);
                 if (parsed.GetValue(json))
                     Terminal.WriteJson(all);
@@ -49,6 +51,15 @@ internal static class MeasureCommand
             }, cancellation);
         });
         return measure;
+    }
+
+    /// <summary>The handover scenario calls an internal grain, for which the application's user has no permission.</summary>
+    private static string[] ChooseKinds(string[] chosen, bool isSecure)
+    {
+        string[] available = isSecure ? [.. Kinds.Except(["handover"])] : Kinds;
+        if (chosen.Except(available).FirstOrDefault() is { } unavailable)
+            throw new CommandException(ExitCode.Usage, $"--what {unavailable} cannot be combined with --secure.");
+        return chosen.Length > 0 ? chosen : available;
     }
 
     private static void Show(IReadOnlyList<FailoverTimes> all)

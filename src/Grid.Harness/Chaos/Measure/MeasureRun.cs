@@ -6,6 +6,7 @@ using Grid.Harness.Networks;
 using Grid.Harness.Processes;
 using Grid.Server;
 using Grid.Silo.Contracts;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Harness.Chaos.Measure;
 
@@ -22,12 +23,13 @@ internal sealed class MeasureRun(ChaosNetwork network, ChaosOptions options, Act
     {
         await using ChaosCluster cluster = await ChaosCluster.StartAsync(network, options, cancellation);
         await using StreamWriter log = new(Path.Combine(options.Folder, "clients.log"));
+        var security = ChaosSecurity.Of(options);
         List<HarnessClient> clients = [];
         try
         {
             for (int i = 0; i < options.Clients; i++)
-                clients.Add(await ChaosClient.ConnectAsync(network.Silos, log, cancellation));
-            await using HarnessClient observing = await ChaosClient.ConnectAsync(network.Silos, log, cancellation);
+                clients.Add(await ConnectAsync(security.LogInAsApplication));
+            await using HarnessClient observing = await ConnectAsync(security.LogInAsAdministrator);
             ClusterObserver observer = new(observing);
             await ExpectHealthyAsync(cluster, observer, cancellation);
             List<FailoverTimes> all = [];
@@ -49,6 +51,9 @@ internal sealed class MeasureRun(ChaosNetwork network, ChaosOptions options, Act
             foreach (HarnessClient client in clients)
                 await client.DisposeAsync();
         }
+
+        Task<HarnessClient> ConnectAsync(Action<IServiceCollection> logIn) =>
+            ChaosClient.ConnectAsync(network.Silos, log, cancellation, client => logIn(client.Services));
     }
 
     private Task<FailoverTimes> MeasureAsync(ChaosCluster cluster, ClusterObserver observer, List<HarnessClient> clients, string kind, int run, CancellationToken cancellation) => kind switch
