@@ -8,7 +8,7 @@ namespace Grid.Formats.Lz4;
 /// <para>
 /// The usual encoder, as in K4os, probes a hash table at every unmatched byte, and mispredicts several branches for each match. This one
 /// probes only at <see cref="Lz4Anchors">anchors</see>, in four passes over each KiB that hardly branch on the content: find the anchors,
-/// look them up, select the matches, and write them. See "LZ4 encoders" in src/docs/reference/benchmarks.md.
+/// look them up, select the matches, and write them. Unlike K4os, it does not get faster with long repetitions.
 /// </para>
 /// <para>Not thread-safe.</para>
 /// </remarks>

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Grid.Tests.RoundTrips;
 
-/// <summary>Pins the round trips of each kind of call, which src/docs/reference/benchmarks.md publishes.</summary>
+/// <summary>Pins the round trips of each kind of call, which src/docs/internals/requests.md publishes.</summary>
 public sealed class RoundTripTests : IDisposable
 {
     /// <summary>Enough calls for each to start while several others are in flight.</summary>

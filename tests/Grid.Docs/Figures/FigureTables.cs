@@ -1,0 +1,167 @@
+using System.Text.Json;
+using Grid.Docs.Charts;
+
+namespace Grid.Docs.Figures;
+
+/// <summary>Builds each published table from the JSON output of its benchmark's runs.</summary>
+internal static class FigureTables
+{
+    public static Table<JsonElement> Sync(JsonElement[] reports)
+    {
+        JsonElement first = reports.First();
+        string link = first.Text("link").Replace("gbit", " Gbit/s", StringComparison.Ordinal);
+        Table<JsonElement> table = new(
+            $"{Report.Number(first.Number("dataBytes") / 1e6)} MB at {link}, {Security(first)}",
+            ("Grid, new silos", reports.Select(static report => report.GetProperty("joined"))),
+            ("Grid, warm silos", reports.Select(static report => report.Items("grid").Last())),
+            ("Redis", reports.Select(static report => report.GetProperty("redis"))));
+        table.Add("Until the replicas are in sync, s", static sync => sync.Number("seconds"));
+        table.Add("p99 of concurrent writes, ms", static sync => sync.Number("during", "p99Ms"));
+        table.Add("Failed writes", static sync => sync.Number("during", "failed"));
+        table.Add(
+            "Size after compression, %",
+            static sync => 100 * sync.Number("primary", "wireBytes") / sync.Number("primary", "rawBytes"),
+            static sync => sync.TryGetProperty("primary", out JsonElement silo) && silo.ValueKind == JsonValueKind.Object);
+        return table;
+    }
+
+    public static Table<JsonElement> Everyday(JsonElement[] reports)
+    {
+        JsonElement[] secure = [.. reports.Where(HasTls).SelectMany(static report => report.Items("rows"))];
+        JsonElement[] plain = [.. reports.Where(static report => !HasTls(report)).SelectMany(static report => report.Items("rows"))];
+        Table<JsonElement> table = new(
+            "Fixed rates", ("Grid, TLS", secure.Of("grid")), ("Valkey, TLS", secure.Of("valkey")), ("Grid, no TLS", plain.Of("grid")))
+        {
+            Ratios = [("Grid / Valkey", 0, 1), ("TLS / no TLS", 0, 2)],
+        };
+        foreach (double rate in secure.Select(static round => round.Number("callsPerSecond")).Distinct())
+        {
+            string load = rate > 0 ? $"{Report.Number(rate)} calls/s" : "Idle";
+            if (rate > 0)
+            {
+                table.Add($"{load}: p50, ms", static round => round.Number("p50Us") / 1000, HasRate);
+                table.Add($"{load}: p99, ms", static round => round.Number("p99Us") / 1000, HasRate);
+            }
+
+            table.Add($"{load}: CPU, % of a core", static round => 100 * round.Number("serverCores"), HasRate);
+
+            bool HasRate(JsonElement round) => round.Number("callsPerSecond") == rate;
+        }
+
+        table.Add("Memory per server, MiB", static round => round.Items("residentBytes").Average(static size => size.Number()) / (1 << 20));
+        return table;
+    }
+
+    public static Table<JsonElement> Embedded(JsonElement[] reports)
+    {
+        JsonElement report = reports.Single();
+        JsonElement[] rounds = report.Items("measurements");
+        Table<JsonElement> table = new(
+            $"Microseconds, {Security(report)}",
+            ("Grid, embedded", rounds.Of("grid-embedded")),
+            ("Grid, external", rounds.Of("grid")),
+            ("Valkey", rounds.Of("valkey")));
+        foreach ((string calls, Func<JsonElement, bool> filter) in Workloads(report))
+        {
+            table.Add($"{calls}: p50", static round => round.Number("p50Us"), filter);
+            table.Add($"{calls}: CPU per call", static round => round.Number("serversUs") + round.Number("clientUs"), filter);
+        }
+
+        return table;
+    }
+
+    public static Table<JsonElement> Grains(JsonElement[] reports)
+    {
+        Table<JsonElement> table = new("Microseconds, no TLS", Columns(reports.Single().Items(), static round => round.Text("api")));
+        table.Add("p50", static round => round.Number("p50Us"));
+        table.Add("p99", static round => round.Number("p99Us"));
+        table.Add("Silo CPU per call", static round => round.Number("silosUs"));
+        return table;
+    }
+
+    public static Table<JsonElement> Peak(JsonElement[] reports)
+    {
+        JsonElement report = reports.Single();
+        JsonElement[] rounds = report.Items("measurements");
+        Table<JsonElement> table = new(
+            $"Thousand calls/s, {Security(report)}",
+            ("Grid", rounds.Of("grid")),
+            ("Grid, embedded", rounds.Of("grid-embedded")),
+            ("Valkey", rounds.Of("valkey")),
+            ("Valkey, `WAIT 2`", rounds.Of("valkey-wait")));
+        foreach ((string calls, Func<JsonElement, bool> filter) in Workloads(report))
+            table.Add(calls, static round => round.Number("value") / 1000, filter);
+        return table;
+    }
+
+    public static Table<JsonElement> Failover(JsonElement[] reports)
+    {
+        ILookup<string, JsonElement> faults = reports.Single().Items().ToLookup(static run => run.Text("what").Split(' ')[0]);
+        Table<JsonElement> table = new("Grid, TLS and users", ("A silo is killed", faults["kill"]), ("A silo stops", faults["stop"]));
+        table.Add("Longest write, ms", static run => run.Number("longestMs"));
+        table.Add("The same for shards without a copy on that silo", static run => run.Number("untouchedLongestMs"));
+        table.Add("Failed writes", static run => run.Number("failed"));
+        table.Add("Keys that lost an acknowledged write", static run => run.Number("lost"));
+        return table;
+    }
+
+    public static Table<JsonElement> Memory(JsonElement[] reports)
+    {
+        JsonElement[] rows = [.. reports.SelectMany(static report => report.Items("rows"))];
+        JsonElement[] results = [.. rows.SelectMany(static row => row.Items("servers"))];
+        Table<JsonElement> table = new("Bytes per key, no TLS", ("Grid", results.Of("grid")), ("Valkey", results.Of("valkey")))
+        {
+            Ratios = [("Grid / Valkey", 0, 1)],
+        };
+        foreach (IGrouping<string, JsonElement> runs in rows.GroupBy(Describe))
+        {
+            IEnumerable<JsonElement> own = runs.SelectMany(static row => row.Items("servers"));
+            table.Add(runs.Key, static result => result.Number("residentBytesPerKey"), own.Contains);
+        }
+
+        return table;
+
+        static string Describe(JsonElement row)
+        {
+            string type = Report.Capitalize(row.Text("type").Replace('-', ' '));
+            return $"{type} of {Report.Number(row.Number("size"))} {(type == "String" ? "bytes" : "elements")}";
+        }
+    }
+
+    public static Table<JsonElement> Restore(JsonElement[] reports)
+    {
+        JsonElement report = reports.Single();
+        Table<JsonElement> table = new(
+            $"Grid, {Report.Number(report.Number("bytes") / 1e6)} MB, mutual TLS",
+            Columns(report.Items("runs"), static run => run.Text("indexes")));
+        table.Add("`grid backup`, s", static run => run.Number("backupMs") / 1000);
+        table.Add("`grid restore --exact`, s", static run => run.Number("restoreMs") / 1000);
+        return table;
+    }
+
+    /// <summary>Returns the label of each row of <c>grid bench peers</c>, and a filter for its rounds.</summary>
+    private static IEnumerable<(string Calls, Func<JsonElement, bool> Filter)> Workloads(JsonElement report)
+    {
+        if (report.Number("failed") > 0)
+            throw new InvalidDataException("Calls failed during the run. Run the benchmark again.");
+        foreach (Row row in report.GetProperty("rows").Deserialize<Row[]>(JsonSerializerOptions.Web)!)
+            yield return (row.Label(), round => round.Text("row") == row.Name);
+    }
+
+    private static (string, IEnumerable<JsonElement>)[] Columns(JsonElement[] runs, Func<JsonElement, string> heading) =>
+        [.. runs.GroupBy(heading, static (name, own) => (name, own))];
+
+    private static bool HasTls(JsonElement report) => report.GetProperty("tls").GetBoolean();
+
+    private static string Security(JsonElement report) => HasTls(report) ? "mutual TLS" : "no TLS";
+
+    private static IEnumerable<JsonElement> Of(this JsonElement[] runs, string server) => runs.Where(run => run.Text("server") == server);
+
+    private static string Text(this JsonElement json, string name) => json.GetProperty(name).ToString();
+
+    private static double Number(this JsonElement json, params string[] path) => json.At(path).GetDouble();
+
+    private static JsonElement[] Items(this JsonElement json, params string[] path) => [.. json.At(path).EnumerateArray()];
+
+    private static JsonElement At(this JsonElement json, string[] path) => path.Aggregate(json, static (at, name) => at.GetProperty(name));
+}

@@ -1,0 +1,75 @@
+using System.Text.Json;
+using Grid.Docs.Figures;
+using Xunit;
+
+namespace Grid.Tests.Pages;
+
+/// <summary>Checks how <c>tests/figures</c> turns reports into the tables of the manual.</summary>
+public sealed class FiguresTests
+{
+    [Fact]
+    public void A_cell_has_the_median_and_the_range_and_a_ratio_divides_medians()
+    {
+        Table<double> table = new("Setup", ("A", [12_345, 1, 6]), ("B", [4, 2])) { Ratios = [("A / B", 0, 1)] };
+        table.Add("All", static run => run);
+        table.Add("One", static run => run, static run => run == 6);
+
+        Assert.Equal(
+            ["| Setup | A | B | A / B |", "| --- | --- | --- | --- |", "| All | 6 (1–12,300) | 3 (2–4) | 2.00 |", "| One | 6 |  |  |"],
+            table.ToString().Split('\n'));
+        Assert.Throws<InvalidDataException>(() => table.Add("None", static run => run, static _ => false));
+    }
+
+    [Fact]
+    public void Everyday_rounds_are_grouped_by_rate_server_and_TLS()
+    {
+        JsonElement[] reports = [Steady("grid", tls: false, 0.2), Steady("valkey", tls: true, 0.1), Steady("grid", tls: true, 0.3)];
+
+        string[] lines = FigureTables.Everyday(reports).ToString().Split('\n');
+
+        Assert.Contains("| 2,000 calls/s: CPU, % of a core | 30 | 10 | 20 | 3.00 | 1.50 |", lines);
+        Assert.Contains("| Idle: CPU, % of a core | 3 | 1 | 2 | 3.00 | 1.50 |", lines);
+
+        static JsonElement Steady(string server, bool tls, double cores) =>
+            JsonSerializer.SerializeToElement(new { tls, rows = new[] { Round(server, 2000, cores), Round(server, 0, cores / 10) } });
+
+        static object Round(string server, int callsPerSecond, double serverCores) =>
+            new { server, callsPerSecond, serverCores, p50Us = 1, p99Us = 2, residentBytes = (int[])[1] };
+    }
+
+    [Fact]
+    public void Memory_rows_combine_the_runs_of_one_type()
+    {
+        string table = FigureTables.Memory([Run(3), Run(1), Run(2)]).ToString();
+
+        Assert.Contains("| String of 5 bytes | 2 (1–3) |", table);
+        Assert.Contains("| Sorted set of 5 elements | 20 (10–30) |", table);
+
+        static JsonElement Run(int bytes) =>
+            JsonSerializer.SerializeToElement(new { rows = new[] { Row("string", bytes), Row("sorted-set", 10 * bytes) } });
+
+        static object Row(string type, int residentBytesPerKey) =>
+            new { type, size = 5, servers = new[] { new { server = "grid", residentBytesPerKey } } };
+    }
+
+    [Fact]
+    public void A_peak_with_failed_calls_is_refused() => Assert.Throws<InvalidDataException>(
+        () => FigureTables.Peak([JsonElement.Parse("""{ "tls": true, "failed": 1, "rows": [], "measurements": [] }""")]));
+
+    [Fact]
+    public void Only_the_named_block_is_replaced()
+    {
+        const string Text = "before\n<!-- figures: a -->\n\nold\n\n<!-- end: a -->\nafter\n<!-- figures: open -->\n";
+
+        Assert.Equal(Text.Replace("old", "new", StringComparison.Ordinal), MarkedBlock.Replace(Text, "a", "new"));
+        Assert.Equal(Text, MarkedBlock.Replace(Text, "absent", "new"));
+        Assert.Throws<InvalidDataException>(() => MarkedBlock.Replace(Text, "open", "new"));
+    }
+
+    [Fact]
+    public void The_benchmarks_page_has_a_block_for_every_table()
+    {
+        string page = string.Join('\n', Page.Read(FigurePages.Benchmarks).Lines);
+        Assert.All(FigurePages.Tables, table => Assert.NotEqual(page, MarkedBlock.Replace(page, table.Block, "new")));
+    }
+}
