@@ -27,9 +27,12 @@ internal static partial class CommandLines
             return false;
         }
 
-        if (parsed.Action is not ParseErrorAction)
+        string[] problems = parsed.Action is ParseErrorAction
+            ? [.. parsed.Errors.Select(static error => error.Message)]
+            : [.. MisspelledOptions(parsed.CommandResult, args)];
+        if (problems.Length == 0)
             return true;
-        Announce(parsed.Errors.Select(static error => error.Message), parsed.CommandResult, errors);
+        Announce(problems, parsed.CommandResult, errors);
         parsed = null;
         return false;
     }
@@ -49,6 +52,23 @@ internal static partial class CommandLines
             : type.Contains("Boolean", StringComparison.Ordinal) ? "true or false"
             : "a different value";
         return $"{conversion.Groups["name"].Value}: '{conversion.Groups["value"].Value}' is invalid; expected {expected}.";
+    }
+
+    /// <summary>
+    /// Describes the misspelled options that the parser has added to a list of arguments. Otherwise, <c>del KEY --keyspce NAME</c> would
+    /// delete three keys from the default keyspace. Other arguments can begin with dashes.
+    /// </summary>
+    private static IEnumerable<string> MisspelledOptions(CommandResult command, string[] args)
+    {
+        IEnumerable<string> listed = command.Children.OfType<ArgumentResult>()
+            .Where(static result => result.Argument.Arity.MaximumNumberOfValues > 1)
+            .SelectMany(static result => result.Tokens, static (_, token) => token.Value);
+        string[] known = [.. Known(command.Command)];
+        foreach (string text in args.TakeWhile(static text => text != "--").Intersect(listed).Except(known))
+        {
+            if (text.StartsWith("--", StringComparison.Ordinal) && Spelling.Nearest(text.Split('=')[0], known) is { } option)
+                yield return $"Unrecognized option '{text}'. Did you mean {option}? If it is an argument, put it after '--'.";
+        }
     }
 
     private static void Announce(IEnumerable<string> wrong, CommandResult? at, TextWriter errors)

@@ -24,6 +24,9 @@ public sealed class CommandLineTests
     [InlineData("follow --name other stop", "grid: --name cannot precede 'stop'.")]
     [InlineData("follow redis://host stop", "grid: 'stop' cannot be combined with a source.")]
     [InlineData("digest --wiat 1", "Did you mean --wait?")]
+    [InlineData("del key --keyspce orders", "Did you mean --keyspace?")]
+    [InlineData("del key --keyspce=orders", "Did you mean --keyspace?")]
+    [InlineData("index create email --uniqe", "Did you mean --unique?")]
     [InlineData("stauts", "Did you mean status?")]
     [InlineData("import", "grid: Required argument 'FILE' missing for command: 'import'.")]
     [InlineData("shard", "Run 'grid shard --help' for usage.")]
@@ -38,6 +41,13 @@ public sealed class CommandLineTests
         Assert.DoesNotContain("Grid.", reported);
         Assert.All(reported.Split('\n', StringSplitOptions.RemoveEmptyEntries), static one => Assert.False(string.IsNullOrWhiteSpace(one)));
     }
+
+    [Theory]
+    [InlineData("del -1 --unlike-any-option")]
+    [InlineData("del --json -- --keyspce --json")]
+    [InlineData("set key --tll")]
+    public void An_argument_can_begin_with_dashes(string line) =>
+        Assert.True(CommandLines.TryParse(GridCommand.Create(), line.Split(' '), TextWriter.Null, out _));
 
     [Fact]
     public void A_right_one_is_read()
