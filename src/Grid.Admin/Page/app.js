@@ -54,7 +54,12 @@ function frame(overview) {
     recovery(draw),
     h("main", { key: "main", id: "main", class: state.failedSince ? "stale" : "" },
       at.kind === "shard" ? shard(at.shard, draw) : at.kind === "keyspace" ? keyspace(at.name, browser(at.name, draw), draw) : cluster(overview, draw)),
-    h("footer", { key: "footer" }, `${overview.silos.length === 1 ? "1 silo" : `${overview.silos.length} silos`} · ${plural(overview.shards.length, "shard")} · ${overview.replicas + 1} copies per shard · as of ${clock(overview.time)}`),
+    h("footer", { key: "footer" }, [
+      plural(overview.silos.length, "silo"),
+      plural(overview.shards.length, "shard"),
+      `target: ${plural(overview.replicas, "replica")} per shard`,
+      `as of ${clock(overview.time)}`,
+    ].join(" · ")),
     dialog(draw),
   ];
 }
@@ -64,10 +69,10 @@ function health(overview) {
   if (unserved) return ["bad", `${plural(unserved, "shard")} not served`];
   if (overview.lost.length) return ["bad", `${plural(overview.lost.length, "silo")} lost`];
   const thin = overview.shards.filter(one => one.inSync <= overview.replicas).length;
-  if (thin) return ["warn", `${plural(thin, "shard")} with too few copies`];
+  if (thin && !overview.developmentNote) return ["warn", `${plural(thin, "shard")} with too few copies`];
   const failing = overview.backingStores.filter(one => one.isFailing || one.problem).length;
   if (failing) return ["warn", `${plural(failing, "backing store")} failing`];
-  return ["good", "All shards served, all copies in sync"];
+  return ["good", thin ? "All shards served" : "All shards served, all copies in sync"];
 }
 
 function lost(overview) {

@@ -15,8 +15,8 @@ internal static class ClusterChecks
                 "Check its CPU limit, network and disk, or replace it. To make commits wait for it, set Grid:DemoteSlowSilos to false.");
         CheckShards(status, wanted, Math.Min(wanted, active.Length), findings);
         if (active.Length < wanted)
-            findings.Error("replicas.silos", $"Each shard needs {wanted} copies, but only {active.Length} silo(s) accept copies.",
-                $"Start {wanted - active.Length} more silo(s), or lower Grid:Replicas.");
+            findings.Error("replicas.silos", $"Each shard needs {wanted} copies, but the silos can hold only {active.Length}.",
+                $"Run at least {wanted} silos that accept copies, or lower Grid:Replicas.");
         else if (active.Length == wanted && wanted > 1)
             findings.Note("replicas.silos",
                 $"There are {active.Length} silos for {wanted} copies of each shard. If a silo fails, its copies cannot be replaced until it returns.",
