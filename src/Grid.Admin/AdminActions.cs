@@ -70,6 +70,10 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger, AdminAu
         {
             return AdminApi.Error(StatusCodes.Status400BadRequest, $"the request is invalid: {wrong.Message}");
         }
+        catch (BadHttpRequestException unreadable)
+        {
+            return AdminApi.Error(unreadable.StatusCode, unreadable.Message);
+        }
 
         if (request is null || check(request) is not null)
             return AdminApi.Error(StatusCodes.Status400BadRequest, request is null ? "the request is empty" : check(request)!);

@@ -194,7 +194,8 @@ internal sealed partial class AdminApi(
         async grid =>
         {
             ClusterStatus status = await grid.GetStatusAsync();
-            return shard < status.Shards.Count ? status.Shards[shard] : throw new ArgumentException($"there is no shard {shard}; the shards are 0 to {status.Shards.Count - 1}");
+            return status.Shards.ElementAtOrDefault(shard)
+                ?? throw new ArgumentException($"there is no shard {shard}; the shards are 0 to {status.Shards.Count - 1}");
         },
         AdminJson.Default.ShardStatus,
         gone);

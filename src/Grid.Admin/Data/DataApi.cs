@@ -136,7 +136,7 @@ internal sealed partial class DataApi(AdminDataAccess access, Func<IGrid?> grid,
         {
             DataRequest request = await JsonSerializer.DeserializeAsync(context.Request.Body, AdminJson.Default.DataRequest, context.RequestAborted)
                 ?? throw new FormatException("the request is empty");
-            IKeyspace keyspace = started.GetKeyspace(request.Keyspace ?? "");
+            IKeyspace keyspace = started.GetKeyspace(request.Keyspace ?? throw new FormatException("the keyspace is missing"));
             string key = string.Join(' ', LoggedNames(request));
             string user = UserOf(context);
             LogAccess(context.Request.Path, user, context.Connection.RemoteIpAddress, keyspace.Name, key);

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net;
 using System.Reflection;
 using System.Security.Principal;
@@ -32,6 +33,17 @@ public sealed class AdminApiTests
         using AdminApi api = new(null!, static () => null, TimeProvider.System);
         await using WebApplication web = Build(routes => new AdminActions(api, NullLogger.Instance).Map(routes));
         Assert.Equal($$"""400 {"error":"{{expected}}"}""", await AskAsync(web, $"/api/actions/{action}", request));
+    }
+
+    [Fact]
+    public async Task An_oversized_action_gets_a_JSON_error()
+    {
+        using AdminApi api = new(null!, static () => null, TimeProvider.System);
+        await using WebApplication web = Build(routes => new AdminActions(api, NullLogger.Instance).Map(routes));
+        Pipe body = new();
+        await body.Writer.CompleteAsync(new BadHttpRequestException("too large", StatusCodes.Status413PayloadTooLarge));
+        string answer = await AskAsync(web, "/api/actions/drain", prepare: request => request.Body = body.Reader.AsStream());
+        Assert.Equal("""413 {"error":"too large"}""", answer);
     }
 
     [Fact]
@@ -119,7 +131,7 @@ public sealed class AdminApiTests
     }
 
     /// <summary>Sends a request and returns the status and body of the response.</summary>
-    private static async Task<string> AskAsync(WebApplication web, string path, string request = "")
+    private static async Task<string> AskAsync(WebApplication web, string path, string request = "", Action<HttpRequest>? prepare = null)
     {
         RouteEndpoint endpoint = ((IEndpointRouteBuilder)web).DataSources.SelectMany(static source => source.Endpoints).OfType<RouteEndpoint>().Single(one => one.RoutePattern.RawText == path);
         using MemoryStream body = new(Encoding.UTF8.GetBytes(request)), answer = new();
@@ -129,6 +141,7 @@ public sealed class AdminApiTests
         context.Connection.RemoteIpAddress = IPAddress.Loopback;
         context.Request.Body = body;
         context.Response.Body = answer;
+        prepare?.Invoke(context.Request);
         await endpoint.RequestDelegate!(context);
         await context.Response.CompleteAsync();
         return $"{context.Response.StatusCode} {Encoding.UTF8.GetString(answer.ToArray())}";
