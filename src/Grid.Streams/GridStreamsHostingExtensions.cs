@@ -48,7 +48,7 @@ public static class GridStreamsHostingExtensions
             o.MaxEventDeliveryTime = bounds.RetryTimeMax;
             o.StreamInactivityPeriod = bounds.IdleTimeMax;
 
-            // Lanes wait for a signal. The timer only restarts a read after a nudge or a registration.
+            // Agents wait for a signal. The timer only restarts a read after a nudge or a registration.
             o.GetQueueMsgsTimerPeriod = TimeSpan.FromMilliseconds(2);
 
             // The cursor does its own batching.

@@ -6,7 +6,7 @@ namespace Grid.Client.Pipelines;
 
 /// <summary>
 /// Sends gets and peeks to the silos of their primaries without batches, numbers or sessions. Reads of all shards on a silo share one
-/// <see cref="ReadLane"/>, so their cost does not depend on the number of shards.
+/// <see cref="ReadQueue"/>, so their cost does not depend on the number of shards.
 /// </summary>
 /// <remarks>
 /// Thread-safe. A read uses its shard's pipeline instead if that has other operations (<see cref="ReadGates"/>), or if there is no
@@ -15,8 +15,8 @@ namespace Grid.Client.Pipelines;
 internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates)
 {
     private readonly Lock _lock = new();
-    private ReadLane[] _lanes = [];
-    private int _lastLane;
+    private ReadQueue[] _queues = [];
+    private int _lastQueue;
 
     /// <summary>Returns whether an operation may bypass its pipeline. A traced read may not, because spans belong to batches.</summary>
     public static bool Allows(PendingOperation operation) =>
@@ -29,48 +29,48 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
             return false;
         if (dispatcher.Router.FindReadChannel(shard) is not { } channel)
             return false;
-        ReadLane lane = LaneOf(channel);
-        if (!gates.TryEnter(shard, lane.Id))
+        ReadQueue queue = QueueOf(channel);
+        if (!gates.TryEnter(shard, queue.Id))
             return false;
-        lane.Add(new DirectRead(operation, index, shard), data);
+        queue.Add(new DirectRead(operation, index, shard), data);
         return true;
     }
 
-    /// <summary>Fails the reads that have timed out, and forgets the lanes of closed channels.</summary>
+    /// <summary>Fails the reads that have timed out, and forgets the queues of closed channels.</summary>
     public void Tick(long now)
     {
-        foreach (ReadLane lane in Volatile.Read(ref _lanes))
+        foreach (ReadQueue queue in Volatile.Read(ref _queues))
         {
-            lane.Expire(now);
-            if (!lane.Channel.IsClosed)
+            queue.Expire(now);
+            if (!queue.Channel.IsClosed)
                 continue;
 
-            // A closed channel fails its requests, so the lane's reads need no timeout.
+            // A closed channel fails its requests, so the queue's reads need no timeout.
             lock (_lock)
-                Volatile.Write(ref _lanes, Array.FindAll(_lanes, other => other != lane));
+                Volatile.Write(ref _queues, Array.FindAll(_queues, other => other != queue));
         }
     }
 
-    private ReadLane LaneOf(IReadChannel channel) => Find(channel) ?? AddLane(channel);
+    private ReadQueue QueueOf(IReadChannel channel) => Find(channel) ?? AddQueue(channel);
 
-    private ReadLane? Find(IReadChannel channel)
+    private ReadQueue? Find(IReadChannel channel)
     {
-        foreach (ReadLane lane in Volatile.Read(ref _lanes))
+        foreach (ReadQueue queue in Volatile.Read(ref _queues))
         {
-            if (lane.Channel == channel)
-                return lane;
+            if (queue.Channel == channel)
+                return queue;
         }
 
         return null;
     }
 
-    private ReadLane AddLane(IReadChannel channel)
+    private ReadQueue AddQueue(IReadChannel channel)
     {
         lock (_lock)
         {
-            if (Find(channel) is not { } lane)
-                Volatile.Write(ref _lanes, [.. _lanes, lane = new ReadLane(dispatcher, pipelines, gates, channel, ++_lastLane)]);
-            return lane;
+            if (Find(channel) is not { } queue)
+                Volatile.Write(ref _queues, [.. _queues, queue = new ReadQueue(dispatcher, pipelines, gates, channel, ++_lastQueue)]);
+            return queue;
         }
     }
 }

@@ -11,8 +11,8 @@ namespace Grid.Client.Pipelines;
 /// <param name="Shard">The shard whose gate it passed.</param>
 internal record struct DirectRead(PendingOperation? Operation, int Index, int Shard);
 
-/// <summary>The direct reads that are sent in one request, and the calls that wait for them. Its lane guards all state.</summary>
-internal sealed class ReadFrame(ReadLane lane) : IReplyReceiver
+/// <summary>The direct reads that are sent in one request, and the calls that wait for them. Its queue guards all state.</summary>
+internal sealed class ReadFrame(ReadQueue queue) : IReplyReceiver
 {
     private const int MaxReads = 1024;
 
@@ -34,7 +34,7 @@ internal sealed class ReadFrame(ReadLane lane) : IReplyReceiver
 
     public long EarliestDeadlineMs { get; private set; }
 
-    /// <summary>The next frame of the lane, or of its pool.</summary>
+    /// <summary>The next frame of the queue, or of its pool.</summary>
     public ReadFrame? Next { get; set; }
 
     /// <summary>Whether the reads have been answered or returned to their pipelines.</summary>
@@ -70,7 +70,7 @@ internal sealed class ReadFrame(ReadLane lane) : IReplyReceiver
         Request = PooledBuffer.Rent(InitialBytes);
     }
 
-    public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => lane.OnReply(this, reply, ref continuations);
+    public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => queue.OnReply(this, reply, ref continuations);
 
-    public void OnFault(Exception fault, bool wasSent) => lane.OnFault(this);
+    public void OnFault(Exception fault, bool wasSent) => queue.OnFault(this);
 }

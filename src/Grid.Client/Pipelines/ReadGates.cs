@@ -4,14 +4,14 @@ namespace Grid.Client.Pipelines;
 /// <remarks>
 /// <para>
 /// A gate is open while the shard's pipeline has nothing to do, and counts the direct reads that have passed it. They all use the same
-/// lane, which keeps their order. The pipeline closes the gate when it gets an operation, and sends nothing until those reads have ended.
+/// queue, which keeps their order. The pipeline closes the gate when it gets an operation, and sends nothing until those reads have ended.
 /// A read that was declined can therefore still run ahead of every later operation.
 /// </para>
 /// <para>Thread-safe. Only a shard's pipeline closes and opens its gate, under its lock.</para>
 /// </remarks>
 internal sealed class ReadGates(int shards)
 {
-    private const int LaneShift = 32;
+    private const int QueueShift = 32;
     private const long ClosedBit = 1L << 31;
     private const long ReturnedBit = 1L << 30;
     private const long CountMask = ReturnedBit - 1;
@@ -23,16 +23,16 @@ internal sealed class ReadGates(int shards)
     /// <summary>Returns whether the client has no operation and no direct read outstanding for the shard.</summary>
     public bool IsIdle(int shard) => (Volatile.Read(ref _gates[shard]) & (ClosedBit | CountMask)) == 0;
 
-    /// <summary>Counts a read. Returns false if the gate is closed or the shard has reads in another lane.</summary>
-    public bool TryEnter(int shard, int lane)
+    /// <summary>Counts a read. Returns false if the gate is closed or the shard has reads in another queue.</summary>
+    public bool TryEnter(int shard, int queue)
     {
         ref long gate = ref _gates[shard];
         for (long seen = Volatile.Read(ref gate); (seen & ClosedBit) == 0;)
         {
             long count = seen & CountMask;
-            if (count > 0 && seen >> LaneShift != lane)
+            if (count > 0 && seen >> QueueShift != queue)
                 return false;
-            long found = Interlocked.CompareExchange(ref gate, ((long)lane << LaneShift) | (count + 1), seen);
+            long found = Interlocked.CompareExchange(ref gate, ((long)queue << QueueShift) | (count + 1), seen);
             if (found == seen)
                 return true;
             seen = found;

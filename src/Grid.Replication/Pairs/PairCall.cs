@@ -7,7 +7,7 @@ namespace Grid.Replication.Pairs;
 /// <remarks>
 /// The items do not change after the call starts. They can be read without the queue's lock until the outcome is reported.
 /// </remarks>
-internal sealed class PairCall(PairLane lane)
+internal sealed class PairCall(CallScheduler scheduler)
 {
     private int _live;
     private bool _isOver;
@@ -41,9 +41,10 @@ internal sealed class PairCall(PairLane lane)
 
     /// <summary>Returns whether another item of this size fits. The first item always does.</summary>
     public bool HasCapacityFor(int bytes) =>
-        Items.Count == 0 || (Items.Count < lane.CallItemsMax && bytes <= lane.ItemBytesMax && Bytes + bytes <= lane.CallBytesMax);
+        Items.Count == 0
+        || (Items.Count < scheduler.CallItemsMax && bytes <= scheduler.ItemBytesMax && Bytes + bytes <= scheduler.CallBytesMax);
 
-    /// <summary>Returns an answered call to its lane for reuse. Nothing may refer to it anymore.</summary>
+    /// <summary>Returns an answered call to its scheduler for reuse. Nothing may refer to it anymore.</summary>
     public void Recycle()
     {
         Items.Clear();
@@ -53,7 +54,7 @@ internal sealed class PairCall(PairLane lane)
         _live = 0;
         _isOver = false;
         Connection = null;
-        lane.Return(this);
+        scheduler.Return(this);
     }
 
     /// <summary>Adds a link with as many of its items as fit.</summary>
@@ -83,12 +84,12 @@ internal sealed class PairCall(PairLane lane)
             ReleaseSlot();
     }
 
-    /// <summary>Releases the call's slot in its lane.</summary>
+    /// <summary>Releases the call's slot in its scheduler.</summary>
     internal void ReleaseSlot()
     {
         if (_isOver)
             return;
         _isOver = true;
-        lane.OnOver(this);
+        scheduler.OnOver(this);
     }
 }

@@ -25,8 +25,8 @@ internal abstract class PairLink(int shard)
     /// <summary>Whether the sender is waiting for capacity.</summary>
     public bool IsHeld { get; set; }
 
-    /// <summary>Whether the link waits for its turn in a lane.</summary>
-    public bool IsInLane { get; set; }
+    /// <summary>Whether the link waits for its turn in a scheduler.</summary>
+    public bool IsScheduled { get; set; }
 
     /// <summary>The next item to send. Null if there is none, and from the failure of a call until all of the link's calls have ended.</summary>
     public PooledBuffer? Next => !_hasFailed && _inFlight < _items.Count ? _items[_inFlight] : null;

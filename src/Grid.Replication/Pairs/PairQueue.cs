@@ -23,16 +23,16 @@ namespace Grid.Replication.Pairs;
 internal sealed class PairQueue
 {
     private readonly PairBounds _bounds;
-    private readonly PairLane _small;
-    private readonly PairLane _large;
+    private readonly CallScheduler _small;
+    private readonly CallScheduler _large;
     private readonly List<PairLink> _held = [];
     private int _failuresInRow;
 
     public PairQueue(PairBounds bounds)
     {
         _bounds = bounds;
-        _small = new PairLane(bounds.SmallItemBytesMax, bounds.SmallCallBytesMax, bounds.SmallCallsMax, bounds);
-        _large = new PairLane(int.MaxValue, bounds.LargeCallBytesMax, bounds.LargeCallsMax, bounds);
+        _small = new CallScheduler(bounds.SmallItemBytesMax, bounds.SmallCallBytesMax, bounds.SmallCallsMax, bounds);
+        _large = new CallScheduler(int.MaxValue, bounds.LargeCallBytesMax, bounds.LargeCallsMax, bounds);
     }
 
     /// <summary>The queued and in-flight bytes of all links.</summary>
@@ -132,10 +132,10 @@ internal sealed class PairQueue
         call.ReleaseSlot();
     }
 
-    /// <summary>Queues a link in the lane of its next item, unless that item must wait for the link's calls.</summary>
+    /// <summary>Queues a link in the scheduler of its next item, unless that item must wait for the link's calls.</summary>
     private void Enter(PairLink link)
     {
-        if (link.IsInLane || link.Next is not { } next)
+        if (link.IsScheduled || link.Next is not { } next)
             return;
         bool isLarge = next.Length > _bounds.SmallItemBytesMax;
         if (link.MayJoin(isLarge ? null : link.Connection))

@@ -1,5 +1,5 @@
 using Grid.Formats.Buffers;
-using Grid.Streams.Lanes;
+using Grid.Streams.Agents;
 using Grid.Streams.Queues;
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
@@ -30,15 +30,15 @@ internal sealed partial class GridStreamAdapter :
         Name = name;
         _logger = logger;
         _instruments = new StreamInstruments(name, GetStatistics);
-        Balancer = new LaneBalancer(logger);
+        Balancer = new LocalQueueBalancer(logger);
         _streams = new StreamTable(
             name,
             new StreamSetting(options, time, _instruments, faults, OnFailed) { DirectRoutes = directRoutes },
-            Balancer.OnLanesAdded);
+            Balancer.OnAgentsAdded);
 
-        // With direct routes, a producer needs a lane only after a route has failed.
+        // With direct routes, a producer needs an agent only after a route has failed.
         if (directRoutes is null)
-            _streams.AddLanesAhead();
+            _streams.AddAgentsAhead();
 
         TimeSpan least = options.IdleTimeMax < options.DeliveryTimeMax ? options.IdleTimeMax : options.DeliveryTimeMax;
         TimeSpan period = least / 8;
@@ -50,8 +50,8 @@ internal sealed partial class GridStreamAdapter :
     /// <inheritdoc/>
     public string Name { get; }
 
-    /// <summary>The balancer that assigns this silo's lanes to this silo.</summary>
-    public LaneBalancer Balancer { get; }
+    /// <summary>The balancer that assigns this silo's agent queues to this silo.</summary>
+    public LocalQueueBalancer Balancer { get; }
 
     /// <inheritdoc/>
     /// <remarks>Acknowledged items are discarded, so consumers cannot rewind.</remarks>
@@ -112,10 +112,10 @@ internal sealed partial class GridStreamAdapter :
         Task.FromResult<IStreamFailureHandler>(this);
 
     /// <inheritdoc/>
-    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => _streams.GetLane(queueId);
+    public IQueueAdapterReceiver CreateReceiver(QueueId queueId) => _streams.GetAgent(queueId);
 
     /// <inheritdoc/>
-    public IQueueCache CreateQueueCache(QueueId queueId) => _streams.GetLane(queueId);
+    public IQueueCache CreateQueueCache(QueueId queueId) => _streams.GetAgent(queueId);
 
     /// <inheritdoc/>
     /// <remarks><see cref="StreamCursor.RecordDeliveryFailure"/> has already handled the failure.</remarks>

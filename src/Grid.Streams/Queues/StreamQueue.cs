@@ -35,7 +35,7 @@ internal abstract partial class StreamQueue(StreamId id, StreamSetting setting, 
     /// <summary>The stream.</summary>
     public StreamId Id { get; } = id;
 
-    /// <summary>The lane that carries the stream.</summary>
+    /// <summary>The agent that carries the stream.</summary>
     public IAgentSignal WakeSignal => wakeSignal;
 
     /// <summary>Whether another silo produces the stream, and sends its items to this one.</summary>

@@ -1,6 +1,6 @@
 using Grid.Formats.Buffers;
 using Grid.Streams;
-using Grid.Streams.Lanes;
+using Grid.Streams.Agents;
 using Grid.Streams.Queues;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

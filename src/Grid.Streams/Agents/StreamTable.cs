@@ -4,26 +4,26 @@ using Grid.Streams.Items;
 using Grid.Streams.Queues;
 using Orleans.Streams;
 
-namespace Grid.Streams.Lanes;
+namespace Grid.Streams.Agents;
 
 /// <summary>
-/// The streams that this silo produces, each on its own lane or direct route, and the inbound streams that other silos send to it. Lanes
+/// The streams that this silo produces, each on its own agent or direct route, and the inbound streams that other silos send to it. Agents
 /// are added a few at a time and reused. They are never removed, because Orleans keeps their agents.
 /// </summary>
 /// <remarks>Thread-safe. Lookups are lock-free; creating and removing streams takes a lock.</remarks>
-internal sealed class StreamTable(string name, StreamSetting setting, Action onLanesAdded) : IStreamQueueMapper
+internal sealed class StreamTable(string name, StreamSetting setting, Action onAgentsAdded) : IStreamQueueMapper
 {
-    private const int LanesAhead = 4;
+    private const int AgentsAhead = 4;
 
-    /// <summary>Enough that a new stream's subscription seldom pauses the lane of a busy one.</summary>
-    private const int InboundLanes = 16;
+    /// <summary>Enough that a new stream's subscription seldom pauses the agent of a busy one.</summary>
+    private const int InboundAgents = 16;
 
     private readonly ConcurrentDictionary<StreamId, StreamQueue> _streams = new();
     private readonly Lock _lock = new();
-    private readonly Stack<Lane> _free = new();
-    private readonly Queue<Lane> _inbound = new();
+    private readonly Stack<AgentQueue> _free = new();
+    private readonly Queue<AgentQueue> _inbound = new();
     private readonly StreamSetting _inboundSetting = setting.ForInbound();
-    private List<Lane> _lanes = [];
+    private List<AgentQueue> _agents = [];
     private bool _isStopped;
 
     /// <summary>Queues items, see <see cref="StreamQueue{T}.Enqueue"/>. Takes ownership of their references, even on failure.</summary>
@@ -58,46 +58,47 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
     public IReadOnlyList<GridStreamStatistics> GetStatistics() =>
         [.. _streams.Values.Where(static stream => !stream.IsInbound).Select(static stream => stream.GetStatistics())];
 
-    /// <summary>Returns the lane with this ID.</summary>
-    public Lane GetLane(QueueId id)
+    /// <summary>Returns the agent queue with this ID.</summary>
+    public AgentQueue GetAgent(QueueId id)
     {
-        foreach (Lane lane in Volatile.Read(ref _lanes))
+        foreach (AgentQueue agent in Volatile.Read(ref _agents))
         {
-            if (lane.Id.Equals(id))
-                return lane;
+            if (agent.Id.Equals(id))
+                return agent;
         }
 
-        throw new ArgumentException($"There is no stream lane {id} on this silo.", nameof(id));
+        throw new ArgumentException($"There is no agent queue {id} on this silo.", nameof(id));
     }
 
     /// <inheritdoc/>
-    public IEnumerable<QueueId> GetAllQueues() => [.. Volatile.Read(ref _lanes).Select(static l => l.Id)];
+    public IEnumerable<QueueId> GetAllQueues() => [.. Volatile.Read(ref _agents).Select(static l => l.Id)];
 
     /// <inheritdoc/>
     public QueueId GetQueueForStream(StreamId streamId) =>
-        Find(streamId) is { } stream && LaneOf(stream) is { } lane
-            ? lane.Id
+        Find(streamId) is { } stream && AgentOf(stream) is { } agent
+            ? agent.Id
             : throw new InvalidOperationException($"Stream {streamId} is not produced by this silo now.");
 
-    /// <summary>Adds lanes so that at least a few are free.</summary>
-    public void AddLanesAhead()
+    /// <summary>Adds agents so that at least a few are free.</summary>
+    public void AddAgentsAhead()
     {
         lock (_lock)
         {
             if (_free.Count > 0)
                 return;
-            var lanes = new List<Lane>(_lanes);
-            for (int i = 0; i < LanesAhead; i++)
+            var agents = new List<AgentQueue>(_agents);
+            for (int i = 0; i < AgentsAhead; i++)
             {
-                var lane = new Lane(QueueId.GetQueueId($"{name}-lane", (uint)lanes.Count, (uint)lanes.Count));
-                lanes.Add(lane);
-                _free.Push(lane);
+                // Orleans' logs and metrics show this name, so it must not change.
+                var agent = new AgentQueue(QueueId.GetQueueId($"{name}-lane", (uint)agents.Count, (uint)agents.Count));
+                agents.Add(agent);
+                _free.Push(agent);
             }
 
-            Volatile.Write(ref _lanes, lanes);
+            Volatile.Write(ref _agents, agents);
         }
 
-        onLanesAdded();
+        onAgentsAdded();
     }
 
     /// <summary>Calls <see cref="StreamQueue.Sweep"/> on every stream and removes the closed ones.</summary>
@@ -147,7 +148,7 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
                 return Refuse(items, new InvalidOperationException($"Stream {id} carries items of a type other than {typeof(T)}."));
             if (queue.Enqueue(items) is { } room)
             {
-                (stream.WakeSignal as DirectLane)?.Send(stream);
+                (stream.WakeSignal as DirectSender)?.Send(stream);
                 return room;
             }
 
@@ -167,13 +168,13 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
                 return null;
             if (!isInbound && typeof(T) == typeof(PooledBuffer) && setting.DirectRoutes?.Find(id) is { } route)
             {
-                stream = new StreamQueue<T>(id, setting, new DirectLane(route, AssignLane));
+                stream = new StreamQueue<T>(id, setting, new DirectSender(route, AssignAgent));
             }
             else
             {
-                Lane lane = isInbound ? NextInboundLane() : TakeLane();
-                stream = new StreamQueue<T>(id, isInbound ? _inboundSetting : setting, lane);
-                lane.Add(stream);
+                AgentQueue agent = isInbound ? NextInboundAgent() : TakeAgent();
+                stream = new StreamQueue<T>(id, isInbound ? _inboundSetting : setting, agent);
+                agent.Add(stream);
             }
 
             if (_isStopped)
@@ -185,27 +186,28 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
         return stream;
     }
 
-    private static Lane? LaneOf(StreamQueue stream) => stream.WakeSignal is DirectLane direct ? direct.Fallback : (Lane)stream.WakeSignal;
+    private static AgentQueue? AgentOf(StreamQueue stream) =>
+        stream.WakeSignal is DirectSender direct ? direct.Fallback : (AgentQueue)stream.WakeSignal;
 
-    private Lane AssignLane(StreamQueue stream)
+    private AgentQueue AssignAgent(StreamQueue stream)
     {
-        Lane lane = TakeLane();
-        lane.Add(stream);
-        return lane;
+        AgentQueue agent = TakeAgent();
+        agent.Add(stream);
+        return agent;
     }
 
-    private Lane NextInboundLane()
+    private AgentQueue NextInboundAgent()
     {
-        Lane lane = _inbound.Count < InboundLanes ? TakeLane() : _inbound.Dequeue();
-        _inbound.Enqueue(lane);
-        return lane;
+        AgentQueue agent = _inbound.Count < InboundAgents ? TakeAgent() : _inbound.Dequeue();
+        _inbound.Enqueue(agent);
+        return agent;
     }
 
-    private Lane TakeLane()
+    private AgentQueue TakeAgent()
     {
         lock (_lock)
         {
-            AddLanesAhead();
+            AddAgentsAhead();
             return _free.Pop();
         }
     }
@@ -226,14 +228,14 @@ internal sealed class StreamTable(string name, StreamSetting setting, Action onL
 
     private void RemoveClosed(StreamQueue stream)
     {
-        if (!_streams.TryRemove(KeyValuePair.Create(stream.Id, stream)) || LaneOf(stream) is not { } lane)
+        if (!_streams.TryRemove(KeyValuePair.Create(stream.Id, stream)) || AgentOf(stream) is not { } agent)
             return;
-        lane.Remove(stream);
+        agent.Remove(stream);
         if (stream.IsInbound)
             return;
         lock (_lock)
         {
-            _free.Push(lane);
+            _free.Push(agent);
         }
     }
 

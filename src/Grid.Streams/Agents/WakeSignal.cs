@@ -2,9 +2,9 @@ using Grid.Streams.Queues;
 using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
 
-namespace Grid.Streams.Lanes;
+namespace Grid.Streams.Agents;
 
-/// <summary>The signal that a pulling agent reads from a lane when a stream has items to deliver. It is never serialized.</summary>
+/// <summary>The signal that a pulling agent reads from its queue when a stream has items to deliver. It is never serialized.</summary>
 internal sealed class WakeSignal(StreamQueue stream) : IBatchContainer
 {
     // The token is ignored, because cursors start at the oldest unacknowledged item.

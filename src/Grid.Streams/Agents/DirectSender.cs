@@ -2,7 +2,7 @@ using Grid.Formats.Buffers;
 using Grid.Streams.Items;
 using Grid.Streams.Queues;
 
-namespace Grid.Streams.Lanes;
+namespace Grid.Streams.Agents;
 
 /// <summary>
 /// Sends one stream's items over a <see cref="DirectRoute"/> to the pulling agent on the consumer's silo. The producer's thread sends each
@@ -10,16 +10,16 @@ namespace Grid.Streams.Lanes;
 /// </summary>
 /// <remarks>Thread-safe. Its lock orders the sends, and is taken before the stream's lock.</remarks>
 /// <param name="route">The route.</param>
-/// <param name="assignLane">Assigns a lane with an agent to the stream.</param>
-internal sealed class DirectLane(DirectRoute route, Func<StreamQueue, Lane> assignLane) : IAgentSignal
+/// <param name="assignAgent">Assigns an agent to the stream.</param>
+internal sealed class DirectSender(DirectRoute route, Func<StreamQueue, AgentQueue> assignAgent) : IAgentSignal
 {
     private readonly Lock _lock = new();
     private volatile StreamCursor? _cursor;
-    private volatile Lane? _fallback;
+    private volatile AgentQueue? _fallback;
     private Task _acknowledging = Task.CompletedTask;
 
-    /// <summary>The lane that has taken over the stream, or null while the route works.</summary>
-    public Lane? Fallback => _fallback;
+    /// <summary>The agent that has taken over the stream, or null while the route works.</summary>
+    public AgentQueue? Fallback => _fallback;
 
     /// <inheritdoc/>
     public void Ring(StreamQueue stream) => _fallback?.Ring(stream);
@@ -73,7 +73,7 @@ internal sealed class DirectLane(DirectRoute route, Func<StreamQueue, Lane> assi
 
             // An agent fails a stream that has items but no cursor, unless it is signaled.
             StreamCursor cursor = _cursor ?? stream.Open();
-            _fallback = assignLane(stream);
+            _fallback = assignAgent(stream);
             stream.HandToAgent(cursor);
         }
     }

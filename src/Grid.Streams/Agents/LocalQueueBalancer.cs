@@ -1,19 +1,19 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 
-namespace Grid.Streams.Lanes;
+namespace Grid.Streams.Agents;
 
-/// <summary>Assigns all of this silo's lanes, and no others, to this silo. It asks Orleans to start an agent for each new lane.</summary>
-internal sealed partial class LaneBalancer(ILogger logger) : IStreamQueueBalancer
+/// <summary>Assigns to this silo only its own agent queues, and asks Orleans to start an agent for each new queue.</summary>
+internal sealed partial class LocalQueueBalancer(ILogger logger) : IStreamQueueBalancer
 {
     private readonly Lock _lock = new();
     private readonly List<IStreamQueueBalanceListener> _listeners = [];
-    private IStreamQueueMapper? _lanes;
+    private IStreamQueueMapper? _queues;
 
     /// <inheritdoc/>
     public Task Initialize(IStreamQueueMapper queueMapper)
     {
-        _lanes = queueMapper;
+        _queues = queueMapper;
         return Task.CompletedTask;
     }
 
@@ -21,7 +21,7 @@ internal sealed partial class LaneBalancer(ILogger logger) : IStreamQueueBalance
     public Task Shutdown() => Task.CompletedTask;
 
     /// <inheritdoc/>
-    public IEnumerable<QueueId> GetMyQueues() => _lanes?.GetAllQueues() ?? [];
+    public IEnumerable<QueueId> GetMyQueues() => _queues?.GetAllQueues() ?? [];
 
     /// <inheritdoc/>
     public bool SubscribeToQueueDistributionChangeEvents(IStreamQueueBalanceListener observer)
@@ -42,8 +42,8 @@ internal sealed partial class LaneBalancer(ILogger logger) : IStreamQueueBalance
         }
     }
 
-    /// <summary>Notifies Orleans of new lanes.</summary>
-    public void OnLanesAdded()
+    /// <summary>Notifies Orleans of new queues.</summary>
+    public void OnAgentsAdded()
     {
         IStreamQueueBalanceListener[] listeners;
         lock (_lock)
@@ -68,6 +68,6 @@ internal sealed partial class LaneBalancer(ILogger logger) : IStreamQueueBalance
     }
 
     [LoggerMessage(EventId = 3101, Level = LogLevel.Error,
-        Message = "Failed to start pulling agents for new stream lanes; their streams will time out.")]
+        Message = "Failed to start pulling agents for new queues; their streams will time out.")]
     private partial void LogAgentsNotStarted(Exception exception);
 }

@@ -11,7 +11,7 @@ namespace Grid.Client.Pipelines;
 /// Thread-safe. The silo answers every request immediately and in order. A read that it declines, or whose request is lost, goes back to
 /// its shard's pipeline, which has the retries. Reads always end in the order in which they started.
 /// </remarks>
-internal sealed class ReadLane(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates, IReadChannel channel, int id)
+internal sealed class ReadQueue(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates, IReadChannel channel, int id)
     : IThreadPoolWorkItem
 {
     private const int MaxPooledFrames = 16;

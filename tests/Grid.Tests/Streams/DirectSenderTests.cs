@@ -1,7 +1,7 @@
 using Grid.Formats.Buffers;
 using Grid.Streams;
+using Grid.Streams.Agents;
 using Grid.Streams.Items;
-using Grid.Streams.Lanes;
 using Grid.Streams.Queues;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -9,14 +9,14 @@ using Xunit;
 namespace Grid.Tests.Streams;
 
 /// <summary>Tests streams whose items take a direct route to the pulling agent on their consumer's silo.</summary>
-public sealed class DirectLaneTests : IDirectRoutes, IDisposable
+public sealed class DirectSenderTests : IDirectRoutes, IDisposable
 {
     private readonly StreamInstruments _instruments = new("test", static () => []);
     private readonly FakeTimeProvider _time = new();
     private readonly List<(byte Value, TaskCompletionSource<bool> Outcome)> _sent = [];
     private readonly StreamTable _streams;
 
-    public DirectLaneTests()
+    public DirectSenderTests()
     {
         StreamSetting setting = new(new GridStreamOptions(), _time, _instruments, null, static (_, _) => { }) { DirectRoutes = this };
         _streams = new StreamTable("test", setting, static () => { });
@@ -47,9 +47,9 @@ public sealed class DirectLaneTests : IDirectRoutes, IDisposable
         await CompleteAsync(true, false, true);
         await SendAsync(4);
 
-        Lane lane = _streams.GetLane(_streams.GetQueueForStream(QueueBench.Id));
-        lane.AddToCache(await lane.GetQueueMessagesAsync(1, TestContext.Current.CancellationToken));
-        using StreamCursor cursor = (StreamCursor)lane.GetCacheCursor(QueueBench.Id, null);
+        AgentQueue agent = _streams.GetAgent(_streams.GetQueueForStream(QueueBench.Id));
+        agent.AddToCache(await agent.GetQueueMessagesAsync(1, TestContext.Current.CancellationToken));
+        using StreamCursor cursor = (StreamCursor)agent.GetCacheCursor(QueueBench.Id, null);
         Assert.True(cursor.MoveNext());
         Assert.Equal([2, 3, 4], ((PooledBatch)cursor.GetCurrent(out _)!).Items.ToArray().Select(static item => (int)item.Span[0]));
         Assert.Equal(3, _sent.Count);
@@ -90,8 +90,8 @@ public sealed class DirectLaneTests : IDirectRoutes, IDisposable
     public async Task An_inbound_item_is_confirmed_only_after_the_agent_has_delivered_it()
     {
         Task delivery = _streams.DeliverInboundAsync(QueueBench.Id, QueueBench.Item(1));
-        Lane lane = _streams.GetLane(_streams.GetQueueForStream(QueueBench.Id));
-        using StreamCursor cursor = (StreamCursor)lane.GetCacheCursor(QueueBench.Id, null);
+        AgentQueue agent = _streams.GetAgent(_streams.GetQueueForStream(QueueBench.Id));
+        using StreamCursor cursor = (StreamCursor)agent.GetCacheCursor(QueueBench.Id, null);
 
         Assert.True(cursor.MoveNext());
         Assert.False(delivery.IsCompleted);
@@ -123,7 +123,7 @@ public sealed class DirectLaneTests : IDirectRoutes, IDisposable
         Assert.InRange(_streams.GetAllQueues().Count(), 1, 16);
         Assert.All(ids, (id, i) =>
         {
-            using StreamCursor cursor = (StreamCursor)_streams.GetLane(_streams.GetQueueForStream(id)).GetCacheCursor(id, null);
+            using StreamCursor cursor = (StreamCursor)_streams.GetAgent(_streams.GetQueueForStream(id)).GetCacheCursor(id, null);
             Assert.True(cursor.MoveNext());
             Assert.Equal(i, Assert.Single(((PooledBatch)cursor.GetCurrent(out _)!).Items.ToArray()).Span[0]);
         });

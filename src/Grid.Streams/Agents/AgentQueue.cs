@@ -3,17 +3,17 @@ using System.Threading.Channels;
 using Grid.Streams.Queues;
 using Orleans.Streams;
 
-namespace Grid.Streams.Lanes;
+namespace Grid.Streams.Agents;
 
 /// <summary>
 /// An Orleans queue with its own pulling agent. The agent pauses while it subscribes a consumer, which takes long if that consumer's silo
-/// has failed. Streams therefore share a lane only if their consumers are on this silo.
+/// has failed. Streams therefore share an agent only if their consumers are on this silo.
 /// </summary>
 /// <remarks>
 /// The agent reads a <see cref="WakeSignal"/> through <see cref="IQueueAdapterReceiver"/> and then gets the items from the cache cursor.
 /// Thread-safe. Orleans calls it from the agent's scheduler.
 /// </remarks>
-internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAgentSignal
+internal sealed class AgentQueue(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAgentSignal
 {
     /// <summary>Holds each stream that has items at most once, and null for a nudge.</summary>
     private readonly Channel<StreamQueue?> _signals = Channel.CreateUnbounded<StreamQueue?>(new() { SingleReader = true });
@@ -23,10 +23,10 @@ internal sealed class Lane(QueueId id) : IQueueAdapterReceiver, IQueueCache, IAg
     private volatile bool _isStopped;
     private int _nudges;
 
-    /// <summary>The lane's Orleans queue ID.</summary>
+    /// <summary>The Orleans queue ID.</summary>
     public QueueId Id => id;
 
-    /// <summary>Assigns a stream to the lane.</summary>
+    /// <summary>Assigns a stream to the agent.</summary>
     public void Add(StreamQueue stream)
     {
         _streams[stream.Id] = stream;

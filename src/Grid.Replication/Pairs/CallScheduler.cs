@@ -7,8 +7,8 @@ namespace Grid.Replication.Pairs;
 /// <param name="itemBytesMax">The maximum size of an item that can share a call.</param>
 /// <param name="callBytesMax">The maximum size of a call. One item always fits.</param>
 /// <param name="callsMax">The maximum number of calls in flight without an ordered connection.</param>
-/// <param name="bounds">The limits shared by all lanes.</param>
-internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax, PairBounds bounds)
+/// <param name="bounds">The limits shared by all schedulers.</param>
+internal sealed class CallScheduler(int itemBytesMax, int callBytesMax, int callsMax, PairBounds bounds)
 {
     private readonly Queue<PairLink> _ready = new();
     private readonly List<PairCall> _out = [];
@@ -29,7 +29,7 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
     /// <summary>Queues a link that has an item to send.</summary>
     public void Enter(PairLink link)
     {
-        link.IsInLane = true;
+        link.IsScheduled = true;
         _ready.Enqueue(link);
     }
 
@@ -53,7 +53,7 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
         call.Connection = connection;
         while (TryPeek(connection, out PairLink? link, out PooledBuffer? next) && call.HasCapacityFor(next.Length))
         {
-            _ready.Dequeue().IsInLane = false;
+            _ready.Dequeue().IsScheduled = false;
             call.Take(link);
         }
 
@@ -67,7 +67,7 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
     /// <summary>Keeps an empty call for reuse.</summary>
     public void Return(PairCall call) => _spare.Push(call);
 
-    /// <summary>Gets the next link and its next item. A link that cannot send leaves the lane until one of its calls ends.</summary>
+    /// <summary>Gets the next link and its next item. A link that cannot send leaves the scheduler until one of its calls ends.</summary>
     private bool TryPeek(object? connection, [NotNullWhen(true)] out PairLink? link, [NotNullWhen(true)] out PooledBuffer? next)
     {
         while (_ready.TryPeek(out link))
@@ -75,7 +75,7 @@ internal sealed class PairLane(int itemBytesMax, int callBytesMax, int callsMax,
             next = link.Next;
             if (next is not null && link.MayJoin(connection))
                 return true;
-            _ready.Dequeue().IsInLane = false;
+            _ready.Dequeue().IsScheduled = false;
         }
 
         next = null;
