@@ -47,7 +47,7 @@ internal static class BarChart
             top = Baseline(top, servers.Length) - 2;
         }
 
-        shapes.Add(Text(Margin, top + 8, $"Bars are medians, and lines the range of the rounds. {report.Conditions()}", "note"));
+        shapes.Add(Text(Margin, top + 8, $"Medians and ranges. {report.Conditions()}", "note"));
         int height = top + 20;
         XElement image = new(
             Svg + "svg",

@@ -19,8 +19,8 @@ internal static class FigureTables
         table.Add("p99 of concurrent writes, ms", static sync => sync.Number("during", "p99Ms"));
         table.Add("Failed writes", static sync => sync.Number("during", "failed"));
         table.Add(
-            "Size after compression, %",
-            static sync => 100 * sync.Number("primary", "wireBytes") / sync.Number("primary", "rawBytes"),
+            "Sent to each replica, % of the data",
+            sync => 100 * sync.Number("primary", "wireBytes") / first.Number("replicas") / first.Number("dataBytes"),
             static sync => sync.TryGetProperty("primary", out JsonElement silo) && silo.ValueKind == JsonValueKind.Object);
         return table;
     }
@@ -134,8 +134,8 @@ internal static class FigureTables
         Table<JsonElement> table = new(
             $"Grid, {Report.Number(report.Number("bytes") / 1e6)} MB, mutual TLS",
             Columns(report.Items("runs"), static run => run.Text("indexes")));
-        table.Add("`grid backup`, s", static run => run.Number("backupMs") / 1000);
-        table.Add("`grid restore --exact`, s", static run => run.Number("restoreMs") / 1000);
+        table.Add("Backup, s", static run => run.Number("backupMs") / 1000);
+        table.Add("Restore with `--exact`, s", static run => run.Number("restoreMs") / 1000);
         return table;
     }
 

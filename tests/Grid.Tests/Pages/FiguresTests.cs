@@ -53,6 +53,28 @@ public sealed class FiguresTests
     }
 
     [Fact]
+    public void A_sync_shows_the_last_round_and_the_bytes_for_one_replica()
+    {
+        JsonElement report = JsonSerializer.SerializeToElement(new
+        {
+            link = "1gbit",
+            tls = true,
+            dataBytes = 100,
+            replicas = 2,
+            joined = Sync(9, new { wireBytes = 120, rawBytes = 150 }),
+            grid = new[] { Sync(8, null), Sync(3, new { wireBytes = 100, rawBytes = 100 }) },
+            redis = Sync(4, null),
+        });
+
+        string table = FigureTables.Sync([report]).ToString();
+
+        Assert.Contains(", s | 9 | 3 | 4 |", table);
+        Assert.Contains("| 60 | 50 |  |", table);
+
+        static object Sync(int seconds, object? primary) => new { seconds, primary, during = new { p99Ms = 1, failed = 0 } };
+    }
+
+    [Fact]
     public void A_peak_with_failed_calls_is_refused() => Assert.Throws<InvalidDataException>(
         () => FigureTables.Peak([JsonElement.Parse("""{ "tls": true, "failed": 1, "rows": [], "measurements": [] }""")]));
 
