@@ -47,6 +47,12 @@ internal sealed class GatewayConnections(TimeProvider time)
             _closedAt.TryRemove(old);
         if (connection.Gateway is { } gateway)
             _closedAt[gateway] = time.GetTimestamp();
+        Reset(connection);
+    }
+
+    /// <summary>Closes a connection, and lets Orleans reconnect to the same address immediately.</summary>
+    public void Reset(GatewayConnection connection)
+    {
         if (Remove(connection))
             connection.Abort();
     }
@@ -67,6 +73,8 @@ internal sealed class GatewayConnection(ConnectionContext context) : PipeReader,
 {
     private readonly IDuplexPipe _transport = context.Transport;
     private int _reads;
+    private int _readsBeforeSilence;
+    private TimeSpan _silence;
 
     public int Reads => Volatile.Read(ref _reads);
 
@@ -75,6 +83,15 @@ internal sealed class GatewayConnection(ConnectionContext context) : PipeReader,
     public PipeReader Input => this;
 
     public PipeWriter Output => _transport.Output;
+
+    /// <summary>Records an unanswered probe, and returns the duration of all those since the last read. Not thread-safe.</summary>
+    public TimeSpan AddSilence(TimeSpan duration)
+    {
+        int reads = Reads;
+        _silence = reads == _readsBeforeSilence ? _silence + duration : duration;
+        _readsBeforeSilence = reads;
+        return _silence;
+    }
 
     public void Abort() => context.Abort(new ConnectionAbortedException("The gateway stopped responding."));
 

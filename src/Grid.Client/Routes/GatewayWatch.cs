@@ -27,12 +27,21 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
     private readonly Lock _lock = new();
     private Task<ProbeResult>? _probe;
 
+    /// <summary>
+    /// The silence after which a connection is replaced even if no other gateway responds. It is Orleans' response timeout, because until
+    /// then the probes may only be queued behind a large call.
+    /// </summary>
+    public required TimeSpan ReconnectAfter { get; init; }
+
     /// <summary>Adds the watch and its connection middleware to an Orleans client.</summary>
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton(static provider => new GatewayConnections(TimeOf(provider)));
-        services.AddSingleton(static provider =>
-            new GatewayWatch(provider.GetRequiredService<GatewayConnections>(), provider.GetRequiredService<IGrainFactory>, TimeOf(provider)));
+        services.AddSingleton(static provider => new GatewayWatch(
+            provider.GetRequiredService<GatewayConnections>(), provider.GetRequiredService<IGrainFactory>, TimeOf(provider))
+        {
+            ReconnectAfter = provider.GetRequiredService<IOptions<ClientMessagingOptions>>().Value.ResponseTimeout,
+        });
         services.ConfigureLast<ClientConnectionOptions>(static options => options.ConfigureConnection(static builder =>
         {
             if (Find(builder.ApplicationServices) is null)
@@ -103,8 +112,10 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
         GatewayConnection[] silent = FindSilent();
         bool hasResponse = connections.GetEstablished().Except(silent).Any();
 
-        // If every gateway is silent, there is no better one. If every probe was answered, a silent gateway only received none.
-        if (hasResponse && Array.Exists(calls, static call => !call.IsCompleted))
+        // If every probe was answered, a silent gateway only received none.
+        if (!hasResponse)
+            Array.ForEach(silent, ResetIfHalfOpen);
+        else if (Array.Exists(calls, static call => !call.IsCompleted))
             Array.ForEach(silent, connections.Close);
         return new ProbeResult(hasResponse, [.. calls.Where(static call => call.IsCompleted).SelectMany(static call => call.Result)]);
 
@@ -113,6 +124,13 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
 
         GatewayConnection[] FindSilent() =>
             [.. before.Where(static one => one.Connection.Reads == one.Reads).Select(static one => one.Connection)];
+    }
+
+    /// <summary>A load balancer or firewall can drop a connection without closing it, which TCP detects only after many minutes.</summary>
+    private void ResetIfHalfOpen(GatewayConnection silent)
+    {
+        if (silent.AddSilence(Step * ProbeSteps) >= ReconnectAfter)
+            connections.Reset(silent);
     }
 
     private async Task<string[]> GetSilosAsync()

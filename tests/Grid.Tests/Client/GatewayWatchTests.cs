@@ -28,7 +28,10 @@ public sealed class GatewayWatchTests
         IFrontGrain front = Played.Of<IFrontGrain>((_, _) => _gateways[_probes++ % _gateways.Length].TryRespond()
             ? new ValueTask<FrontInfo>(new FrontInfo("a", _silos, []))
             : new ValueTask<FrontInfo>(new TaskCompletionSource<FrontInfo>().Task));
-        _watch = new GatewayWatch(_connections, () => Played.Of<IGrainFactory>((_, _) => front), _time);
+        _watch = new GatewayWatch(_connections, () => Played.Of<IGrainFactory>((_, _) => front), _time)
+        {
+            ReconnectAfter = TimeSpan.FromSeconds(30),
+        };
         Array.ForEach(_gateways, static gateway => gateway.TryRespond());
     }
 
@@ -92,6 +95,29 @@ public sealed class GatewayWatchTests
         Task watched = _watch.WaitAsync(_call.Task, maxSilence: TimeSpan.FromSeconds(10));
         SiloUnavailableException error = await Assert.ThrowsAsync<SiloUnavailableException>(() => RunAsync(watched, seconds: 11));
         Assert.Contains("No silo has responded", error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(_gateways, static gateway => gateway.IsAborted);
+    }
+
+    [Fact]
+    public async Task Half_open_connections_to_all_gateways_are_replaced_without_a_quarantine()
+    {
+        Array.ForEach(_gateways, static gateway => gateway.IsFrozen = true);
+        await Assert.ThrowsAsync<SiloUnavailableException>(() => RunAsync(_watch.WaitAsync(_call.Task), seconds: 31));
+        Assert.All(_gateways, static gateway => Assert.True(gateway.IsAborted));
+        Assert.False(new Gateway(_connections, port: 1).Running.IsCompleted);
+    }
+
+    [Fact]
+    public async Task Separate_pauses_of_all_gateways_do_not_add_up()
+    {
+        Task watched = _watch.WaitAsync(_call.Task);
+        foreach (bool isFrozen in new[] { true, false, true })
+        {
+            Array.ForEach(_gateways, gateway => gateway.IsFrozen = isFrozen);
+            await RunAsync(Task.CompletedTask, seconds: 25);
+        }
+
+        Assert.False(watched.IsCompleted);
         Assert.DoesNotContain(_gateways, static gateway => gateway.IsAborted);
     }
 
