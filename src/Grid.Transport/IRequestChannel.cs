@@ -46,6 +46,14 @@ public interface IReplyReceiver
     void OnFault(Exception fault, bool wasSent);
 }
 
+/// <summary>An <see cref="IReplyReceiver"/> that must distinguish a slow upload from a lost request.</summary>
+public interface IUploadObserver
+{
+    /// <summary>Called on the sending thread before a connection sends the request in parts.</summary>
+    /// <param name="upload">Completes when the silo has acknowledged all parts, or when the connection will not send them.</param>
+    void OnUploading(Task upload);
+}
+
 /// <summary>Application code that is ready to resume, and that may block. Call one of the methods, once.</summary>
 public interface IContinuations
 {

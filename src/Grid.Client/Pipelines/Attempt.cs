@@ -11,7 +11,7 @@ using Grid.Transport.Telemetry;
 namespace Grid.Client.Pipelines;
 
 /// <summary>One transport call that sends a batch. Holds a reference to the request buffer until the reply arrives.</summary>
-internal sealed class Attempt : IReplyReceiver
+internal sealed class Attempt : IReplyReceiver, IUploadObserver
 {
     /// <summary>The maximum number of call spans that a batch's span links to.</summary>
     private const int LinksMax = 32;
@@ -62,6 +62,8 @@ internal sealed class Attempt : IReplyReceiver
         meter.OnSent(_operations, _isAgain);
         return router.Send(shard, Request, this, inline ? SendMode.Inline : _mayRunLong ? SendMode.LongRunning : SendMode.Queued);
     }
+
+    public void OnUploading(Task upload) => Batch.Upload = upload;
 
     public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations)
     {

@@ -94,7 +94,11 @@ internal sealed class Batch
     /// <summary>The number of sends under the current batch number.</summary>
     public int Sends { get; set; }
 
+    /// <summary>The time of the latest send. It advances while <see cref="Upload"/> is in progress.</summary>
     public long LastSentMs { get; set; }
+
+    /// <summary>The latest attempt's transfer in parts, or null. The sending thread sets it without the pipeline's lock.</summary>
+    public Task? Upload { get; set; }
 
     /// <summary>Whether an attempt under the current number ended with an unknown outcome.</summary>
     public bool IsUnknown { get; set; }
@@ -304,6 +308,7 @@ internal sealed class Batch
         Array.Clear(Entries, 0, Count);
         _contexts?.AsSpan(0, Count).Clear();
         Next = null;
+        Upload = null;
         Number = 0;
         Count = Sends = Lent = AttemptsOut = TicksWaited = 0;
         IsSealed = IsUnknown = IsDone = IsAnswered = NeedsSend = Repeats = MayBeApplied = false;

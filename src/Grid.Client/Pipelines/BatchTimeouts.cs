@@ -27,6 +27,10 @@ internal sealed class BatchTimeouts(PipelineState state, UnresolvedCommands unre
                 continue;
             }
 
+            // A duplicate would only queue behind the upload. The connection fails the attempt if its parts are not acknowledged.
+            if (batch.Upload is { IsCompleted: false })
+                batch.LastSentMs = now;
+
             // Resend even if no attempt is in flight: the last one may have completed under an earlier batch number.
             long resendAfterMs = (long)state.Settings.ResendAfterMs << Math.Clamp(batch.Sends - 2, 0, 4);
             if (!batch.NeedsSend && now - batch.LastSentMs >= resendAfterMs)

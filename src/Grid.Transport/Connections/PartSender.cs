@@ -18,22 +18,31 @@ internal sealed class PartSender(FrameWriter writer, RequestTable requests, Acti
     private const int MaxUnacknowledgedParts = 16;
 
     private readonly Lock _lock = new();
-    private readonly Queue<(int Id, PooledBuffer Bytes)> _batches = new();
+    private readonly Queue<(int Id, PooledBuffer Bytes, TaskCompletionSource Upload)> _batches = new();
+
+    /// <summary>For each part in flight, the upload that it ends, if any. The silo acknowledges parts in order.</summary>
+    private readonly Queue<TaskCompletionSource?> _unacknowledged = new();
     private int _sentBytes;
-    private int _unacknowledged;
 
     /// <inheritdoc cref="IRequestChannel.TrySend"/>
     public bool TrySend(PooledBuffer request, IReplyReceiver receiver)
     {
+        // Notify the receiver first. Once it is in the table, a close can complete it, and its owner can reuse it.
+        TaskCompletionSource upload = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        (receiver as IUploadObserver)?.OnUploading(upload.Task);
         lock (_lock)
         {
             if (request.Length > PartAssembler.MaxBatchBytes || !requests.TryAdd(receiver, out int id))
+            {
+                upload.SetResult();
                 return false;
-            _batches.Enqueue((id, request.Retain()));
+            }
+
+            _batches.Enqueue((id, request.Retain(), upload));
         }
 
         request.ReleaseReceived();
-        FillWindow(acknowledged: 0);
+        FillWindow(isAcknowledgement: false);
         return true;
     }
 
@@ -42,25 +51,32 @@ internal sealed class PartSender(FrameWriter writer, RequestTable requests, Acti
     {
         lock (_lock)
         {
-            while (_batches.TryDequeue(out (int Id, PooledBuffer Bytes) batch))
+            while (_batches.TryDequeue(out (int Id, PooledBuffer Bytes, TaskCompletionSource Upload) batch))
+            {
                 batch.Bytes.Release();
+                batch.Upload.SetResult();
+            }
+
+            while (_unacknowledged.TryDequeue(out TaskCompletionSource? upload))
+                upload?.SetResult();
         }
     }
 
-    void IReplyReceiver.OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => FillWindow(acknowledged: 1);
+    void IReplyReceiver.OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations) => FillWindow(isAcknowledgement: true);
 
     void IReplyReceiver.OnFault(Exception fault, bool wasSent) => close(fault);
 
-    private void FillWindow(int acknowledged)
+    private void FillWindow(bool isAcknowledgement)
     {
         bool flush = false;
         bool isStalled;
         lock (_lock)
         {
-            _unacknowledged -= acknowledged;
-            while (_batches.Count > 0 && _unacknowledged < MaxUnacknowledgedParts && requests.TryAdd(this, out int partId))
+            if (isAcknowledgement && _unacknowledged.TryDequeue(out TaskCompletionSource? upload))
+                upload?.SetResult();
+            while (_batches.Count > 0 && _unacknowledged.Count < MaxUnacknowledgedParts && requests.TryAdd(this, out int partId))
                 flush |= AppendPart(partId);
-            isStalled = _batches.Count > 0 && _unacknowledged == 0;
+            isStalled = _batches.Count > 0 && _unacknowledged.Count == 0;
         }
 
         if (flush && !FlushScope.TryDefer(writer))
@@ -73,14 +89,15 @@ internal sealed class PartSender(FrameWriter writer, RequestTable requests, Acti
     /// <returns>True if the caller must arrange a flush.</returns>
     private bool AppendPart(int partId)
     {
-        (int batchId, PooledBuffer batch) = _batches.Peek();
+        (int batchId, PooledBuffer batch, TaskCompletionSource upload) = _batches.Peek();
         ReadOnlySpan<byte> part = batch.Span.Slice(_sentBytes, Math.Min(PartBytes, batch.Length - _sentBytes));
         Span<byte> length = stackalloc byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(length, batch.Length);
         bool flush = writer.Append(FrameKind.BatchPart, partId, part, length);
-        _unacknowledged++;
         _sentBytes += part.Length;
-        if (_sentBytes < batch.Length)
+        bool isLast = _sentBytes == batch.Length;
+        _unacknowledged.Enqueue(isLast ? upload : null);
+        if (!isLast)
             return flush;
         _sentBytes = 0;
         _batches.Dequeue().Bytes.Release();
