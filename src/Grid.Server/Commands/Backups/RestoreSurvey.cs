@@ -21,28 +21,7 @@ internal sealed class RestoreSurvey(ClusterConnection cluster, RestoreSettings s
     {
         try
         {
-            ClusterStatus? status = await TryReadStatusAsync(cancellation);
-            Obstacle = await FindObstacleAsync(status, cancellation);
-            FollowStatus[] links = status is null ? [] : await FollowCalls.GetLinksAsync(cluster, status, cancellation);
-            string[] unfinished = [.. links.Where(static link => link.IsRestore).SelectMany(static link => link.Keyspaces)];
-            IEnumerable<string> emptied = settings.Mode == RestoreMode.Exact
-                ? unfinished.Concat(await RestoreRetry.RunAsync(_ => ListAsync(cancellation), cancellation))
-                : [];
-            List<TargetKeyspace> found = [];
-            foreach (string name in written.Union(emptied.Select(settings.NameOf).OfType<string>()))
-            {
-                Keyspace keyspace = Keyspace.Of(cluster.Grid.GetKeyspace(name));
-                found.Add(new TargetKeyspace(name, (await keyspace.GetStatisticsAsync(default, cancellation)).Entries)
-                {
-                    HasBackingStore = status?.BackingStores?.Any(store => store.Keyspace == name) is true,
-                    HasUniqueIndex = Obstacle is null
-                        && (await keyspace.Indexes!.GetIndexesAsync(name, cancellation)).Any(static index => index.Unique is not null),
-                    GetsSplitString = withSplitStrings.Contains(name),
-                    IsUnfinished = unfinished.Contains(name),
-                });
-            }
-
-            return found;
+            return await RestoreRetry.RunAsync(_ => ReadOnceAsync(written, cancellation), cancellation);
         }
         catch (ArgumentException outside)
         {
@@ -54,6 +33,30 @@ internal sealed class RestoreSurvey(ClusterConnection cluster, RestoreSettings s
                 $"nothing was written, because the cluster's entry counts are unavailable: {failure.Message} Try again when " +
                 "'grid status' shows the shards online.", failure);
         }
+    }
+
+    private async Task<List<TargetKeyspace>> ReadOnceAsync(IEnumerable<string> written, CancellationToken cancellation)
+    {
+        ClusterStatus? status = await TryReadStatusAsync(cancellation);
+        Obstacle = await FindObstacleAsync(status, cancellation);
+        FollowStatus[] links = status is null ? [] : await FollowCalls.GetLinksAsync(cluster, status, cancellation);
+        string[] unfinished = [.. links.Where(static link => link.IsRestore).SelectMany(static link => link.Keyspaces)];
+        IEnumerable<string> emptied = settings.Mode == RestoreMode.Exact ? unfinished.Concat(await ListAsync(cancellation)) : [];
+        List<TargetKeyspace> found = [];
+        foreach (string name in written.Union(emptied.Select(settings.NameOf).OfType<string>()))
+        {
+            Keyspace keyspace = Keyspace.Of(cluster.Grid.GetKeyspace(name));
+            found.Add(new TargetKeyspace(name, (await keyspace.GetStatisticsAsync(default, cancellation)).Entries)
+            {
+                HasBackingStore = status?.BackingStores?.Any(store => store.Keyspace == name) is true,
+                HasUniqueIndex = Obstacle is null
+                    && (await keyspace.Indexes!.GetIndexesAsync(name, cancellation)).Any(static index => index.Unique is not null),
+                GetsSplitString = withSplitStrings.Contains(name),
+                IsUnfinished = unfinished.Contains(name),
+            });
+        }
+
+        return found;
     }
 
     /// <summary>A user who may only write some keyspaces can still overwrite them.</summary>

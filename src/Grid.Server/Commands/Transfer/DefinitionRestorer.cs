@@ -4,6 +4,7 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Queries;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
+using Grid.Server.Commands.Backups;
 using Grid.Server.Commands.Operations;
 using Grid.Server.Terminals;
 
@@ -12,7 +13,7 @@ namespace Grid.Server.Commands.Transfer;
 /// <summary>Applies keyspace definitions around the writing of their entries. It adds what the target lacks and replaces nothing.</summary>
 /// <remarks>
 /// The routing comes first, because it can change only while a keyspace is empty. Limits come after the entries, which they would reject or
-/// evict in a cluster with other shards. Indexes are built last. Every step is safe to repeat.
+/// evict in a cluster with other shards. Indexes are built last. Every step is safe to repeat, and is repeated through a failover.
 /// </remarks>
 internal sealed class DefinitionRestorer(IGrid grid)
 {
@@ -41,10 +42,11 @@ internal sealed class DefinitionRestorer(IGrid grid)
         _prepared.Add(definition);
         try
         {
-            KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(definition.Name, cancellation);
+            KeyspaceSettings current = await RestoreRetry.RunAsync(
+                _ => grid.GetKeyspaceSettingsAsync(definition.Name, cancellation).AsTask(), cancellation);
             _hasDefaultTimeToLive[definition.Name] = current.TimeToLive is not null;
             if (definition.SingleShard)
-                await RestoreRoutingAsync(definition.Name, current, cancellation);
+                await RestoreRetry.RunAsync(() => RestoreRoutingAsync(definition.Name, cancellation), cancellation);
             if (definition.PrefixRules?.Except(current.PrefixRules ?? []).ToArray() is { Length: > 0 } missing)
                 await RestoreRulesAsync(definition.Name, missing, cancellation);
         }
@@ -97,11 +99,15 @@ internal sealed class DefinitionRestorer(IGrid grid)
         {
             string name = definition.Name;
             if (definition.Limits is { } limits)
-                await TryAsync($"the limits of '{name}' ({KeyspaceCommand.Describe(limits)})", () => RestoreLimitsAsync(name, limits, cancellation));
+            {
+                string subject = $"the limits of '{name}' ({KeyspaceCommand.Describe(limits)})";
+                await TryAsync(subject, () => RestoreLimitsAsync(name, limits, cancellation), cancellation);
+            }
+
             foreach (IndexDefinition? decoded in definition.Indexes.Select(TryDecode).Concat(_ownUnique.GetValueOrDefault(name, [])))
             {
                 if (decoded is { } index)
-                    await TryAsync($"index '{index.Name}' of '{name}'", () => RestoreIndexAsync(name, index, cancellation));
+                    await TryAsync($"index '{index.Name}' of '{name}'", () => RestoreIndexAsync(name, index, cancellation), cancellation);
                 else
                     NotRestored.Add($"an index of '{name}': it needs a newer version of grid");
             }
@@ -130,9 +136,10 @@ internal sealed class DefinitionRestorer(IGrid grid)
         }
     }
 
-    private async Task RestoreRoutingAsync(string keyspace, KeyspaceSettings current, CancellationToken cancellation)
+    private async Task RestoreRoutingAsync(string keyspace, CancellationToken cancellation)
     {
         string setting = $"the single-shard setting of '{keyspace}'";
+        KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(keyspace, cancellation);
         if (current.SingleShard is not true)
         {
             if ((await grid.GetKeyspace(keyspace).GetStatisticsAsync(cancellationToken: cancellation)).Entries > 0)
@@ -153,14 +160,19 @@ internal sealed class DefinitionRestorer(IGrid grid)
         string setting = $"the prefix rules of '{keyspace}' ({string.Join(' ', missing)})";
         try
         {
-            KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(keyspace, cancellation);
-            string[] rules = [.. current.PrefixRules ?? [], .. missing];
-            await grid.ConfigureKeyspaceAsync(keyspace, current with { PrefixRules = rules }, cancellation);
+            await RestoreRetry.RunAsync(AddAsync, cancellation);
             Restored.Add(setting);
         }
         catch (GridException failure)
         {
             NotRestored.Add($"{setting}: {failure.Message.TrimEnd('.')}");
+        }
+
+        async Task AddAsync()
+        {
+            KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(keyspace, cancellation);
+            string[] rules = [.. (current.PrefixRules ?? []).Union(missing)];
+            await grid.ConfigureKeyspaceAsync(keyspace, current with { PrefixRules = rules }, cancellation);
         }
     }
 
@@ -184,13 +196,13 @@ internal sealed class DefinitionRestorer(IGrid grid)
         return null;
     }
 
-    /// <summary>Runs a step and records its outcome. A refusal is reported, and any other failure ends the command.</summary>
-    private async Task TryAsync(string subject, Func<Task<string?>> step)
+    /// <summary>Runs a step and records its outcome. A refusal is reported, and a lasting failure ends the command.</summary>
+    private async Task TryAsync(string subject, Func<Task<string?>> step, CancellationToken cancellation)
     {
         string? reason;
         try
         {
-            reason = await step();
+            reason = await RestoreRetry.RunAsync(_ => step(), cancellation);
         }
         catch (GridException refused) when (refused is GridAccessDeniedException or GridDuplicateException
             || refused.GetType() == typeof(GridException))
