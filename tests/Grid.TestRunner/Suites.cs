@@ -8,6 +8,7 @@ internal sealed class Suites(Report report, CancellationToken stop)
 {
     private const string UnitTests = "Grid.Tests";
     private const string ClusterTests = "Grid.Cluster.Tests";
+    private const string Extended = "extended";
 
     /// <summary>The namespaces of Grid.Tests whose tests use no sockets or timeouts.</summary>
     private static readonly string[] Computing =
@@ -42,7 +43,7 @@ internal sealed class Suites(Report report, CancellationToken stop)
         await TestAsync(ClusterRun("cluster", "Suite!=Smoke&Suite!=Extended"));
         await background;
         if (isExtended)
-            await TestAsync(ClusterRun("extended", "Suite=Extended") with { Timeout = TimeSpan.FromHours(3) });
+            await TestAsync(ClusterRun(Extended, "Suite=Extended") with { Timeout = TimeSpan.FromHours(3) });
     }
 
     private static string ProgramOf(string project) =>
@@ -52,7 +53,7 @@ internal sealed class Suites(Report report, CancellationToken stop)
     private static Step Tests(string name, string project, bool isIdle, params string[] options)
     {
         string durations = Path.GetFullPath($"tests/{project}/TestResults/{name}.trx");
-        string maxSeconds = isIdle ? "2400" : "600";
+        string maxSeconds = isIdle || name == Extended ? "2400" : "600";
         return new Step(name, [ProgramOf(project), "-noLogo", "-noColor", "-longRunning", maxSeconds, "-result-trx", durations, .. options])
         {
             IsIdle = isIdle,

@@ -7,6 +7,7 @@ namespace Grid.Cluster.Tests.Chaos;
 
 /// <summary>Tests <c>grid chaos</c> itself, with a round that must lose data.</summary>
 [Collection(Exclusive.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class LostWritesTests
 {
     /// <summary>

@@ -8,6 +8,7 @@ namespace Grid.Cluster.Tests.Chaos;
 
 /// <summary>Tests the consistency guarantee on silo processes that keep all mutations on the command streams.</summary>
 [Collection(Exclusive.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class StreamChaosTests
 {
     [Fact]

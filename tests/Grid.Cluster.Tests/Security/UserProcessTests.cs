@@ -11,6 +11,7 @@ namespace Grid.Cluster.Tests.Security;
 
 /// <summary>Tests how the command-line tool manages users and authenticates.</summary>
 [Collection(FewProcesses.Name)]
+[Trait(Suite.Name, Suite.Extended)]
 public sealed class UserProcessTests
 {
     /// <summary>The default command timeout of 10 s may expire on a starved machine.</summary>
