@@ -9,7 +9,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Runtime.Messaging;
 using Xunit;
 
-namespace Grid.Tests.Regions;
+namespace Grid.Tests.Security;
 
 /// <summary>Tests how a link explains that it cannot connect to another Grid.</summary>
 public sealed class RegionConnectionTests
