@@ -25,6 +25,9 @@ internal sealed class RigNode : IRespCluster
     /// <summary>Whether the other nodes' requests time out.</summary>
     public bool IsSilent { get; set; }
 
+    /// <summary>The node handles a request at once, but responds only when this task has completed.</summary>
+    public Task ResponseDelay { get; set; } = Task.CompletedTask;
+
     public bool HasSuspendedSilos { get; set; }
 
     public int SupportedFormatLevel { get; set; } = FormatLevels.Extended;
@@ -40,11 +43,18 @@ internal sealed class RigNode : IRespCluster
     public SiloUsage GetUsage() => Usage;
 
     public async Task<byte[]?> AskOneAsync(string silo, byte[] request, TimeSpan timeout) =>
-        _nodes.Find(node => node.Description.Silo == silo) is { IsSilent: false } asked
-            ? await PeerRequests.ServeAsync(asked._rig.Server, request)
-            : null;
+        _nodes.Find(node => node.Description.Silo == silo) is { } asked ? await asked.ServeAsync(request) : null;
 
     public Task<(string Silo, byte[]? Reply)[]> AskOthersAsync(byte[] request, TimeSpan timeout) => Task.WhenAll(_nodes
         .Where(node => node != this)
-        .Select(async node => (node.Description.Silo, node.IsSilent ? null : await PeerRequests.ServeAsync(node._rig.Server, request))));
+        .Select(async node => (node.Description.Silo, await node.ServeAsync(request))));
+
+    private async Task<byte[]?> ServeAsync(byte[] request)
+    {
+        if (IsSilent)
+            return null;
+        byte[] response = await PeerRequests.ServeAsync(_rig.Server, request);
+        await ResponseDelay;
+        return response;
+    }
 }

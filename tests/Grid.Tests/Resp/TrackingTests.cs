@@ -268,10 +268,16 @@ public sealed class TrackingTests : IDisposable
         receiver.Call("SUBSCRIBE __redis__:invalidate");
         Assert.StartsWith("-ERR The client ID", _client.Call("CLIENT TRACKING ON REDIRECT 1"), StringComparison.Ordinal);
         Assert.Equal("+OK _ _", _client.Call($"CLIENT TRACKING ON REDIRECT {receiver.Session.State.Id}", "GET a", "GET b"));
+        TaskCompletionSource confirmed = new();
+        other.Node.ResponseDelay = confirmed.Task;
         Change("a");
         await ReadAsync(receiver, "*3 $7 message $20 __redis__:invalidate *1 $1 a");
 
-        _client.Call("GET c");
+        // The receiver has the message, but replies wait until its silo has confirmed the delivery.
+        Assert.Equal("", _client.Call("GET c"));
+        confirmed.SetResult();
+        await ReadAsync(_client, "_");
+
         _feed.Delay("c");
         _client.Send("PING");
         await ReadAsync(_client, "+PONG");
@@ -282,7 +288,9 @@ public sealed class TrackingTests : IDisposable
         await ReadAsync(_client, $">2 $21 tracking-redir-broken :{receiver.Session.State.Id}");
 
         _rig.Node.HasSuspendedSilos = true;
-        _client.Call("GET c");
+        _client.Send("GET c");
+        _rig.RunAll();
+        await ReadAsync(_client, "_");
         Change("c");
         await UntilAsync(() => _client.IsClosed);
     }
