@@ -29,7 +29,7 @@ internal static partial class CommandLines
 
         string[] problems = parsed.Action is ParseErrorAction
             ? [.. parsed.Errors.Select(static error => error.Message)]
-            : [.. MisspelledOptions(parsed.CommandResult, args)];
+            : [.. UnrecognizedOptions(root, parsed.CommandResult, args)];
         if (problems.Length == 0)
             return true;
         Announce(problems, parsed.CommandResult, errors);
@@ -55,21 +55,29 @@ internal static partial class CommandLines
     }
 
     /// <summary>
-    /// Describes the misspelled options that the parser has added to a list of arguments. Otherwise, <c>del KEY --keyspce NAME</c> would
-    /// delete three keys from the default keyspace. Other arguments can begin with dashes.
+    /// Describes the misspelled options, and those of other commands, that the parser has added to a list of arguments. Otherwise,
+    /// <c>del KEY --keyspce NAME</c> and <c>del KEY --dry-run</c> would delete the key. Other arguments can begin with dashes.
     /// </summary>
-    private static IEnumerable<string> MisspelledOptions(CommandResult command, string[] args)
+    private static IEnumerable<string> UnrecognizedOptions(RootCommand root, CommandResult command, string[] args)
     {
-        IEnumerable<string> listed = command.Children.OfType<ArgumentResult>()
+        string[] listed = [.. command.Children.OfType<ArgumentResult>()
             .Where(static result => result.Argument.Arity.MaximumNumberOfValues > 1)
-            .SelectMany(static result => result.Tokens, static (_, token) => token.Value);
+            .SelectMany(static result => result.Tokens, static (_, token) => token.Value)];
         string[] known = [.. Known(command.Command)];
         foreach (string text in args.TakeWhile(static text => text != "--").Intersect(listed).Except(known))
         {
-            if (text.StartsWith("--", StringComparison.Ordinal) && Spelling.Nearest(text.Split('=')[0], known) is { } option)
+            if (!text.StartsWith("--", StringComparison.Ordinal))
+                continue;
+            string name = text.Split('=')[0];
+            if (Spelling.Nearest(name, known) is { } option)
                 yield return $"Unrecognized option '{text}'. Did you mean {option}? If it is an argument, put it after '--'.";
+            else if (listed.Length > 1 && AnyCommandHas(root, name))
+                yield return $"This command has no option '{name}'. If it is an argument, put it after '--'.";
         }
     }
+
+    private static bool AnyCommandHas(Command command, string option) =>
+        Known(command).Contains(option) || command.Subcommands.Any(subcommand => AnyCommandHas(subcommand, option));
 
     private static void Announce(IEnumerable<string> wrong, CommandResult? at, TextWriter errors)
     {

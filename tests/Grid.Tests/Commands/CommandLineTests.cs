@@ -26,6 +26,8 @@ public sealed class CommandLineTests
     [InlineData("digest --wiat 1", "Did you mean --wait?")]
     [InlineData("del key --keyspce orders", "Did you mean --keyspace?")]
     [InlineData("del key --keyspce=orders", "Did you mean --keyspace?")]
+    [InlineData("del key --dry-run", "This command has no option '--dry-run'.")]
+    [InlineData("del --dry-run=true key", "This command has no option '--dry-run'.")]
     [InlineData("index create email --uniqe", "Did you mean --unique?")]
     [InlineData("stauts", "Did you mean status?")]
     [InlineData("import", "grid: Required argument 'FILE' missing for command: 'import'.")]
@@ -45,6 +47,8 @@ public sealed class CommandLineTests
     [Theory]
     [InlineData("del -1 --unlike-any-option")]
     [InlineData("del --json -- --keyspce --json")]
+    [InlineData("del --dry-run")]
+    [InlineData("del key -- --dry-run")]
     [InlineData("set key --tll")]
     public void An_argument_can_begin_with_dashes(string line) =>
         Assert.True(CommandLines.TryParse(GridCommand.Create(), line.Split(' '), TextWriter.Null, out _));
