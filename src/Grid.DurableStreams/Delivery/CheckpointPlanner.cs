@@ -32,7 +32,12 @@ internal sealed class CheckpointPlanner(DurableStreamOptions options, Checkpoint
             Segments = snapshot.Segments,
             PendingEvents = cursors.Sum(static cursor => cursor.Details.Lag),
             OldestPendingMs = cursors is [var oldest, ..] ? Math.Max((long)oldest.Stored.Next.Milliseconds, firstMs) : 0,
-            Details = _details with { Cursors = Array.ConvertAll(listed, static cursor => cursor.Details), Skipped = snapshot.Skipped },
+            Details = _details with
+            {
+                Cursors = Array.ConvertAll(listed, static cursor => cursor.Details),
+                Skipped = snapshot.Skipped,
+                Unanswered = snapshot.Unanswered,
+            },
         };
     }
 

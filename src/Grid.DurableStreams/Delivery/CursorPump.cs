@@ -131,10 +131,10 @@ internal sealed class CursorPump(
     private async Task<(DeliveryResult, DeliveredEvent[])> SendAsync(CursorWork work, LogEntry[] entries)
     {
         bool isSingle = work.Next < _singlyUntil || work.Failures.MustRunAlone || work.Failures.IsSkipRequested;
-        if (work.Call is null && !Subscription.Consumer.IsClient())
+        if (!Subscription.Consumer.IsClient())
         {
             EventPosition last = isSingle || work.HasGap ? work.Next.Next() : work.Entries[entries.Length - 1].End;
-            Table.SetCall(cursor, new OpenCall(work.Next, last, services.Silos.Crashes));
+            Table.SetCall(cursor, work.Call ?? new OpenCall(work.Next, last, services.Silos.Crashes));
             if (work.IsSuspect)
                 await FlushAsync().ConfigureAwait(false);
         }

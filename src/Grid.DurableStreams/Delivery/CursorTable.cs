@@ -26,7 +26,8 @@ internal sealed class CursorTable
     /// <param name="options">The options.</param>
     /// <param name="checkpoint">The last checkpoint.</param>
     /// <param name="subscriptions">The explicit subscriptions, which were read after the checkpoint.</param>
-    public CursorTable(DurableStreamOptions options, Checkpoint checkpoint, IEnumerable<Subscription> subscriptions)
+    /// <param name="siloCrashes">The current <see cref="SiloWatch.Crashes"/>.</param>
+    public CursorTable(DurableStreamOptions options, Checkpoint checkpoint, IEnumerable<Subscription> subscriptions, int siloCrashes)
     {
         Segments = new LogSegments(options, checkpoint);
         ReadThrough = checkpoint.Watermark;
@@ -41,6 +42,13 @@ internal sealed class CursorTable
             cursor.Lag = details.Lag;
             cursor.Failures = details.Failures;
             cursor.Backlog.RecoveredBytes = details.StreamBytes;
+        }
+
+        // A handler of the previous owner's call can still crash its silo, or has done so before the membership shows it.
+        foreach (UnansweredCall call in checkpoint.Details?.Unanswered ?? [])
+        {
+            if (_cursors.TryGetValue(call.Subscription, out Cursor? cursor))
+                cursor.Call = new OpenCall(call.First, call.End, siloCrashes);
         }
 
         _changed.SetResult();
@@ -237,7 +245,7 @@ internal sealed class CursorTable
 
     /// <summary>Describes the progress. An unanswered call appears as crashed, because only a crash makes it the last record.</summary>
     /// <param name="handoverCrashes">
-    /// For the last snapshot before a handover, the current <see cref="SiloWatch.Crashes"/>. Calls since the latest crash then cost nothing.
+    /// For the last snapshot before a handover, the current <see cref="SiloWatch.Crashes"/>. Calls since the latest crash then stay open.
     /// </param>
     public TableSnapshot TakeSnapshot(int? handoverCrashes = null)
     {
@@ -255,7 +263,8 @@ internal sealed class CursorTable
 
             DetailedCursor[] cursors = [.. _cursors.Values.Where(static cursor => cursor.HasWork).Select(Describe)];
             (LogMark trimmed, LogSegment[] segments) = Segments.ToStored();
-            return new TableSnapshot(ReadThrough, cursors, _skipped.RetainAfter(trimmed), trimmed, segments);
+            UnansweredCall[] unanswered = handoverCrashes is { } crashes ? [.. CallsSince(crashes)] : [];
+            return new TableSnapshot(ReadThrough, cursors, _skipped.RetainAfter(trimmed), trimmed, segments) { Unanswered = unanswered };
         }
 
         DetailedCursor Describe(Cursor cursor)
@@ -264,6 +273,15 @@ internal sealed class CursorTable
                 ? cursor.Failures.AfterCrash(call.First, call.End)
                 : cursor.Failures;
             return new(new(cursor.Subscription, cursor.First, cursor.RewoundAt), new(cursor.Lag, cursor.Backlog.Bytes, failures));
+        }
+    }
+
+    private IEnumerable<UnansweredCall> CallsSince(int siloCrashes)
+    {
+        foreach (Cursor cursor in _cursors.Values)
+        {
+            if (cursor.Call is { } call && call.SiloCrashes == siloCrashes)
+                yield return new UnansweredCall(cursor.Subscription.Id, call.First, call.End);
         }
     }
 
@@ -369,7 +387,3 @@ internal sealed class CursorTable
         return cursor;
     }
 }
-
-/// <summary>The state of a <see cref="CursorTable"/> at one moment.</summary>
-internal sealed record TableSnapshot(
-    StreamEntryId ReadThrough, DetailedCursor[] Cursors, SkippedEvent[] Skipped, LogMark Trimmed, LogSegment[] Segments);

@@ -20,9 +20,10 @@ internal sealed class PartitionOwner(DeliveryServices services, PartitionStore p
     /// <param name="token">Ends the ownership.</param>
     public async Task RunAsync(Func<bool> shouldHandOver, CancellationToken token)
     {
+        int siloCrashes = services.Silos.Crashes;
         Checkpoint checkpoint = await RecoverAsync(token).ConfigureAwait(false);
         List<Subscription> subscriptions = await partition.Subscriptions.GetAllAsync(token).ConfigureAwait(false);
-        CursorTable table = new(Context.Options, checkpoint, subscriptions);
+        CursorTable table = new(Context.Options, checkpoint, subscriptions, siloCrashes);
         CheckpointWriter checkpoints = new(Context, partition, claim, table, checkpoint);
 
         using var running = CancellationTokenSource.CreateLinkedTokenSource(token);

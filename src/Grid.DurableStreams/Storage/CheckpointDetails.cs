@@ -17,6 +17,9 @@ internal sealed record CheckpointDetails
     /// <summary>The latest events that became dead letters, oldest first.</summary>
     public SkippedEvent[] Skipped { get; init; } = [];
 
+    /// <summary>The calls that were still running at a handover. Version 0.5.0 ignores and drops them.</summary>
+    public UnansweredCall[] Unanswered { get; init; } = [];
+
     public static CheckpointDetails Read(BinaryReader reader) => new()
     {
         UnmarkedThrough = reader.ReadEntryId(),
@@ -24,6 +27,9 @@ internal sealed record CheckpointDetails
         Cursors = reader.ReadList(static reader =>
             new CursorDetails(reader.Read7BitEncodedInt64(), reader.Read7BitEncodedInt64(), FailureHistory.Read(reader))),
         Skipped = reader.ReadList(static reader => new SkippedEvent(reader.ReadGuid(), reader.ReadPosition())),
+        Unanswered = reader.HasMore()
+            ? reader.ReadList(static reader => new UnansweredCall(reader.ReadGuid(), reader.ReadPosition(), reader.ReadPosition()))
+            : [],
     };
 
     public void Write(BinaryWriter writer)
@@ -41,6 +47,14 @@ internal sealed record CheckpointDetails
             writer.WriteGuid(skipped.Subscription);
             writer.WritePosition(skipped.Position);
         });
+        if (Unanswered.Length == 0)
+            return;
+        writer.WriteList(Unanswered, static (writer, call) =>
+        {
+            writer.WriteGuid(call.Subscription);
+            writer.WritePosition(call.First);
+            writer.WritePosition(call.End);
+        });
     }
 }
 
@@ -49,3 +63,6 @@ internal readonly record struct CursorDetails(long Lag, long StreamBytes, Failur
 
 /// <summary>An event that became a dead letter of a subscription.</summary>
 internal readonly record struct SkippedEvent(Guid Subscription, EventPosition Position);
+
+/// <summary>The range of the events that a subscription's consumer may still be handling.</summary>
+internal readonly record struct UnansweredCall(Guid Subscription, EventPosition First, EventPosition End);

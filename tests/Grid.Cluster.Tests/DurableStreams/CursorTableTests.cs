@@ -42,6 +42,30 @@ public sealed class CursorTableTests
         Assert.Equal((false, areFull), (full.Contains(StreamId.Create("n", 0)), full.Contains(StreamId.Create("n", 1))));
     }
 
+    /// <summary>Each of three owners counts crashes from its own start, and at most one of them sees the crash.</summary>
+    [Theory]
+    [InlineData(null, 0)]
+    [InlineData(0, 1)]
+    [InlineData(1, 1)]
+    [InlineData(2, 1)]
+    public void A_crash_during_a_call_counts_once_across_handovers(int? witness, int expected)
+    {
+        Subscription subscription = new(Guid.NewGuid(), StreamId.Create("n", 1), GrainId.Create("t", "k"));
+        var first = EventPosition.At(new StreamEntryId(1, 0));
+        Checkpoint stored = new() { Watermark = first.Entry, Cursors = [new StoredCursor(subscription, first, default)] };
+        for (int owner = 0; owner < 3; owner++)
+        {
+            int crashes = 10 * owner;
+            CursorTable table = new(new(), stored, [subscription], crashes);
+            if (owner == 0)
+                table.SetCall(table.TakeNewCursor()!, new OpenCall(first, first.Next(), crashes));
+            TableSnapshot last = table.TakeSnapshot(handoverCrashes: owner == witness ? crashes + 1 : crashes);
+            stored = Checkpoint.Decode(new(true, new CheckpointPlanner(new(), stored).CreateCheckpoint(last).Encode()));
+        }
+
+        Assert.Equal(expected, Assert.Single(stored.DetailedCursors).Details.Failures.Crashes);
+    }
+
     private sealed class Simulation(int streams, Random random)
     {
         private static readonly DurableStreamOptions Options = new() { RetentionBytes = 0, MaxBacklogBytes = 1024 };
@@ -157,7 +181,7 @@ public sealed class CursorTableTests
             var checkpoint = Checkpoint.Decode(new(true, _stored));
             _planner = new CheckpointPlanner(Options, checkpoint, MaxCursorBytes);
             _trimmer = new LogTrimmer(checkpoint.Trimmed.Entry);
-            _table = new CursorTable(Options, checkpoint, _subscriptions);
+            _table = new CursorTable(Options, checkpoint, _subscriptions, siloCrashes: 0);
             while (_table.TakeNewCursor() is { } cursor)
                 _running.Add(cursor);
         }

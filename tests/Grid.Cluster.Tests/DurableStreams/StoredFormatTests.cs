@@ -125,6 +125,16 @@ public sealed class StoredFormatTests(StreamApp app)
     }
 
     [Fact]
+    public void Unanswered_calls_follow_the_earlier_form_of_a_checkpoint()
+    {
+        byte[] golden =
+            [.. Golden["checkpoint"], .. Golden["checkpoint-end"], 1, .. Subscription.Id.ToByteArray(bigEndian: true), 1, 2, 3, 4, 5, 6];
+        Checkpoint checkpoint = Checkpoint.Decode(new(true, golden));
+        Assert.Equal(new UnansweredCall(Subscription.Id, new(1, 2, 3), new(4, 5, 6)), Assert.Single(checkpoint.Details!.Unanswered));
+        Assert.Equal(golden, checkpoint.Encode());
+    }
+
+    [Fact]
     public void Grain_types_and_full_streams_keep_their_form()
     {
         Assert.Equal("stream", GrainTypeStore.Decode("type", Golden["grain-type"]).Bindings.Single()["type"]);
