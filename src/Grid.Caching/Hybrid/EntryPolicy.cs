@@ -12,6 +12,9 @@ internal readonly record struct EntryPolicy(HybridCacheEntryFlags Flags, TimeSpa
 {
     private const string DotNetOptionsType = "Microsoft.Extensions.Caching.Hybrid.HybridCacheOptions, Microsoft.Extensions.Caching.Hybrid";
 
+    /// <summary>Tests whether the caller can deserialize an entry. It is null until one has failed, so that a hit is read once.</summary>
+    public Predicate<CachedEntry>? IsReadable { get; init; }
+
     /// <summary>Whether a new value is written to the grid.</summary>
     public bool WritesToGrid => !Has(HybridCacheEntryFlags.DisableDistributedCacheWrite) && Expiration > TimeSpan.Zero;
 

@@ -26,17 +26,29 @@ internal sealed partial class GridHybridCache
             return mayCreate ? await factory(state, cancellationToken).ConfigureAwait(false) : default!;
         }
 
+        CachedEntry? created = null;
+        LoadKind kind = new(policy.Flags, policy.IsReadable is null ? null : typeof(T));
+
         // A load that does not run the factory is not shared.
         Task<CachedEntry?> load = mayCreate
-            ? _loads.RunAsync(key, policy.Flags, token => LoadExclusivelyAsync(key, CreateAsync, policy, tags, token), cancellationToken)
+            ? _loads.RunAsync(key, kind, token => LoadExclusivelyAsync(key, CreateAsync, policy, tags, token), cancellationToken)
             : LoadAsync(key, CreateAsync, policy, tags, cancellationToken);
         CachedEntry? entry = await load.ConfigureAwait(false);
-        return entry is null ? default! : form.Read(entry);
+        if (entry is null)
+            return default!;
+
+        // Another load cannot help if the factory's own result is unreadable.
+        if (ReferenceEquals(entry, created) || policy.IsReadable is not null)
+            return form.Read(entry);
+        if (TryRead(form, entry, out T found))
+            return found;
+        EntryPolicy checking = policy with { IsReadable = stored => TryRead(form, stored, out _) };
+        return await GetOrLoadAsync(key, state, factory, form, checking, tags, cancellationToken).ConfigureAwait(false);
 
         async ValueTask<CachedEntry> CreateAsync(TagMark[] marks, CancellationToken token)
         {
             T value = await factory(state, token).ConfigureAwait(false);
-            return new CachedEntry(marks, form.Write(value)) { Shared = form.IsShared ? value : null };
+            return created = new CachedEntry(marks, form.Write(value)) { Shared = form.IsShared ? value : null };
         }
     }
 
@@ -125,6 +137,8 @@ internal sealed partial class GridHybridCache
     {
         if (!stored.Found || CachedEntry.Read(stored.Value!) is not { } found || !await AreValidAsync(found.Tags, token).ConfigureAwait(false))
             return null;
+        if (policy.IsReadable?.Invoke(found) is false)
+            return null;
         TimeSpan remaining = stored.ExpiresAt - _time.GetUtcNow() ?? policy.Expiration;
 
         // A clock that the application supplies decides expiry. The system clock does not, because it can differ from the grid's.
@@ -177,4 +191,8 @@ internal sealed partial class GridHybridCache
         Level = LogLevel.Warning,
         Message = "A value is not cached because its key ({Length} characters) is blank, too long, or contains control or invalid characters")]
     private partial void LogNoKey(int length);
+
+    [LoggerMessage(EventId = 1140, Level = LogLevel.Warning,
+        Message = "A cache entry could not be read as {Type}; such entries count as misses")]
+    private partial void LogUnreadable(Exception failure, string type);
 }

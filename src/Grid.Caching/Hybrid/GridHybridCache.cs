@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Grid.Client;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.Logging;
@@ -33,6 +34,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     private readonly LocalCacheLevel<CachedEntry> _entries;
     private readonly LocalCacheLevel<Guid> _tags;
     private readonly PendingLoads _loads = new();
+    private readonly ConcurrentDictionary<Type, bool> _unreadableTypes = new();
     private readonly ILogger<GridHybridCache> _logger;
     private readonly TimeProvider _time;
 
@@ -62,8 +64,9 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         cancellationToken.ThrowIfCancellationRequested();
         ValueForm<T> form = _forms.Of<T>();
         EntryPolicy policy = _defaults.With(options);
-        return !policy.Has(HybridCacheEntryFlags.DisableLocalCacheRead) && key is not null && TryGetLocal(key, out CachedEntry? entry)
-            ? new ValueTask<T>(form.Read(entry!))
+        bool readsLocal = !policy.Has(HybridCacheEntryFlags.DisableLocalCacheRead);
+        return readsLocal && key is not null && TryGetLocal(key, out CachedEntry? entry) && TryRead(form, entry!, out T value)
+            ? new ValueTask<T>(value)
             : GetOrLoadAsync(key, state, factory, form, policy, tags, cancellationToken);
     }
 
@@ -155,6 +158,23 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         }
 
         return true;
+    }
+
+    /// <summary>Returns false for an entry that cannot be deserialized, such as one of another release of the application.</summary>
+    private bool TryRead<T>(ValueForm<T> form, CachedEntry entry, out T value)
+    {
+        try
+        {
+            value = form.Read(entry);
+            return true;
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            if (_unreadableTypes.TryAdd(typeof(T), true))
+                LogUnreadable(failure, typeof(T).Name);
+            value = default!;
+            return false;
+        }
     }
 
     private static long SizeOf(CachedEntry entry) => EntryOverhead + (entry.Value?.Length ?? 0);

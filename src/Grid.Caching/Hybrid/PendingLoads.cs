@@ -2,6 +2,11 @@ using Microsoft.Extensions.Caching.Hybrid;
 
 namespace Grid.Caching.Hybrid;
 
+/// <summary>The properties that callers must have in common to share a load.</summary>
+/// <param name="Flags">The flags of the call.</param>
+/// <param name="ReadableAs">The type that the entry is checked against, or null.</param>
+internal readonly record struct LoadKind(HybridCacheEntryFlags Flags, Type? ReadableAs);
+
 /// <summary>The loads in progress on a node. Concurrent callers for a key share one load, which prevents a cache stampede.</summary>
 /// <remarks>
 /// Thread-safe. Only callers with the same flags share a load, so a caller that asks for a fresh value never gets a cached one. The first
@@ -15,7 +20,7 @@ internal sealed class PendingLoads
     /// <summary>Joins the load of a key, or starts one.</summary>
     /// <returns>The loaded entry, from which each caller deserializes its own value.</returns>
     public async Task<CachedEntry?> RunAsync(
-        string key, HybridCacheEntryFlags flags, Func<CancellationToken, Task<CachedEntry?>> load, CancellationToken token)
+        string key, LoadKind kind, Func<CancellationToken, Task<CachedEntry?>> load, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
         PendingLoad? pending;
@@ -24,10 +29,10 @@ internal sealed class PendingLoads
         {
             if (!_byKey.TryGetValue(key, out List<PendingLoad>? ofKey))
                 _byKey.Add(key, ofKey = new List<PendingLoad>(1));
-            pending = ofKey.Find(other => other.Flags == flags);
+            pending = ofKey.Find(other => other.Kind == kind);
             starts = pending is null;
             if (starts)
-                ofKey.Add(pending = new PendingLoad(flags, new CancellationTokenSource()));
+                ofKey.Add(pending = new PendingLoad(kind, new CancellationTokenSource()));
             pending!.Callers++;
         }
 
@@ -73,11 +78,11 @@ internal sealed class PendingLoads
         pending.Abandon();
     }
 
-    private sealed class PendingLoad(HybridCacheEntryFlags flags, CancellationTokenSource abandoned)
+    private sealed class PendingLoad(LoadKind kind, CancellationTokenSource abandoned)
     {
         private readonly TaskCompletionSource<CachedEntry?> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public HybridCacheEntryFlags Flags => flags;
+        public LoadKind Kind => kind;
 
         public int Callers { get; set; }
 
