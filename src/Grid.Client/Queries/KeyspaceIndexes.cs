@@ -43,6 +43,29 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
         if (definition.Unique is not null)
             await ReadShardsAsync(definition.Plain.Encode(), FormatLevels.Fourth, token).ConfigureAwait(false);
 
+        IndexDefinition[] stored = await Store.GetIndexesAsync(_calls.Name, token).ConfigureAwait(false);
+        if (stored.FirstOrDefault(definition.HasSameMembersAs) is not { } existing || existing.Equals(definition))
+            return await DeclareAsync(definition, token).ConfigureAwait(false);
+
+        // Another release of the type has created the index. A query uses it only where the difference doesn't affect the result.
+        IndexDefinition unchanged = existing with { Unique = definition.Unique };
+        if (existing.Unique is not null && (definition.Unique is null || existing.CanServeAs(definition)))
+            return await DeclareAsync(unchanged, token).ConfigureAwait(false);
+        try
+        {
+            if (existing.Unique is not null)
+                await Store.SetIndexAsync(_calls.Name, definition.Name, definition, token).ConfigureAwait(false);
+            return await DeclareAsync(definition, token).ConfigureAwait(false);
+        }
+        catch (GridAccessDeniedException) when (definition.Unique is null)
+        {
+            // Only an administrator can replace an index.
+            return await DeclareAsync(unchanged, token).ConfigureAwait(false);
+        }
+    }
+
+    private async ValueTask<KeyspaceIndex> DeclareAsync(IndexDefinition definition, CancellationToken token)
+    {
         // Writes would wait for a unique index that is not built, so it begins as a plain one.
         KeyspaceIndex built = await BuildAsync(definition.Plain, token).ConfigureAwait(false);
         Uniqueness? state = await ReadUniquenessAsync(definition, token).ConfigureAwait(false);

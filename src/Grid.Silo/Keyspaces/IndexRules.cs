@@ -22,8 +22,8 @@ internal static class IndexRules
         {
             null => null,
             _ when definition.Name != name || definition.Encode().Length > MaxDefinitionBytes => "the index definition is invalid or too large",
-            _ when existing?.Unique is not null && !existing.Equals(definition) =>
-                $"the unique index '{name}' reads its members by other rules, such as another type or default. " +
+            _ when existing?.Unique is not null && !existing.Equals(definition) && !KeepsConstraint(definition, existing) =>
+                $"the unique index '{name}' reads its members by other rules, such as another type. " +
                 "To replace it, drop it first",
             { Unique: not null } when state.Routing?.HasStore(keyspace) is true =>
                 "the keyspace has a backing store, and a unique index cannot cover the rows that are not in memory. Use a constraint there",
@@ -100,6 +100,10 @@ internal static class IndexRules
         static pair => pair.Key,
         static pair => pair.Value.Select(static text => IndexDefinition.Decode(Convert.FromBase64String(text))).ToArray(),
         StringComparer.Ordinal);
+
+    /// <summary>Returns whether a unique index only learns other values of its members, such as new names of an enum.</summary>
+    private static bool KeepsConstraint(IndexDefinition definition, IndexDefinition existing) =>
+        definition.Unique is not null && definition.HasSameMembersAs(existing);
 
     private static GridException Rejection(string keyspace, string problem) =>
         new($"The indexes of keyspace '{keyspace}' were not changed: {problem}.") { Keyspace = keyspace };

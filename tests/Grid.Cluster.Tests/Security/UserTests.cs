@@ -97,6 +97,8 @@ public sealed partial class UserTests : IAsyncLifetime
         KeyspaceIndex index = await sales.CreateIndexAsync(static sale => sale.Total, cancellationToken: Token);
         Assert.Equal(("total", 1), (index.Name, index.Items));
         Assert.Equal([index], await sales.GetIndexesAsync(Token));
+        IKeyspace<string, NextSale> next = EmbeddedHost.GridOf(host).GetKeyspace<string, NextSale>("sales");
+        Assert.Equal(index, await next.CreateIndexAsync(static sale => sale.Total, cancellationToken: Token));
 
         await DeniedAsync(() => sales.CreateUniqueIndexAsync(static sale => sale.Total, cancellationToken: Token).AsTask());
         await DeniedAsync(() => raw.BeginVerificationAsync("sales", "total"));
@@ -104,6 +106,7 @@ public sealed partial class UserTests : IAsyncLifetime
         await EmbeddedHost.GridOf(_first).GetKeyspace<string, Sale>("sales")
             .CreateUniqueIndexAsync(static sale => sale.Total, cancellationToken: Token);
         Assert.True((await sales.CreateUniqueIndexAsync(static sale => sale.Total, cancellationToken: Token)).IsUnique);
+        Assert.True((await next.CreateUniqueIndexAsync(static sale => sale.Total, cancellationToken: Token)).IsUnique);
         await Assert.ThrowsAsync<GridDuplicateException>(() => sales.SetAsync("2", new Sale("bob", 5), cancellationToken: Token).AsTask());
         await host.StopAsync(CancellationToken.None);
     }
@@ -361,6 +364,8 @@ public sealed partial class UserTests : IAsyncLifetime
     }
 
     private sealed record Sale(string Customer, int Total);
+
+    private sealed record NextSale(long Total = 1);
 
     private sealed record TextSale(string Total);
 }
