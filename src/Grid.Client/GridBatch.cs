@@ -82,7 +82,7 @@ public sealed class GridBatch
     {
         BatchChannel channel = Open(keyspace, key, out byte[] bytes);
         Operation write = channel.Origin.Calls.DescribeSet(set);
-        CommandBuilder command = CommandBuilder.Start("SET"u8).Add(bytes).AddValue(channel.FormOf<TValue>(), value);
+        CommandBuilder command = CommandBuilder.Start("SET"u8).Add(bytes).AddValue(channel.FormAt<TValue>(bytes), value);
         if (write.Flags == OperationFlags.KeepExpiry)
             command.Add("KEEPTTL"u8);
         else if (write.TimeToLiveMs != 0)

@@ -8,6 +8,7 @@ using Grid.Client.Security;
 using Grid.Client.Serialization;
 using Grid.Client.Telemetry;
 using Grid.Client.Topics;
+using Grid.Client.TypeChanges;
 using Grid.Formats.Operations;
 using Grid.Transport;
 using Microsoft.Extensions.Configuration;
@@ -198,6 +199,7 @@ public static partial class GridClientExtensions
             provider.GetService<ILocalCopies>(), new ClientMeter(provider.GetService<IMeterFactory>()))
         {
             OnElementsLost = logger is null ? null : (keyspace, reason) => LogElementsLost(logger, keyspace, reason),
+            TypeGuard = new TypeGuard(options.StrictTypes, provider),
         };
         dispatcher.Cluster.SiloStart = provider.GetService<LocalSiloStart>();
         Serializer serializer = provider.GetService<Serializer>() ?? orleans.GetRequiredService<Serializer>();
@@ -205,6 +207,7 @@ public static partial class GridClientExtensions
         OrleansGridSerializer standard = new(() => serializer) { Contracts = [.. provider.GetServices<KeyspaceContract>()] };
         return new GridClient(dispatcher, options.Serializer ?? standard, transport, settings)
         {
+            Procedures = settings.FindSilosWithoutAsync,
             Audit = local is null ? null : provider.GetService<IAuditLog>(),
             NearCache = dispatcher.LocalCopies is null && options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null,
             Topics = provider.GetService<ITopicBus>()

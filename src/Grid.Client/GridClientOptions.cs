@@ -93,8 +93,8 @@ public sealed class GridClientOptions
     public TimeSpan RetryDelayMax { get; set; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The time without a reply after which a batch is resent. The shard applies it at most once. This recovers replies that are silently
-    /// lost when a silo behind a gateway fails. The default is 1 s; the range is 50 ms to 1 minute.
+    /// The time without a reply after which the client asks the shard whether it has a batch, and resends it if not. Up to 1 KiB is
+    /// resent without asking. The shard applies a batch at most once. The default is 1 s; the range is 50 ms to 1 minute.
     /// </summary>
     public TimeSpan ResendAfter { get; set; } = TimeSpan.FromSeconds(1);
 
@@ -116,4 +116,11 @@ public sealed class GridClientOptions
     /// codec, and JSON for all others.
     /// </summary>
     public IGridSerializer? Serializer { get; set; }
+
+    /// <summary>
+    /// Whether to refuse work that would drop a member that this process's types don't know. An update or a transaction then throws
+    /// <see cref="GridSerializationException"/>, a procedure that runs in this process fails, and a job waits for another worker. The
+    /// default is false, which logs a warning and counts the loss. Updates of JSON values keep such members in both modes.
+    /// </summary>
+    public bool StrictTypes { get; set; }
 }

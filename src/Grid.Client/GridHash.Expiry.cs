@@ -22,7 +22,7 @@ public sealed partial class GridHash<TField, TValue>
         TField field, TValue value, TimeSpan timeToLive, CallOptions options = default, CancellationToken cancellationToken = default)
     {
         CommandBuilder command = AddField(ExpiryCommand("HSETEX"u8).Add("PX"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive))), field);
-        return Write(command.AddElement(_values, value), Replies.Ok, null, options, cancellationToken).WithoutResult();
+        return Write(command.AddElement(FormAt(field), value), Replies.Ok, null, options, cancellationToken).WithoutResult();
     }
 
     /// <summary>Sets the time to live of a field.</summary>
@@ -62,7 +62,7 @@ public sealed partial class GridHash<TField, TValue>
         TField field, TimeSpan timeToLive, CallOptions options = default, CancellationToken cancellationToken = default)
     {
         CommandBuilder command = ExpiryCommand("HGETEX"u8).Add("PX"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive)));
-        return Write(AddField(command, field), OneValue, _values, options, cancellationToken);
+        return Write(AddField(command, field), OneValue, FormAt(field), options, cancellationToken);
     }
 
     /// <summary>Removes a field and returns its value. Of concurrent callers, only one gets it.</summary>
@@ -71,7 +71,7 @@ public sealed partial class GridHash<TField, TValue>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask<GridValue<TValue>> GetAndRemoveAsync(
         TField field, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(AddField(ExpiryCommand("HGETDEL"u8), field), OneValue, _values, options, cancellationToken);
+        Write(AddField(ExpiryCommand("HGETDEL"u8), field), OneValue, FormAt(field), options, cancellationToken);
 
     /// <summary>Returns the parser for an array with one element.</summary>
     private static ReplyParser<T> OfOneField<T>(ReplyParser<T> element) => new((ref RespReader reply, object? state) =>

@@ -1,5 +1,6 @@
 using Grid.Client.Commands;
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 
 namespace Grid.Client;
 
@@ -13,8 +14,18 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     private static readonly ReplyReader<KeyValuePair<TField, TValue>> ReadPair = static (ref reply, state) =>
     {
         var hash = (GridHash<TField, TValue>)state!;
-        return new(hash._fields.Read(reply.Read().Text), hash._values.Read(reply.Read().Text));
+        TField field = hash._fields.Read(reply.Read().Text);
+        return new(field, hash.FormAt(field).Read(reply.Read().Text));
     };
+
+    /// <summary>Reads optional values. The state has the form of each.</summary>
+    private static readonly ReplyParser<GridValue<TValue>[]> TrackedValues = new(static (ref reply, forms) =>
+    {
+        var values = new GridValue<TValue>[reply.Read().Number];
+        for (int i = 0; i < values.Length; i++)
+            values[i] = ValueReplies<TValue>.Optional.Reader(ref reply, ((Form<TValue>[])forms!)[i]);
+        return values;
+    });
 
     private static readonly ReplyParser<KeyValuePair<TField, TValue>[]> Map = new(static (ref reply, hash) => reply.ReadArray(hash, ReadPair));
 
@@ -43,7 +54,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask<GridValue<TValue>> GetAsync(
         TField field, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Read(Command("HGET"u8, field), ValueReplies<TValue>.Optional, _values, options, cancellationToken);
+        Read(Command("HGET"u8, field), ValueReplies<TValue>.Optional, FormAt(field), options, cancellationToken);
 
     /// <summary>Reads the values of several fields.</summary>
     /// <param name="fields">The fields.</param>
@@ -51,10 +62,15 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>The results in the order of the fields.</returns>
     public ValueTask<GridValue<TValue>[]> GetManyAsync(
-        ReadOnlySpan<TField> fields, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        fields.IsEmpty
-            ? new([])
-            : Read(Command("HMGET"u8).AddMembers(_fields, fields), ValueReplies<TValue>.ManyOptional, _values, options, cancellationToken);
+        ReadOnlySpan<TField> fields, CallOptions options = default, CancellationToken cancellationToken = default)
+    {
+        if (fields.IsEmpty)
+            return new([]);
+        CommandBuilder command = Command("HMGET"u8).AddMembers(_fields, fields);
+        return Channel.Tracks<TValue>()
+            ? Read(command, TrackedValues, Array.ConvertAll(fields.ToArray(), FormAt), options, cancellationToken)
+            : Read(command, ValueReplies<TValue>.ManyOptional, _values, options, cancellationToken);
+    }
 
     /// <summary>Returns whether a field exists.</summary>
     /// <param name="field">The field.</param>
@@ -80,7 +96,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <returns>True if the field is new.</returns>
     public ValueTask<bool> SetAsync(
         TField field, TValue value, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("HSET"u8, field).AddElement(_values, value), Replies.Flag, null, options, cancellationToken);
+        Write(Command("HSET"u8, field).AddElement(FormAt(field), value), Replies.Flag, null, options, cancellationToken);
 
     /// <summary>Adds several fields or replaces their values. The fields have no expiry afterward.</summary>
     /// <param name="entries">The fields and their values.</param>
@@ -94,7 +110,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
             return new(0);
         CommandBuilder command = Command("HSET"u8);
         foreach ((TField field, TValue value) in entries)
-            command.AddMember(_fields, field).AddElement(_values, value);
+            command.AddMember(_fields, field).AddElement(FormAt(field), value);
         return Write(command, Replies.Integer, null, options, cancellationToken);
     }
 
@@ -106,7 +122,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <returns>True if the field was added.</returns>
     public ValueTask<bool> TryAddAsync(
         TField field, TValue value, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("HSETNX"u8, field).AddElement(_values, value), Replies.Flag, null, options, cancellationToken);
+        Write(Command("HSETNX"u8, field).AddElement(FormAt(field), value), Replies.Flag, null, options, cancellationToken);
 
     /// <summary>
     /// Adds to an integer field. A missing field starts at 0, and is stored as decimal text like a <see cref="long"/> value.
@@ -145,7 +161,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>True if it existed.</returns>
     public ValueTask<bool> RemoveAsync(TField field, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("HDEL"u8, field), Replies.Flag, null, options, cancellationToken);
+        Write(RemoveCommand([field]), Replies.Flag, null, options, cancellationToken);
 
     /// <summary>Removes several fields.</summary>
     /// <param name="fields">The fields.</param>
@@ -154,7 +170,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <returns>The number of fields that existed.</returns>
     public ValueTask<long> RemoveManyAsync(
         ReadOnlySpan<TField> fields, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        fields.IsEmpty ? new(0) : Write(Command("HDEL"u8).AddMembers(_fields, fields), Replies.Integer, null, options, cancellationToken);
+        fields.IsEmpty ? new(0) : Write(RemoveCommand(fields), Replies.Integer, null, options, cancellationToken);
 
     /// <summary>Reads all fields and values in one reply of at most 64 MiB. For a large hash, use <see cref="ScanAsync"/>.</summary>
     /// <param name="options">The options for this call.</param>
@@ -173,7 +189,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <param name="options">The options for this call.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask<TValue[]> GetValuesAsync(CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Read(Command("HVALS"u8), ValueReplies<TValue>.Many, _values, options, cancellationToken);
+        Read(Command("HVALS"u8), ValueReplies<TValue>.Many, Channel.Track(_values, Key.Bytes, field: null), options, cancellationToken);
 
     /// <summary>Reads random fields with their values.</summary>
     /// <param name="count">The number of fields. Without duplicates, a smaller hash returns all of its fields.</param>
@@ -194,6 +210,17 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     public IAsyncEnumerable<KeyValuePair<TField, TValue>> ScanAsync(
         int pageSize = ScanOptions.PageEntriesDefault, CallOptions options = default, CancellationToken cancellationToken = default) =>
         CollectionScan.ByKey(this, "hash", pageSize, ReadPair, this, options, cancellationToken);
+
+    private Form<TValue> FormAt(TField field) =>
+        Channel.Tracks<TValue>() ? Channel.Track(_values, Key.Bytes, _fields.Encode(field)) : _values;
+
+    private CommandBuilder RemoveCommand(ReadOnlySpan<TField> fields)
+    {
+        CommandBuilder command = Command("HDEL"u8).AddMembers(_fields, fields);
+        foreach (TField field in Channel.Tracks<TValue>() ? fields : [])
+            Channel.Scope!.Forget(new ValuePlace(KeyspaceName, Key.Bytes, _fields.Encode(field)));
+        return command;
+    }
 
     private CommandBuilder Command(ReadOnlySpan<byte> name, TField field) => Command(name).AddMember(_fields, field);
 }

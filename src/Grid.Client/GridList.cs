@@ -47,6 +47,11 @@ public sealed class GridList<T> : GridCollection
 
     private protected override ReadOnlySpan<byte> CountCommand => "LLEN"u8;
 
+    /// <summary>The form of the elements that are read or replaced.</summary>
+    private Form<T> Stored => Channel.Track(_elements, Key.Bytes, field: null);
+
+    private Form<T> Inserted => Channel.Track(_elements, Key.Bytes, field: null, isInsertion: true);
+
     /// <summary>Adds an element at an end.</summary>
     /// <param name="element">The element.</param>
     /// <param name="end">The end of the list.</param>
@@ -55,7 +60,7 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The new length.</returns>
     public ValueTask<long> PushAsync(
         T element, ListEnd end = ListEnd.Last, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command(At(end, "LPUSH"u8, "RPUSH"u8)).AddElement(_elements, element), Replies.Integer, null, options, cancellationToken);
+        Write(Command(At(end, "LPUSH"u8, "RPUSH"u8)).AddElement(Inserted, element), Replies.Integer, null, options, cancellationToken);
 
     /// <summary>
     /// Adds elements at an end, one after the other. At <see cref="ListEnd.First"/>, they therefore appear in reverse order.
@@ -72,7 +77,7 @@ public sealed class GridList<T> : GridCollection
             return CountAsync(options, cancellationToken);
         CommandBuilder command = Command(At(end, "LPUSH"u8, "RPUSH"u8));
         foreach (T element in elements)
-            command.AddElement(_elements, element);
+            command.AddElement(Inserted, element);
         return Write(command, Replies.Integer, null, options, cancellationToken);
     }
 
@@ -84,7 +89,7 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The new length, or 0 if the list does not exist.</returns>
     public ValueTask<long> PushIfExistsAsync(
         T element, ListEnd end = ListEnd.Last, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command(At(end, "LPUSHX"u8, "RPUSHX"u8)).AddElement(_elements, element), Replies.Integer, null, options, cancellationToken);
+        Write(Command(At(end, "LPUSHX"u8, "RPUSHX"u8)).AddElement(Inserted, element), Replies.Integer, null, options, cancellationToken);
 
     /// <summary>Removes and returns the element at an end.</summary>
     /// <param name="end">The end of the list.</param>
@@ -93,7 +98,7 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The element, unless the list is empty.</returns>
     public ValueTask<GridValue<T>> PopAsync(
         ListEnd end = ListEnd.First, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Take(PopCommand(end), ValueReplies<T>.Optional, _elements, options, cancellationToken);
+        Take(PopCommand(end), ValueReplies<T>.Optional, Stored, options, cancellationToken);
 
     /// <summary>Removes and returns elements at an end.</summary>
     /// <param name="count">The maximum number of elements.</param>
@@ -103,7 +108,7 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The elements in the order of their removal.</returns>
     public ValueTask<T[]> PopManyAsync(
         int count, ListEnd end = ListEnd.First, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Take(PopCommand(end).AddCount(count), ValueReplies<T>.Many, _elements, options, cancellationToken);
+        Take(PopCommand(end).AddCount(count), ValueReplies<T>.Many, Stored, options, cancellationToken);
 
     /// <summary>Removes and returns the element at an end, and waits for one if the list is empty.</summary>
     /// <remarks>The callers of one client are served in order of arrival. The wait continues through outages.</remarks>
@@ -114,7 +119,7 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The element, unless the timeout elapsed.</returns>
     public ValueTask<GridValue<T>> WaitAndPopAsync(
         TimeSpan timeout, ListEnd end = ListEnd.First, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Wait(PopLine, timeout, PopCommand(end), ValueReplies<T>.Optional, _elements, options, cancellationToken);
+        Wait(PopLine, timeout, PopCommand(end), ValueReplies<T>.Optional, Stored, options, cancellationToken);
 
     /// <summary>
     /// Removes and returns an element of the first list that is not empty, starting with this one, and waits if all are empty.
@@ -156,7 +161,7 @@ public sealed class GridList<T> : GridCollection
         ListEnd to = ListEnd.Last,
         CallOptions options = default,
         CancellationToken cancellationToken = default) =>
-        Take(MoveCommand(destination, from, to), ValueReplies<T>.Optional, _elements, options, cancellationToken);
+        Take(MoveCommand(destination, from, to), ValueReplies<T>.Optional, Stored, options, cancellationToken);
 
     /// <summary>Moves an element to another list in one step, and waits for one if this list is empty.</summary>
     /// <param name="destination">The list to add to, which can be this list. It can be in any keyspace.</param>
@@ -173,7 +178,7 @@ public sealed class GridList<T> : GridCollection
         ListEnd to = ListEnd.Last,
         CallOptions options = default,
         CancellationToken cancellationToken = default) =>
-        Wait(PopLine, timeout, MoveCommand(destination, from, to), ValueReplies<T>.Optional, _elements, options, cancellationToken);
+        Wait(PopLine, timeout, MoveCommand(destination, from, to), ValueReplies<T>.Optional, Stored, options, cancellationToken);
 
     /// <summary>Reads the element at an index.</summary>
     /// <param name="index">The index.</param>
@@ -181,7 +186,7 @@ public sealed class GridList<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>The element, unless the index is out of range.</returns>
     public ValueTask<GridValue<T>> GetAsync(long index, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Read(Command("LINDEX"u8).Add(index), ValueReplies<T>.Optional, _elements, options, cancellationToken);
+        Read(Command("LINDEX"u8).Add(index), ValueReplies<T>.Optional, Stored, options, cancellationToken);
 
     /// <summary>Reads a range of elements in one reply of at most 64 MiB. By default, it reads the whole list.</summary>
     /// <param name="start">The index of the first element.</param>
@@ -190,7 +195,7 @@ public sealed class GridList<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask<T[]> RangeAsync(
         long start = 0, long stop = -1, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Read(Command("LRANGE"u8).Add(start).Add(stop), ValueReplies<T>.Many, _elements, options, cancellationToken);
+        Read(Command("LRANGE"u8).Add(start).Add(stop), ValueReplies<T>.Many, Stored, options, cancellationToken);
 
     /// <summary>Replaces the element at an index.</summary>
     /// <param name="index">The index.</param>
@@ -199,7 +204,7 @@ public sealed class GridList<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <exception cref="GridCommandException">The list has no such index.</exception>
     public ValueTask SetAsync(long index, T element, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("LSET"u8).Add(index).AddElement(_elements, element), Replies.Ok, null, options, cancellationToken).WithoutResult();
+        Write(Command("LSET"u8).Add(index).AddElement(Stored, element), Replies.Ok, null, options, cancellationToken).WithoutResult();
 
     /// <summary>Inserts an element before another one.</summary>
     /// <param name="pivot">The element to look for, by its serialized bytes. The first match is used.</param>
@@ -313,6 +318,9 @@ public sealed class GridList<T> : GridCollection
     private CommandBuilder MoveCommand(GridList<T> destination, ListEnd from, ListEnd to) =>
         AddKeys(CommandBuilder.Start("LMOVE"u8), [destination], areWritten: true).Add(NameOf(from)).Add(NameOf(to));
 
-    private ValueTask<bool> Insert(ReadOnlySpan<byte> side, T pivot, T element, in CallOptions options, CancellationToken token) =>
-        Write(Command("LINSERT"u8).Add(side).AddElement(_elements, pivot).AddElement(_elements, element), Replies.Flag, null, options, token);
+    private ValueTask<bool> Insert(ReadOnlySpan<byte> side, T pivot, T element, in CallOptions options, CancellationToken token)
+    {
+        CommandBuilder command = Command("LINSERT"u8).Add(side).AddElement(_elements, pivot).AddElement(Inserted, element);
+        return Write(command, Replies.Flag, null, options, token);
+    }
 }

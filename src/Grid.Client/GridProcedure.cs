@@ -1,4 +1,5 @@
 using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Client.Serialization;
 using Grid.Formats.Buffers;
@@ -12,12 +13,16 @@ public abstract class GridProcedure
 
     private protected GridProcedure(string name)
     {
-        CheckName(name);
         Name = name;
+        Subject = $"procedure '{name}'";
     }
 
     /// <summary>Gets the name by which clients call the procedure. It is case-sensitive.</summary>
+    /// <remarks>It includes the version of the procedure's reference, as in <c>transfer@2</c>.</remarks>
     public string Name { get; }
+
+    /// <summary>Names the procedure in messages.</summary>
+    private protected string Subject { get; }
 
     internal static void CheckName(string name)
     {
@@ -50,12 +55,13 @@ public abstract class GridProcedure<TArgument, TResult> : GridProcedure
     protected GridProcedure(string name)
         : base(name)
     {
+        CheckName(name);
     }
 
     /// <summary>Initializes a new instance of the <see cref="GridProcedure{TArgument, TResult}"/> class.</summary>
     /// <param name="reference">The reference through which clients call the procedure.</param>
     protected GridProcedure(GridProcedureReference<TArgument, TResult> reference)
-        : base((reference ?? throw new ArgumentNullException(nameof(reference))).Name)
+        : base((reference ?? throw new ArgumentNullException(nameof(reference))).FullName)
     {
     }
 
@@ -71,7 +77,10 @@ public abstract class GridProcedure<TArgument, TResult> : GridProcedure
 
     internal sealed override void Run(ProcedureContext context, ReadOnlySpan<byte> argument, PooledBuffer result)
     {
-        ValueTask<TResult> run = RunAsync(context, ReadArgument(context.Channel.FormOf<TArgument>(), argument));
+        Form<TArgument> form = context.Channel.FormOf<TArgument>();
+        TArgument value = ReadArgument(form, argument);
+        context.Channel.Guard.CheckArgument(form, argument, value, Subject);
+        ValueTask<TResult> run = RunAsync(context, value);
         if (!run.IsCompleted)
             throw new InvalidOperationException("It awaited a task that was not complete. A procedure can await only its context and collections.");
         context.Channel.FormOf<TResult>().Write(run.GetAwaiter().GetResult(), result);
@@ -146,7 +155,34 @@ public static class GridProcedureExtensions
     {
         ClusterChannel channel = ClusterChannel.Of(keyspace);
         ArgumentNullException.ThrowIfNull(procedure);
-        return Call<TArgument, TResult>(channel, procedure.Name, procedure.KeysOf(argument), argument, options, cancellationToken);
+        return Call<TArgument, TResult>(channel, procedure.FullName, procedure.KeysOf(argument), argument, options, cancellationToken);
+    }
+
+    /// <summary>Waits until every live silo has a procedure with the reference's name and version. It needs no permission.</summary>
+    /// <remarks>
+    /// Don't delay a silo's startup or readiness with this method, because a rolling deployment would then never reach the other silos. A
+    /// silo that joins later, as in a rollback, can still lack the procedure.
+    /// </remarks>
+    /// <typeparam name="TArgument">The procedure's argument type.</typeparam>
+    /// <typeparam name="TResult">The procedure's result type.</typeparam>
+    /// <param name="grid">The grid.</param>
+    /// <param name="procedure">The procedure.</param>
+    /// <param name="timeout">The time after which no further check starts: zero or more, or <see cref="Timeout.InfiniteTimeSpan"/>.</param>
+    /// <param name="cancellationToken">A token to cancel the wait.</param>
+    /// <exception cref="GridTimeoutException">The timeout elapsed. The message names the silos without the procedure.</exception>
+    public static Task WaitForProcedureAsync<TArgument, TResult>(
+        this IGrid grid,
+        GridProcedureReference<TArgument, TResult> procedure,
+        TimeSpan timeout,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(grid);
+        ArgumentNullException.ThrowIfNull(procedure);
+        if (timeout != Timeout.InfiniteTimeSpan)
+            ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
+        ProcedureSearch search = Keyspace.Of(grid.GetKeyspace(GridClientExtensions.ReadyKeyspace)).Procedures
+            ?? throw new NotSupportedException("This client cannot look up procedures.");
+        return ProcedureWait.RunAsync(search, procedure.FullName, timeout, cancellationToken);
     }
 
     private static ValueTask<TResult> Call<TArgument, TResult>(

@@ -1,6 +1,6 @@
 namespace Grid.Client;
 
-/// <summary>The contract of a procedure: its name, the types of its argument and result, and the keys that a call uses.</summary>
+/// <summary>The contract of a procedure: its name and version, its types, and the keys that a call uses.</summary>
 /// <remarks>
 /// Keep it in a static field that callers and the <see cref="GridProcedure{TArgument, TResult}"/> share, so that the compiler checks the types
 /// on both sides. Instances are immutable and thread-safe.
@@ -27,8 +27,26 @@ public sealed class GridProcedureReference<TArgument, TResult>
     /// <summary>Gets the procedure's name.</summary>
     public string Name { get; }
 
-    /// <inheritdoc/>
-    public override string ToString() => Name;
+    /// <summary>
+    /// Gets the version, or 0 (the default) for none. A call runs only the procedure with the same name and version, and a silo can have
+    /// several versions.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The version is negative.</exception>
+    public int Version
+    {
+        get;
+        init
+        {
+            ArgumentOutOfRangeException.ThrowIfNegative(value);
+            field = value;
+        }
+    }
+
+    /// <summary>The name under which silos register the procedure.</summary>
+    internal string FullName => field ??= Version == 0 ? Name : $"{Name}@{Version}";
+
+    /// <summary>Returns the name, followed by the version if there is one, as in <c>transfer@2</c>.</summary>
+    public override string ToString() => FullName;
 
     internal GridKey[] KeysOf(TArgument argument) => _keys(argument) is [_, ..] keys
         ? keys

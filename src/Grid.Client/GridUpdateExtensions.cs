@@ -1,3 +1,4 @@
+using Grid.Client.TypeChanges;
 using Grid.Formats;
 
 namespace Grid.Client;
@@ -9,7 +10,7 @@ public static class GridUpdateExtensions
 
     /// <summary>
     /// Replaces a value with one that is computed from it, by compare-and-set. After a conflict, it reads the value again and retries with
-    /// backoff. An existing entry keeps its expiry.
+    /// backoff. An existing entry keeps its expiry and, if it is JSON, the members that <typeparamref name="TValue"/> doesn't know.
     /// </summary>
     /// <typeparam name="TKey">The type of the keys.</typeparam>
     /// <typeparam name="TValue">The type of the values.</typeparam>
@@ -42,6 +43,7 @@ public static class GridUpdateExtensions
             // The first retry is immediate. Random delays then separate the writers that keep colliding.
             if (attempt > 1)
                 await Task.Delay(Backoff.GetDelay(attempt) * Random.Shared.NextDouble(), cancellationToken);
+            using UpdateScope.Lifetime scope = UpdateScope.BeginFor<TValue>();
             GridEntry<TValue> old = await keyspace.GetEntryAsync(key, linearizable, cancellationToken);
             TValue value = update(new GridValue<TValue>(old.Found, old.Value));
             SetOptions unchanged = old.Found ? SetOptions.IfVersion(old.Version) with { KeepTimeToLive = true } : SetOptions.IfAbsent;

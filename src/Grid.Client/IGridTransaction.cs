@@ -34,6 +34,7 @@ public interface IGridTransaction
         where TKey : notnull;
 
     /// <summary>Writes an entry when the transaction commits. The value is serialized now.</summary>
+    /// <remarks>If the transaction has read the entry, a JSON value keeps the members that its type doesn't know.</remarks>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
     /// <typeparam name="TValue">The type of the keyspace's values.</typeparam>
     /// <param name="keyspace">The keyspace.</param>

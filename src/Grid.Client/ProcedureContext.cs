@@ -44,13 +44,14 @@ public sealed class ProcedureContext
         Channel.GetAsync<T>(key.Bytes);
 
     /// <summary>Writes an entry.</summary>
+    /// <remarks>If the call has read the entry, a JSON value keeps the members that its type doesn't know.</remarks>
     /// <typeparam name="T">The type of the value.</typeparam>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="timeToLive">The time to live, from 1 ms to 100 years, or null to keep the expiry of an existing entry.</param>
     public ValueTask SetAsync<T>(GridKey key, T value, TimeSpan? timeToLive = null)
     {
-        CommandBuilder command = CommandBuilder.Start("SET"u8).Add(key.Bytes).AddValue(Channel.FormOf<T>(), value);
+        CommandBuilder command = CommandBuilder.Start("SET"u8).Add(key.Bytes).AddValue(Channel.FormAt<T>(key.Bytes), value);
         if (timeToLive is { } time)
             command.Add("PX"u8).Add(Checks.TimeToLive(time, nameof(timeToLive)));
         command.AddIf(timeToLive is null, "KEEPTTL"u8);

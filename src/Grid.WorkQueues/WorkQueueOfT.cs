@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics;
 using Grid.Client;
+using Grid.Client.Serialization;
 using Grid.WorkQueues.Storage;
 using Grid.WorkQueues.Telemetry;
 using Grid.WorkQueues.Workers;
@@ -16,13 +17,15 @@ public sealed class WorkQueue<T> : WorkQueue
 {
     private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(36_500);
 
-    private readonly IGridSerializer _serializer;
+    private readonly SerializedForm<T> _values;
+    private readonly string _subject;
     private readonly QueueTelemetry _telemetry;
 
     internal WorkQueue(IGrid grid, string name, WorkQueueOptions options)
         : base(grid, name, options)
     {
-        _serializer = options.Serializer;
+        _values = new SerializedForm<T>(options.Serializer);
+        _subject = $"queue '{name}'";
         _telemetry = new QueueTelemetry(name, options.MeterFactory);
     }
 
@@ -195,7 +198,7 @@ public sealed class WorkQueue<T> : WorkQueue
         ArrayBufferWriter<byte> payload = new();
         try
         {
-            _serializer.Serialize(value, payload);
+            _values.Write(value, payload);
         }
         catch (Exception error)
         {
@@ -233,7 +236,9 @@ public sealed class WorkQueue<T> : WorkQueue
     {
         try
         {
-            return _serializer.Deserialize<T>(job.Payload.Span) ?? throw new FormatException("The value is null.");
+            T value = _values.Read(job.Payload.Span) ?? throw new FormatException("The value is null.");
+            Store.TypeGuard.CheckArgument(_values, job.Payload.Span, value, _subject);
+            return value;
         }
         catch (Exception error)
         {

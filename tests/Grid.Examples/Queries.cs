@@ -10,32 +10,9 @@ public sealed class Queries(RunningGrid running)
     public record Purchase(string Customer, decimal Total, DateTime Placed, string[] Tags);
     #endregion
 
-    #region query-renamed
     public record Account
     {
         public string? Email { get; init; }
-
-        public string? Mail { init => Email = value; }    // The old name. It is read, and never written.
-    }
-    #endregion
-
-    [Fact]
-    public async Task A_renamed_member_is_found_after_the_entries_are_rewritten()
-    {
-        await running.Grid.GetKeyspace<int, string>("renamed-accounts").SetAsync(1, """{"mail":"ada@example.com"}""");
-        IKeyspace<int, Account> accounts = running.Grid.GetKeyspace<int, Account>("renamed-accounts");
-        await Assert.ThrowsAsync<GridCommandException>(async () => await accounts.Query().AnyAsync(a => a.Email == "ada@example.com"));
-
-        #region query-rewrite
-        await foreach (int id in accounts.Query().WithKeys().Select(entry => entry.Key))
-        {
-            GridEntry<Account> entry = await accounts.GetEntryAsync(id);
-            if (entry.Found)    // If the version has changed meanwhile, the entry is already in the new form.
-                await accounts.SetAsync(id, entry.Value!, SetOptions.IfVersion(entry.Version) with { KeepTimeToLive = true });
-        }
-        #endregion
-
-        Assert.True(await accounts.Query().AnyAsync(a => a.Email == "ada@example.com"));
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using Grid.Client.TypeChanges;
+
 namespace Grid.Client.Commands;
 
 /// <summary>Records one command in a batch instead of sending it. Not thread-safe.</summary>
@@ -11,6 +13,10 @@ internal sealed class BatchChannel(BatchRecorder recorder, ClusterChannel origin
 
     /// <summary>The task of the recorded command, or null if there is none.</summary>
     public Task? Recorded { get; private set; }
+
+    public override UpdateScope? Scope => recorder.Scope;
+
+    public override TypeGuard Guard => origin.Calls.Dispatcher.TypeGuard;
 
     public override DateTimeOffset UtcNow => origin.UtcNow;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
+using Grid.Client.TypeChanges;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 
@@ -56,6 +57,9 @@ internal sealed class BatchRecorder(OperationDispatcher? client = null)
     private bool _isExecuted;
 
     public List<RecordedCommand> Commands { get; } = [];
+
+    /// <summary>The scope of the transaction that the batch commits, or null.</summary>
+    public UpdateScope? Scope { get; init; }
 
     /// <summary>Returns a channel that records one command.</summary>
     public BatchChannel Open(ClusterChannel origin)

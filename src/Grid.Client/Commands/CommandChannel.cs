@@ -1,4 +1,5 @@
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 
 namespace Grid.Client.Commands;
 
@@ -21,6 +22,22 @@ internal abstract class CommandChannel(string keyspace, IGridSerializer serializ
 
     /// <summary>The time against which expiry times are reported.</summary>
     public abstract DateTimeOffset UtcNow { get; }
+
+    /// <summary>The transaction or procedure that the commands belong to, or null.</summary>
+    public virtual UpdateScope? Scope => null;
+
+    /// <summary>Receives the losses of <see cref="Scope"/>.</summary>
+    public virtual TypeGuard Guard => TypeGuard.Off;
+
+    /// <summary>Returns whether values of a type keep their unknown members from a read to a write.</summary>
+    public bool Tracks<T>() => UnknownMembers.ArePossible<T>() && Scope is not null;
+
+    /// <summary>Returns the form of an entry's value.</summary>
+    public Form<T> FormAt<T>(byte[] key) => Track(FormOf<T>(), key, field: []);
+
+    /// <summary>Returns the form of the values at a <see cref="ValuePlace"/>.</summary>
+    public Form<T> Track<T>(Form<T> form, byte[] key, byte[]? field, bool isInsertion = false) =>
+        Tracks<T>() ? Scope!.Track(form, new ValuePlace(keyspace, key, field) { IsInsertion = isInsertion }, Guard) : form;
 
     public Form<T> FormOf<T>() => Form<T>.For(serializer);
 

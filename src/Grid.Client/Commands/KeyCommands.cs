@@ -1,5 +1,6 @@
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
+using Grid.Client.TypeChanges;
 
 namespace Grid.Client.Commands;
 
@@ -9,8 +10,11 @@ internal static class KeyCommands
     public static ValueTask<bool> ExistsAsync(this CommandChannel channel, byte[] key, in CallOptions options, CancellationToken token) =>
         channel.SendAsync(CommandEffect.Read, key, CommandBuilder.Start("EXISTS"u8).Add(key), Replies.Flag, null, options, token);
 
-    public static ValueTask<bool> DeleteAsync(this CommandChannel channel, byte[] key, in CallOptions options, CancellationToken token) =>
-        channel.SendAsync(CommandEffect.Write, key, CommandBuilder.Start("DEL"u8).Add(key), Replies.Flag, null, options, token);
+    public static ValueTask<bool> DeleteAsync(this CommandChannel channel, byte[] key, in CallOptions options, CancellationToken token)
+    {
+        channel.Scope?.Forget(new ValuePlace(channel.Keyspace, key, Field: null));
+        return channel.SendAsync(CommandEffect.Write, key, CommandBuilder.Start("DEL"u8).Add(key), Replies.Flag, null, options, token);
+    }
 
     public static ValueTask<ulong> GetVersionAsync(this CommandChannel channel, byte[] key, in CallOptions options, CancellationToken token) =>
         channel.SendAsync(CommandEffect.Read, key, CommandBuilder.Start("GRID.VERSION"u8).Add(key), Replies.Version, null, options, token);
@@ -25,8 +29,11 @@ internal static class KeyCommands
     public static ValueTask<long> IncrementAsync(this CommandChannel channel, byte[] key, long delta) =>
         channel.SendAsync(CommandEffect.Write, key, CommandBuilder.Start("INCRBY"u8).Add(key).Add(delta), Replies.Counter, null, default, default);
 
-    public static ValueTask<GridValue<T>> GetAsync<T>(this CommandChannel channel, byte[] key) => channel.SendAsync(
-        CommandEffect.Read, key, CommandBuilder.Start("GET"u8).Add(key), ValueReplies<T>.Optional, channel.FormOf<T>(), default, default);
+    public static ValueTask<GridValue<T>> GetAsync<T>(this CommandChannel channel, byte[] key)
+    {
+        CommandBuilder command = CommandBuilder.Start("GET"u8).Add(key);
+        return channel.SendAsync(CommandEffect.Read, key, command, ValueReplies<T>.Optional, channel.FormAt<T>(key), default, default);
+    }
 
     /// <summary>Sends a batch of gets. Unlike MGET, it reports a key of another type.</summary>
     public static ValueTask<GridValue<TValue>[]> GetManyAtomicAsync<TKey, TValue>(

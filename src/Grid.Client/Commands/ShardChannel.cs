@@ -1,4 +1,5 @@
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 
 namespace Grid.Client.Commands;
 
@@ -7,18 +8,24 @@ internal interface IProcedureCall
 {
     DateTimeOffset UtcNow { get; }
 
+    UpdateScope Scope { get; }
+
     /// <summary>Runs a command, and returns its reply, which is valid until the next command or the end of the call.</summary>
     /// <exception cref="InvalidOperationException">The call has ended, or this is not its thread.</exception>
     ReadOnlySpan<byte> Execute(string keyspace, ReadOnlySpan<byte> command);
 }
 
 /// <summary>Runs the commands of a procedure synchronously on its shard.</summary>
-internal sealed class ShardChannel(IProcedureCall call, string keyspace, IGridSerializer serializer)
+internal sealed class ShardChannel(IProcedureCall call, string keyspace, IGridSerializer serializer, TypeGuard guard)
     : CommandChannel(keyspace, OrleansGridSerializer.ForKeyspace(serializer, keyspace))
 {
+    public override UpdateScope Scope => call.Scope;
+
+    public override TypeGuard Guard => guard;
+
     public override DateTimeOffset UtcNow => call.UtcNow;
 
-    public ShardChannel WithKeyspace(string name) => new(call, name, serializer);
+    public ShardChannel WithKeyspace(string name) => new(call, name, serializer, guard);
 
     public override ValueTask<T> SendAsync<T>(
         CommandEffect effect,

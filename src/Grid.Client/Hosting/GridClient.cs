@@ -26,6 +26,9 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     /// <inheritdoc cref="Keyspace.Audit"/>
     public IAuditLog? Audit { private get; init; }
 
+    /// <inheritdoc cref="Keyspace.Procedures"/>
+    public ProcedureSearch? Procedures { private get; init; }
+
     public TimeProvider TimeProvider => dispatcher.Clock.Time;
 
     public Durability DefaultDurability => dispatcher.Options.Durability;
@@ -75,7 +78,12 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     }
 
     private Keyspace CreateKeyspace(string name, KeyspaceOptions? options, IGridSerializer own) =>
-        new(new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache), own) { Indexes = keyspaces, Audit = Audit };
+        new(new KeyspaceCalls(dispatcher, _feeds, name, options, NearCache), own)
+        {
+            Indexes = keyspaces,
+            Procedures = Procedures,
+            Audit = Audit,
+        };
 
     private IGridSerializer SerializerOf(string name, KeyspaceOptions? options) =>
         options?.Serializer ?? OrleansGridSerializer.ForKeyspace(serializer, name);

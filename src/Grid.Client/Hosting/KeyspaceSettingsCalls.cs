@@ -1,3 +1,4 @@
+using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
@@ -6,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Client.Hosting;
 
-/// <summary>Reads and writes the keyspace settings that the cluster stores.</summary>
+/// <summary>Reads and writes the keyspace settings that the cluster stores, and looks up its procedures.</summary>
 /// <param name="services">Provides the Orleans grain factory.</param>
 /// <param name="own">Grid's own Orleans client, which must be connected first, or null if the application provides one.</param>
 /// <param name="timeout">The timeout of each call.</param>
@@ -86,6 +87,20 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         await ChangeIndexAsync(
             keyspace, grain => grain.EndVerificationAsync(keyspace, name, id, isVerified), cancellation).ConfigureAwait(false);
 
+    /// <inheritdoc cref="Keyspaces.ProcedureSearch"/>
+    public async ValueTask<string[]> FindSilosWithoutAsync(string procedure, CancellationToken cancellation)
+    {
+        IProcedureGrain grain = await FindAsync<IProcedureGrain>().ConfigureAwait(false);
+        try
+        {
+            return await ReadAsync(() => grain.FindSilosWithoutAsync(procedure)).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception silence) when (silence is TimeoutException or OrleansException or TypeLoadException)
+        {
+            throw new GridUnavailableException($"Failed to ask the silos for their procedures: {silence.Message}", silence);
+        }
+    }
+
     /// <summary>Returns the exception for a rejected change.</summary>
     public static GridException Rejection(string keyspace, string problem, bool isConflict)
     {
@@ -135,7 +150,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         catch (ArgumentException unknown)
         {
             throw new GridUnavailableException(
-                "The silos run a version that does not store this kind of keyspace setting. Upgrade them.", unknown);
+                "The silos run a version that does not support this call. Upgrade them.", unknown);
         }
     }
 }

@@ -22,6 +22,9 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     /// <summary>The index definitions, or null if the client has no access to keyspace settings.</summary>
     public IIndexStore? Indexes { get; init; }
 
+    /// <summary>Finds the silos without a procedure, or is null if the client cannot ask them.</summary>
+    public ProcedureSearch? Procedures { get; init; }
+
     /// <summary>The audit log of the silo that hosts this client, or null. Silos audit an external client's batches.</summary>
     public IAuditLog? Audit { get; init; }
 

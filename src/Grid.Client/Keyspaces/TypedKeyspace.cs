@@ -4,6 +4,7 @@ using System.Text;
 using Grid.Client.Near;
 using Grid.Client.Operations;
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 using Grid.Formats.Operations;
 using OperationStatus = Grid.Formats.Operations.OperationStatus;
 
@@ -16,6 +17,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     private readonly KeyspaceCalls _calls;
     private readonly Form<TKey> _keys;
     private readonly Form<TValue> _values;
+    private readonly bool _hasMembers = UnknownMembers.ArePossible<TValue>();
     private readonly bool _sharesValues = Immutability<TValue>.IsImmutable;
     private readonly ResultReader<GridValue<TValue>> _value;
     private readonly ResultReader<GridEntry<TValue>> _entry;
@@ -29,7 +31,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         _values = Form<TValue>.For(serializer);
         _value = (operation, in result) => result.Status == OperationStatus.Ok ? new(true, ReadValue(operation, result)) : default;
         _entry = (operation, in result) => result.Status == OperationStatus.Ok
-            ? new(true, ReadValue(operation, result), result.Version, Readers.ExpiresAt(result.ExpiryUnixMs))
+            ? new(true, ReadEntry(operation, result), result.Version, Readers.ExpiresAt(result.ExpiryUnixMs))
             : default;
         _getOrAdd = (operation, in result) => result.Status == OperationStatus.Ok
             ? new((TValue)operation.State!, true, result.Version)
@@ -55,7 +57,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     public ValueTask<GridEntry<TValue>> GetEntryAsync(TKey key, CallOptions options, CancellationToken cancellationToken)
     {
         using Written written = WriteKey(key);
-        return _calls.Read(OperationKind.Get, written.Key, _entry, null, options, cancellationToken);
+        return _calls.Read(OperationKind.Get, written.Key, _entry, TrackedAt(written.Key), options, cancellationToken);
     }
 
     public ValueTask<SetResult> SetAsync(TKey key, TValue value, SetOptions set, CallOptions options, CancellationToken cancellationToken)
@@ -201,6 +203,13 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     private TValue ReadValue(PendingOperation operation, in OperationResult result) =>
         _sharesValues && operation is NearRead hit ? hit.ReadShared(_values) : _values.Read(result.Value);
 
+    private TValue ReadEntry(PendingOperation operation, in OperationResult result) =>
+        operation.State is Form<TValue> tracked ? tracked.Read(result.Value) : ReadValue(operation, result);
+
+    /// <summary>Returns the form of an entry's value if the call is part of an update, and otherwise null.</summary>
+    private Form<TValue>? TrackedAt(ReadOnlySpan<byte> key) =>
+        _hasMembers ? UpdateScope.Current?.Track(_values, new ValuePlace(Name, key.ToArray(), []), _calls.Dispatcher.TypeGuard) : null;
+
     private async ValueTask<long> OrIncrementSerializedAsync(
         ValueTask<long> increment, TKey key, long delta, TimeSpan? timeToLive, CallOptions options, CancellationToken token)
     {
@@ -285,7 +294,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         Written written = WriteKey(key);
         try
         {
-            Write(_values, value, written.Scratch);
+            Write(TrackedAt(written.Key) ?? _values, value, written.Scratch);
         }
         catch
         {

@@ -5,6 +5,7 @@ using Grid.Client.Operations;
 using Grid.Client.Routes;
 using Grid.Client.Routing;
 using Grid.Client.Telemetry;
+using Grid.Client.TypeChanges;
 using Grid.Formats.Operations;
 using Grid.Transport;
 
@@ -93,6 +94,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
 
     /// <summary>Receives the keyspace and the reason when elements that were popped without a caller may be lost.</summary>
     public Action<string, string>? OnElementsLost { get; init; }
+
+    public TypeGuard TypeGuard { get; init; } = TypeGuard.Off;
 
     /// <summary>Whether disposal has begun. Check this after enqueuing an operation, and fail the operation if disposal missed it.</summary>
     public bool IsClosed => _isClosed;

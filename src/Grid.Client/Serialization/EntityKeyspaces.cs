@@ -71,9 +71,9 @@ internal sealed class EntityForm<T>(string keyspace, Form<T> standard, Func<Enti
 {
     private Form<T>? _known;
 
-    private Form<T> Current => (_known ??= entities()?.FormOf(keyspace, standard)) ?? standard;
+    public override Form<T> Effective => (_known ??= entities()?.FormOf(keyspace, standard)) ?? standard;
 
-    public override void Write(T value, IBufferWriter<byte> destination) => Current.Write(value, destination);
+    public override void Write(T value, IBufferWriter<byte> destination) => Effective.Write(value, destination);
 
-    public override T Read(ReadOnlySpan<byte> source) => Current.Read(source);
+    public override T Read(ReadOnlySpan<byte> source) => Effective.Read(source);
 }

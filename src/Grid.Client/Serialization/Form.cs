@@ -11,6 +11,9 @@ namespace Grid.Client.Serialization;
 /// <typeparam name="T">The type.</typeparam>
 internal abstract class Form<T>
 {
+    /// <summary>The form that does the work, if this one only selects it.</summary>
+    public virtual Form<T> Effective => this;
+
     /// <summary>Appends the bytes of <paramref name="value"/>.</summary>
     public abstract void Write(T value, IBufferWriter<byte> destination);
 
@@ -58,6 +61,8 @@ internal abstract class Form<T>
 /// <summary>Delegates to a serializer.</summary>
 internal sealed class SerializedForm<T>(IGridSerializer serializer) : Form<T>
 {
+    public override Form<T> Effective => serializer is GridJsonSerializer ? JsonForm<T>.Shared : this;
+
     public override void Write(T value, IBufferWriter<byte> destination) => serializer.Serialize(value, destination);
 
     public override T Read(ReadOnlySpan<byte> source) => serializer.Deserialize<T>(source);

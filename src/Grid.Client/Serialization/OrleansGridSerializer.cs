@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using Orleans.Serialization;
+using Orleans.Serialization.Session;
 
 namespace Grid.Client.Serialization;
 
@@ -57,7 +58,7 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : IGrid
     {
         try
         {
-            return new CodecForm<T>(all.GetSerializer<T>());
+            return new CodecForm<T>(all.GetSerializer<T>(), all.SessionPool);
         }
         catch (CodecNotFoundException)
         {
@@ -67,9 +68,11 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : IGrid
 }
 
 /// <summary>Encodes a type with its Orleans codec. Also reads JSON, for values stored before the type had a codec.</summary>
-internal sealed class CodecForm<T>(Serializer<T> serializer) : Form<T>
+internal sealed class CodecForm<T>(Serializer<T> serializer, SerializerSessionPool sessions) : Form<T>
 {
     private readonly Lazy<JsonForm<T>> _json = new();
+
+    public SerializerSessionPool Sessions => sessions;
 
     public override void Write(T value, IBufferWriter<byte> destination)
     {

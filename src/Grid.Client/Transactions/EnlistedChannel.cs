@@ -1,4 +1,5 @@
 using Grid.Client.Commands;
+using Grid.Client.TypeChanges;
 
 namespace Grid.Client.Transactions;
 
@@ -7,6 +8,10 @@ internal sealed class EnlistedChannel(TransactionAttempt attempt, ClusterChannel
 {
     /// <summary>The channel of the collection that was enlisted.</summary>
     public ClusterChannel Origin => origin;
+
+    public override UpdateScope Scope => attempt.Scope;
+
+    public override TypeGuard Guard => origin.Calls.Dispatcher.TypeGuard;
 
     public override DateTimeOffset UtcNow => origin.UtcNow;
 

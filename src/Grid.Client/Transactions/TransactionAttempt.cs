@@ -2,6 +2,7 @@ using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
+using Grid.Client.TypeChanges;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Transactions;
@@ -43,11 +44,13 @@ internal sealed class TransactionAttempt : IGridTransaction
     public TransactionAttempt(OperationDispatcher dispatcher, int number, KeyReservation? reservation, CancellationToken token)
     {
         (_dispatcher, Attempt, _reservation, _token) = (dispatcher, number, reservation, token);
-        _batch = new GridBatch(new BatchRecorder(dispatcher));
+        _batch = new GridBatch(new BatchRecorder(dispatcher) { Scope = Scope });
         _writes = new BufferedWrites(Commands);
     }
 
     public int Attempt { get; }
+
+    public UpdateScope Scope { get; } = new();
 
     /// <summary>An entry that was changed after this attempt had read it, or null.</summary>
     public EntryName? Conflict { get; private set; }
@@ -196,7 +199,7 @@ internal sealed class TransactionAttempt : IGridTransaction
                 await origin.Calls.Read(OperationKind.Get, entry.Key, Readers.Entry, null, Linearizable, _token).ConfigureAwait(false);
             lock (_lock)
                 Observe(origin, entry, found.Version);
-            return found.Found ? new(true, Deserialize<T>(origin, found.Value!)) : default;
+            return found.Found ? new(true, Deserialize<T>(origin, entry.Key, found.Value!)) : default;
         }
         catch (GridWrongTypeException)
         {
@@ -293,11 +296,11 @@ internal sealed class TransactionAttempt : IGridTransaction
         return ChannelFor(origin).SendAsync(CommandEffect.Read, key, trial, Elements, null, Linearizable, _token);
     }
 
-    private static T Deserialize<T>(ClusterChannel origin, byte[] value)
+    private T Deserialize<T>(ClusterChannel origin, byte[] key, byte[] value)
     {
         try
         {
-            return origin.FormOf<T>().Read(value);
+            return new EnlistedChannel(this, origin).FormAt<T>(key).Read(value);
         }
         catch (Exception failure) when (failure is not GridException)
         {

@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Grid.Client.Commands;
+using Grid.Client.TypeChanges;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
@@ -18,6 +19,8 @@ internal sealed class ProcedureCall(CommandContext context, GridOptions options,
     private bool _hasEnded;
 
     public DateTimeOffset UtcNow => DateTimeOffset.FromUnixTimeMilliseconds(_nowMs);
+
+    public UpdateScope Scope => field ??= new UpdateScope();
 
     /// <summary>The text of the most recent error reply.</summary>
     public string? LastError { get; private set; }

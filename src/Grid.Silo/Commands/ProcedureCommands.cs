@@ -5,6 +5,7 @@ using System.Text;
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
@@ -35,6 +36,8 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
     /// <summary>The command needs no permission of its own, because each operation of the procedure is checked.</summary>
     public IEnumerable<CommandSpec> Commands => [new("GRID.CALL", 4, KeyAccess.None, Call) { CanWrite = true, Keys = (2, 2, 1) }];
 
+    public TypeGuard Guard { private get; init; } = TypeGuard.Off;
+
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton(Create);
@@ -50,17 +53,24 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
         if (first.GetType() != added.Procedure.GetType())
         {
             throw new InvalidOperationException(
-                $"{first.GetType()} and {added.Procedure.GetType()} are both named '{first.Name}'. Give each procedure its own name.");
+                $"{first.GetType()} and {added.Procedure.GetType()} are both named '{first.Name}'. " +
+                "Give each procedure its own name or version.");
         }
     }
+
+    public bool Contains(string name) => _procedures.ContainsKey(name);
 
     private static ProcedureCommands Create(IServiceProvider services)
     {
         GridSettings settings = services.GetRequiredService<GridSettings>();
-        IGridSerializer serializer = services.GetRequiredService<IOptions<GridClientOptions>>().Value.Serializer
+        GridClientOptions client = services.GetRequiredService<IOptions<GridClientOptions>>().Value;
+        IGridSerializer serializer = client.Serializer
             ?? new OrleansGridSerializer(services.GetRequiredService<Serializer>) { Contracts = [.. services.GetServices<KeyspaceContract>()] };
-        ProcedureCommands commands = new(
-            settings, services.GetRequiredService<ILocalSiloDetails>().Name, services.GetRequiredService<ILoggerFactory>().CreateLogger(LogCategory));
+        ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(LogCategory);
+        ProcedureCommands commands = new(settings, services.GetRequiredService<ILocalSiloDetails>().Name, logger)
+        {
+            Guard = new TypeGuard(client.StrictTypes, services),
+        };
         ProcedureCatalog.Load(services, settings.Current.ProcedureAssemblies, serializer).ForEach(commands.Add);
         return commands;
     }
@@ -79,7 +89,7 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
         context.BeginUserCode();
         try
         {
-            ProcedureContext procedureContext = new(new ShardChannel(call, context.Keyspace, installed.Serializer), key);
+            ProcedureContext procedureContext = new(new ShardChannel(call, context.Keyspace, installed.Serializer, Guard), key);
             Run(installed.Procedure, call, procedureContext, arguments[3], result.Buffer);
             call.CountBytes(result.Buffer.Length);
             context.Reply.Bulk(result.Buffer.Span);

@@ -4,6 +4,7 @@ using Grid.Client.Locks;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 using Grid.Commands;
 using Grid.Silo.Commands;
 using Grid.Silo.Hosting;
@@ -21,6 +22,8 @@ namespace Grid.Silo.InProcess;
 /// <summary>Connects a client to a node in this process, with a silo's commands and keyspace rules but without Orleans. Thread-safe.</summary>
 internal sealed class InProcessHost : IAsyncDisposable
 {
+    private const string SiloName = "in-process";
+
     /// <summary>Created on first use and shared, because Orleans scans the application's assemblies to build it.</summary>
     private static readonly Lazy<Serializer> DefaultSerializer =
         new(static () => new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>());
@@ -53,7 +56,8 @@ internal sealed class InProcessHost : IAsyncDisposable
         };
         _serializer = options.Serializer ?? orleans;
         ILogger logger = services?.GetService<ILoggerFactory>()?.CreateLogger(ProcedureCommands.LogCategory) ?? NullLogger.Instance;
-        _procedures = new ProcedureCommands(settings, "in-process", logger);
+        TypeGuard guard = new(options.StrictTypes, services);
+        _procedures = new ProcedureCommands(settings, SiloName, logger) { Guard = guard };
         ProcedureCatalog.Load(services ?? NoServices, settings.Current.ProcedureAssemblies, _serializer).ForEach(_procedures.Add);
         Lazy<CommandTable> commands =
             new(() => CommandTable.Standard.With([.. _procedures.Commands, .. new NumberCommands(orleans).Commands]));
@@ -66,9 +70,11 @@ internal sealed class InProcessHost : IAsyncDisposable
             options, new ShardRouter(transport), transport, new ClientClock(time), new ThreadPoolWorkQueue(), new Random())
         {
             WaitTime = time == TimeProvider.System ? time : new WaitClock(time),
+            TypeGuard = guard,
         };
         _client = new GridClient(dispatcher, _serializer, transport, _keyspaces)
         {
+            Procedures = (name, _) => ValueTask.FromResult<string[]>(_procedures.Contains(name) ? [] : [SiloName]),
             Topics = new TopicHub(network: null, TimeProvider.System),
         };
     }

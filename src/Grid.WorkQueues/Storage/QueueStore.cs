@@ -1,4 +1,6 @@
 using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Client.TypeChanges;
 
 namespace Grid.WorkQueues.Storage;
 
@@ -34,6 +36,8 @@ internal sealed class QueueStore(IKeyspace keyspace, string name, TimeProvider t
 
     /// <summary>Exists while the queue is paused.</summary>
     public GridHash<string, string> Paused { get; } = keyspace.GetHash<string, string>($"{{{name}}}:paused");
+
+    public TypeGuard TypeGuard { get; } = Keyspace.Of(keyspace).Calls.Dispatcher.TypeGuard;
 
     public JobKeys Keys { get; } = new(keyspace, name, deduplicationPeriod);
 

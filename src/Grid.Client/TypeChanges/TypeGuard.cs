@@ -1,0 +1,67 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using Grid.Client.Serialization;
+using Grid.Client.Telemetry;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Client.TypeChanges;
+
+/// <summary>Reports each loss of a member that a type doesn't know, and refuses it in strict mode. Thread-safe.</summary>
+/// <param name="isStrict">The value of <see cref="GridClientOptions.StrictTypes"/>.</param>
+/// <param name="services">Provides the logger and the meter, or is null.</param>
+internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? services)
+{
+    private const int MaxWarnings = 1024;
+
+    private readonly ConcurrentDictionary<(string Subject, Type Type), bool> _warned = new();
+    private readonly ILogger? _logger = services?.GetService<ILogger<IGrid>>();
+    private readonly Counter<long>? _losses = services?.GetService<IMeterFactory>()?.Create(GridTelemetry.MeterName).CreateCounter<long>(
+        "grid.client.unknown_members", "{value}", "Updates, procedure arguments and jobs with a member that their type cannot keep.");
+
+    /// <summary>A guard that reports nothing, for internal clients.</summary>
+    public static TypeGuard Off { get; } = new(isStrict: false, services: null);
+
+    /// <summary>Checks the argument that the handler of a job or a procedure is about to receive.</summary>
+    /// <exception cref="GridSerializationException">The handler must not run.</exception>
+    public void CheckArgument<T>(Form<T> form, ReadOnlySpan<byte> stored, T value, string subject)
+    {
+        if (UnknownMembers.Find(form, stored, value) is not { FirstUnknown: { } member } origin)
+            return;
+
+        // The handler would receive a default in place of the caller's value, which is wrong in any mode.
+        if (origin.FindRename() is var (from, to))
+        {
+            string problem = $"it has the unknown member '{from}' and lacks '{to}'. If the member was renamed, keep its stored name " +
+                "with [JsonPropertyName]. Otherwise, declare both members";
+            Report(subject, typeof(T), problem, refuses: true);
+        }
+        else
+        {
+            OnLoss(subject, typeof(T), $"its handler doesn't know '{member}'. Deploy a new member to the handlers before callers set it");
+        }
+    }
+
+    /// <summary>Counts a loss, and logs the first one of each subject and type.</summary>
+    /// <param name="subject">The keyspace, queue or procedure.</param>
+    /// <param name="type">The type of the value.</param>
+    /// <param name="problem">The member, the cause and the remedy.</param>
+    /// <exception cref="GridSerializationException">The mode is strict.</exception>
+    public void OnLoss(string subject, Type type, string problem) => Report(subject, type, problem, isStrict);
+
+    private void Report(string subject, Type type, string problem, bool refuses)
+    {
+        string outcome = refuses ? "refused" : "dropped";
+        _losses?.Add(1, new KeyValuePair<string, object?>("grid.outcome", outcome));
+        bool isFirst = !_warned.ContainsKey((subject, type)) && _warned.Count < MaxWarnings && _warned.TryAdd((subject, type), true);
+        if (isFirst && _logger is not null)
+            LogLoss(_logger, outcome, type.Name, subject, problem);
+        if (refuses)
+            throw new GridSerializationException($"The {type.Name} of {subject} would lose data: {problem}.");
+    }
+
+    [LoggerMessage(EventId = 1240, Level = LogLevel.Warning,
+        Message = "Grid {Outcome} data that the type {Type} of {Subject} cannot keep: {Problem}. " +
+            "The metric grid.client.unknown_members counts further cases.")]
+    private static partial void LogLoss(ILogger logger, string outcome, string type, string subject, string problem);
+}

@@ -1,0 +1,182 @@
+using System.ComponentModel.DataAnnotations;
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Grid.Client;
+using Xunit;
+
+namespace Grid.Cluster.Tests.TypeChanges;
+
+/// <summary>Tests that a read-modify-write keeps unknown members. The grid is strict, so a false report fails too.</summary>
+public sealed class UnknownMemberTests : IAsyncDisposable
+{
+    private static readonly GridProcedureReference<string, int> Increase = new("increase", static key => [key]);
+
+    private readonly ObservedGrid _host = new(isStrict: true, new InlineProcedure<string>(Increase, static async (context, key) =>
+    {
+        Line line = (await context.GetAsync<Line>(key)).Value!;
+        await context.SetAsync(key, line with { Count = line.Count + 1 });
+        return 0;
+    }));
+
+    public ValueTask DisposeAsync() => _host.DisposeAsync();
+
+    [Fact]
+    public async Task Updates_transactions_and_procedures_keep_a_member_and_a_plain_set_does_not()
+    {
+        IKeyspace<string, Line> lines = _host.As<Line>();
+        IKeyspace<string, Line> decorated = DispatchProxy.Create<IKeyspace<string, Line>, Decorator>();
+        ((Decorator)decorated).Inner = lines;
+        IKeyspace<string, Line> json = _host.Grid.GetKeyspace<string, Line>(lines.Name, new() { Serializer = GridJsonSerializer.Instance });
+        await _host.As<NextLine>().SetAsync("a", new("tea", 0, "gift"));
+        foreach (IKeyspace<string, Line> keyspace in new[] { lines, decorated, json })
+            await keyspace.UpdateAsync("a", static line => new Line("tea", line.Value!.Count + 1));
+        await _host.Grid.RunTransactionAsync(async tx =>
+        {
+            for (int i = 0; i < 2; i++)
+                tx.Set(lines, "a", new Line("tea", (await tx.GetAsync(lines, "a")).Value!.Count + 1));
+        });
+        await lines.Bytes.CallAsync(Increase, "a");
+        Assert.Equal(new("tea", 6, "gift"), await _host.GetAsync<NextLine>("a"));
+
+        await lines.SetAsync("a", (await lines.GetEntryAsync("a")).Value!);
+        Assert.Null((await _host.GetAsync<NextLine>("a")).Note);
+    }
+
+    [Fact]
+    public async Task Members_follow_their_objects_at_any_depth()
+    {
+        await ExpectAsync<Box<Box<Point>>>("{'v':{'v':{'n':1,'x':[{}]},'y':null},'z':1e400}", _ => new(new(new Point(2))),
+            "{'v':{'v':{'n':2,'x':[{}]},'y':null},'z':1e400}");
+        await ExpectAsync<Box<Keyed?>>("{'v':{'n':1,'x':1}}", _ => new((Keyed?)null), "{'v':null}");
+        await ExpectAsync<Dictionary<string, Point>>("{'a':{'n':1,'x':1},'A':{'n':2,'x':2}}", _ => new() { ["A"] = new(3), ["b"] = new(4) },
+            "{'A':{'n':3,'x':2},'b':{'n':4}}");
+        await ExpectAsync<Box<Stack<Point>>>("{'v':[{'n':1,'x':1},{'n':2,'x':2}]}", box => box, "{'v':[{'n':2,'x':2},{'n':1,'x':1}]}");
+        await ExpectAsync<Keyed[]>("[{'k':1,'n':0,'x':1},{'k':2,'n':0,'x':2}]", _ => [new(3, 0), new(2, 5)],
+            "[{'k':3,'n':0},{'k':2,'n':5,'x':2}]");
+        await ExpectAsync<Box<Keyed>>("{'v':{'k':1,'n':0,'x':1}}", _ => new(new Keyed(2, 0)), "{'v':{'k':2,'n':0}}");
+        await ExpectAsync<Pair>("{'a':{'v':1,'x':1},'b':{'v':2}}", pair => new(pair.B, pair.A), "{'a':{'v':2},'b':{'v':1,'x':1}}");
+        await ExpectAsync<Shape>("{'$type':'circle','x':1,'r':1}", _ => new Circle(2), "{'$type':'circle','r':2,'x':1}");
+        await ExpectAsync<Point>("{'$type':'point','n':1}", _ => new(2), "{'$type':'point','n':2}");
+    }
+
+    [Fact]
+    public async Task A_known_member_that_the_caller_removes_stays_removed()
+    {
+        await ExpectAsync<Sparse>("{'TEXT':'a','length':1,'x':1}", _ => new((string?)null), "{'length':0,'x':1}");
+        await ExpectAsync<Extensible>("{'x':1,'inner':{'n':1,'y':1}}", value => value with { Rest = null }, "{'inner':{'n':1,'y':1}}");
+        await ExpectAsync<Box<JsonObject>>("{'v':{'a':1},'x':1}", _ => new(new JsonObject()), "{'v':{},'x':1}");
+    }
+
+    /// <summary>The model is the next release, which applies the same edits to a type that has the member.</summary>
+    [Fact]
+    public async Task Random_edits_of_a_list_give_the_result_of_the_next_release_or_are_refused()
+    {
+        for (int seed = 0; seed < 300; seed++)
+        {
+            Random random = new(seed);
+            NextLine[] stored = [.. Enumerable.Range(0, random.Next(7)).Select(i => new NextLine($"p{random.Next(2)}", 1, $"note {i}"))];
+            (int Index, int Added)[] edits =
+                [.. Enumerable.Range(-1, stored.Length + 1).Where(_ => random.Next(4) > 0).Select(i => (i, random.Next(2)))];
+            random.Shuffle(edits);
+            await _host.As<NextLine[]>().SetAsync("a", stored);
+
+            Exception? refusal = await Record.ExceptionAsync(async () => await _host.As<Line[]>().UpdateAsync("a", old =>
+                [.. edits.Select(edit => edit.Index < 0 ? new Line("new", 1) : old.Value![edit.Index].Add(edit.Added))]));
+
+            // A new element may be a removed one whose product has changed.
+            bool isAmbiguous = edits.Any(static edit => edit.Index < 0) && edits.Length <= stored.Length;
+            Assert.Equal((seed, isAmbiguous), (seed, refusal is GridSerializationException));
+            IEnumerable<NextLine> edited =
+                edits.Select(edit => edit.Index < 0 ? new NextLine("new", 1, null) : stored[edit.Index] with { Count = 1 + edit.Added });
+            Assert.Equal(isAmbiguous ? stored : [.. edited], await _host.GetAsync<NextLine[]>("a"));
+        }
+    }
+
+    [Fact]
+    public async Task A_value_takes_its_members_to_another_key_and_a_deleted_entry_leaves_none()
+    {
+        IKeyspace<string, Line> lines = _host.As<Line>();
+        await _host.As<NextLine>().SetManyAsync([new("a", new("tea", 1, "gift")), new("c", new("rice", 1, "old"))]);
+        await lines.SetAsync("b", new("milk", 2));
+        await _host.Grid.RunTransactionAsync(async tx =>
+        {
+            GridValue<Line>[] read = await tx.GetManyAsync(lines, ["a", "b", "c"]);
+            tx.Set(lines, "a", read[1].Value!);
+            tx.Set(lines, "b", read[0].Value!);
+            tx.Delete(lines, "c");
+            tx.Set(lines, "c", new Line("salt", 1));
+        });
+        GridValue<NextLine>[] all = await _host.As<NextLine>().GetManyAsync(["a", "b", "c"]);
+        Assert.Equal([null, "gift", null], all.Select(static line => line.Value!.Note));
+    }
+
+    [Fact]
+    public async Task The_elements_of_hashes_and_lists_keep_their_members()
+    {
+        IKeyspace keys = _host.As<Line>().Bytes;
+        await keys.GetHash<int, NextLine>("hash")
+            .SetManyAsync([new(1, new("a", 0, "1")), new(2, new("a", 0, "2")), new(3, new("a", 0, "3"))]);
+        await keys.GetList<NextLine>("list").PushManyAsync([new("a", 0, "1"), new("a", 0, "2")]);
+        await _host.Grid.RunTransactionAsync(async tx =>
+        {
+            GridHash<int, Line> hash = tx.Enlist(keys.GetHash<int, Line>("hash"));
+            await hash.GetAsync(1);
+            await hash.GetManyAsync([4, 2, 3]);
+            await hash.RemoveAsync(3);
+            tx.Add(hash, static fields => fields.SetManyAsync([new(1, new("b", 1)), new(2, new("b", 1)), new(3, new("b", 1))]));
+            GridList<Line> list = tx.Enlist(keys.GetList<Line>("list"));
+            await list.PushAsync((await list.PopAsync()).Value!);
+            await list.SetAsync(0, (await list.GetAsync(0)).Value!.Add(1));
+            await list.PushAsync(new Line("c", 0));
+        });
+        Assert.Equal([new("b", 1, "1"), new("b", 1, "2"), new("b", 1, null)], await keys.GetHash<int, NextLine>("hash").GetValuesAsync());
+        Assert.Equal([new("a", 1, "2"), new("a", 0, "1"), new("c", 0, null)], await keys.GetList<NextLine>("list").RangeAsync());
+    }
+
+    private async Task ExpectAsync<T>(string stored, Func<T, T> update, string expected)
+    {
+        await _host.As<string>().SetAsync("a", stored.Replace('\'', '"'));
+        await _host.As<T>().UpdateAsync("a", old => update(old.Value!));
+        Assert.Equal(expected, (await _host.GetAsync<string>("a")).Replace('"', '\''));
+    }
+
+    public class Decorator : DispatchProxy
+    {
+        public object? Inner { get; set; }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => targetMethod!.Invoke(Inner, args);
+    }
+
+    public sealed record Line(string Product, int Count)
+    {
+        public Line Add(int count) => count == 0 ? this : this with { Count = Count + count };
+    }
+
+    private sealed record NextLine(string Product, int Count, string? Note);
+
+    private sealed record Box<T>(T V);
+
+    private sealed record Pair(Box<int> A, Box<int> B);
+
+    private readonly record struct Point(int N);
+
+    private sealed record Keyed([property: Key] int K, int N);
+
+    [JsonDerivedType(typeof(Circle), "circle")]
+    private abstract record Shape;
+
+    private sealed record Circle(int R) : Shape;
+
+    private sealed record Sparse([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Text)
+    {
+        public int Length => Text?.Length ?? 0;
+    }
+
+    private sealed record Extensible(Point Inner)
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Rest { get; init; }
+    }
+}

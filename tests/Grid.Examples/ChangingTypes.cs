@@ -1,0 +1,46 @@
+using System.Text.Json.Serialization;
+using Grid.Client;
+using Xunit;
+
+namespace Grid.Examples;
+
+/// <summary>Changes of stored types between two releases of an application.</summary>
+public sealed class ChangingTypes(RunningGrid running)
+{
+    #region types-version
+    public static readonly GridProcedureReference<string, bool> Close = new("close", account => [account]) { Version = 2 };
+    #endregion
+
+    #region types-renamed
+    public record Account
+    {
+        [JsonPropertyName("mail")]      // The property was named Mail.
+        public string? Email { get; init; }
+    }
+    #endregion
+
+    [Fact]
+    public async Task A_renamed_member_and_an_unknown_one_keep_their_values()
+    {
+        IKeyspace<int, string> json = running.Grid.GetKeyspace<int, string>("renamed-accounts");
+        IKeyspace<int, Account> accounts = running.Grid.GetKeyspace<int, Account>("renamed-accounts");
+        await json.SetAsync(1, """{"mail":"ada@example.com","plan":"gold"}""");
+        Assert.True(await accounts.Query().AnyAsync(a => a.Email == "ada@example.com"));
+
+        #region types-update
+        // Before: {"mail":"ada@example.com","plan":"gold"}. Account has no Plan.
+        await accounts.UpdateAsync(1, account => account.Value! with { Email = "ada@example.org" });
+        // After:  {"mail":"ada@example.org","plan":"gold"}
+        #endregion
+
+        Assert.Equal("""{"mail":"ada@example.org","plan":"gold"}""", (await json.GetAsync(1)).Value);
+    }
+
+    [Fact]
+    public async Task The_wait_for_a_procedure_names_the_silos_without_it()
+    {
+        GridTimeoutException timeout =
+            await Assert.ThrowsAsync<GridTimeoutException>(() => running.Grid.WaitForProcedureAsync(Close, TimeSpan.Zero));
+        Assert.Contains("These silos lack it", timeout.Message, StringComparison.Ordinal);
+    }
+}
