@@ -10,6 +10,7 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 using Grid.Replication.Time;
+using Grid.Silo.Hosting;
 using Grid.Storage;
 
 namespace Grid.Silo;
@@ -19,6 +20,10 @@ internal static class GridOptionsMapping
 {
     /// <summary>The silos of a process share its heap.</summary>
     private static readonly HistoryBudget Histories = new(Heap.LimitBytes / 32);
+
+    /// <summary>Returns the silence that a sync survives. It ends before Orleans' response timeout would fail the sync's streams.</summary>
+    public static int MaxSyncPauseMs(this GridOptions options) =>
+        Math.Max(options.ReplicaTimeoutMs, Math.Min(options.MaxPauseMs, StreamDeliveryTimeout.ReplicaTimeoutMsMax));
 
     public static NodeOptions ToNodeOptions(this GridOptions options) => new()
     {
@@ -51,6 +56,7 @@ internal static class GridOptionsMapping
         Replicas = options.Replicas,
         MinInSync = options.MinInSync,
         ReplicaTimeoutMs = options.ReplicaTimeoutMs,
+        MaxSyncPauseMs = options.MaxSyncPauseMs(),
         LeaseMs = options.LeaseMs,
         PauseMs = options.ProbeTimeoutMs,
         HeartbeatMs = Math.Max(Ticks.EveryMs, Math.Min(options.ReplicaTimeoutMs / 8, options.LeaseMs / 4)),
@@ -104,6 +110,7 @@ internal static class GridOptionsMapping
         KeptBytesMax = options.KeptBytesMax,
         MinAppliedTogether = 32,
         ReplicaTimeoutMs = options.ReplicaTimeoutMs,
+        MaxSyncPauseMs = options.MaxSyncPauseMs(),
         FaultedMs = options.FaultedMs,
     };
 

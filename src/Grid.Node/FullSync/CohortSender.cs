@@ -40,6 +40,9 @@ internal sealed class CohortSender(
     /// </summary>
     public bool IsRetry { get; init; }
 
+    /// <summary>How long a member may accept nothing while it keeps no other member idle, if that exceeds the stall time.</summary>
+    public TimeSpan MaxPause { get; init; }
+
     /// <summary>The number of remaining members.</summary>
     public int Count
     {
@@ -176,7 +179,7 @@ internal sealed class CohortSender(
 
     private string? ProblemOf(SyncMember member, TimeSpan waited, TimeSpan alone, long now)
     {
-        if (waited >= stallTime)
+        if (waited >= stallTime && (waited >= MaxPause || alone >= stallTime))
             return string.Create(CultureInfo.InvariantCulture, $"it accepted no snapshot data for {waited.TotalMilliseconds:0} ms");
         TimeSpan heldUp = member.HeldUp + alone;
         return heldUp >= stallTime && heldUp >= time.GetElapsedTime(_began, now) / 2

@@ -153,6 +153,7 @@ internal sealed class SnapshotJob : IDisposable
         new(members, items, _setting.RateLimiter, _setting.StallTime, (member, problem) => _setting.MemberFailed(member.Identity, problem), _setting.Time)
         {
             IsRetry = _setting.IsRetry(),
+            MaxPause = _setting.MaxPause,
         };
 
     /// <summary>Returns the announcement that starts a snapshot stream. The command stream already has one.</summary>
@@ -189,6 +190,9 @@ internal sealed record SnapshotJobSetting
 
     /// <summary>How long a member may accept nothing before it is dropped.</summary>
     public required TimeSpan StallTime { get; init; }
+
+    /// <inheritdoc cref="CohortSender.MaxPause"/>
+    public TimeSpan MaxPause { get; init; }
 
     /// <summary>Returns <see cref="CohortSender.IsRetry"/> for the next transfer. A saved snapshot can have several.</summary>
     public Func<bool> IsRetry { get; init; } = static () => false;

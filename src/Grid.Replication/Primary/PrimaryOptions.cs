@@ -44,6 +44,9 @@ public sealed record PrimaryOptions
     /// </summary>
     public int ReplicaTimeoutMs { get; init; } = 2000;
 
+    /// <summary>The silence in milliseconds that a sync in progress survives, if that exceeds <see cref="ReplicaTimeoutMs"/>.</summary>
+    internal int MaxSyncPauseMs { get; init; }
+
     /// <summary>
     /// The maximum disk lag in milliseconds for the record to list a copy as on disk. After the loss of all silos, the shard recovers only
     /// from such copies.

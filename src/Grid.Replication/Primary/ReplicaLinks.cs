@@ -117,7 +117,9 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         link.Applied = Math.Max(link.Applied, acknowledgement.Applied);
         link.Acknowledged = Math.Max(link.Acknowledged, acknowledgement.Offset);
         NoteDisk(link, acknowledgement);
-        if (link.Phase == LinkPhase.Syncing && !GoOnline(link, now))
+
+        // A replica on a suspended silo goes online with its first acknowledgement after the suspension.
+        if (link.Phase == LinkPhase.Syncing && (!_term.InSync.Alive.Contains(link.Silo) || !GoOnline(link, now)))
             return false;
         link.Handoff.OnAcknowledged(_term.Output);
         return true;
@@ -146,10 +148,10 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         FullSyncs.CloseWindowWhenDue(now);
     }
 
-    /// <summary>Closes the links of dead silos, and forgets those silos.</summary>
-    public void OnSilosChanged(Instant now)
+    /// <summary>Closes the links of dead and suspended silos, and forgets those silos. A sync outlasts a suspension.</summary>
+    public void OnSilosChanged(IReadOnlyCollection<string> suspended, Instant now)
     {
-        HashSet<string> alive = _term.InSync.Alive;
+        HashSet<string> alive = [.. _term.InSync.Alive, .. _links.Where(MayPause).Select(static link => link.Silo).Intersect(suspended)];
         foreach (PrimaryLink link in _links.Where(link => !alive.Contains(link.Silo)).ToArray())
             End(link, LinkEndReason.SiloDead, "its silo is dead or suspended", now);
         foreach (string silo in _targets.Asked.Concat(_endedAttach.Keys).Concat(Retention.Known).Except(alive).ToArray())
@@ -342,12 +344,16 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         }
     }
 
+    /// <summary>No commit waits for a replica that syncs, so it may pause unless another replica waits for the shard's next sync.</summary>
+    private bool MayPause(PrimaryLink link) =>
+        link.Phase == LinkPhase.Syncing && !_links.Any(static other => other.Phase == LinkPhase.Waiting);
+
     private void EndSilentLinks(Instant now)
     {
         foreach (PrimaryLink link in _links)
         {
             long silence = now.MonotonicMs - link.ReceivedAtMs;
-            if (silence >= _term.Options.ReplicaTimeoutMs)
+            if (silence >= _term.Options.ReplicaTimeoutMs && (silence >= _term.Options.MaxSyncPauseMs || !MayPause(link)))
                 End(link, LinkEndReason.Silent, $"it has not responded for {silence} ms", now);
             else if (link.Phase == LinkPhase.Online && _term.InSync.IsSurplus(link.Copy))
                 End(link, LinkEndReason.Surplus, "the shard already has enough copies", now);

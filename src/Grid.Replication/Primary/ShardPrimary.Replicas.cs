@@ -81,13 +81,16 @@ public sealed partial class ShardPrimary
     public void AwaitSilos(bool awaited) => _targets.AwaitsSilos = awaited;
 
     /// <summary>Handles a change in the set of live silos.</summary>
-    public void OnSilosChanged(IReadOnlyCollection<string> alive, Instant now)
+    public void OnSilosChanged(IReadOnlyCollection<string> alive, Instant now) => OnSilosChanged(alive, suspended: [], now);
+
+    /// <summary>Handles a change in the set of live silos. The suspended ones are not among them, but their syncs continue.</summary>
+    internal void OnSilosChanged(IReadOnlyCollection<string> alive, IReadOnlyCollection<string> suspended, Instant now)
     {
         if (!IsStillPrimary())
             return;
         _term.HasActivity = true;
         _inSync.OnSilosChanged(alive);
-        _replicas.OnSilosChanged(now);
+        _replicas.OnSilosChanged(suspended, now);
         _records.UpdateInSync(now);
         _replicas.AskForReplicas(now);
     }

@@ -37,6 +37,9 @@ public sealed record ReplicaOptions
     /// <summary>The time in milliseconds without an item from the primary after which the replica reattaches.</summary>
     public int ReplicaTimeoutMs { get; init; } = 2000;
 
+    /// <summary>The silence in milliseconds that a sync in progress survives, if that exceeds <see cref="ReplicaTimeoutMs"/>.</summary>
+    internal int MaxSyncPauseMs { get; init; }
+
     /// <summary>The initial delay in milliseconds before an attach is retried. It doubles with each failure, with jitter.</summary>
     public int BackoffMs { get; init; } = 50;
 

@@ -37,6 +37,8 @@ public sealed partial class ShardReplica : IDisposable
     private int _failures;
     private long _followsSinceMs;
     private long _appliedAtMs;
+    private long _tickedAtMs;
+    private long _pausedAtMs = long.MinValue;
     private long? _appendedAtTick;
     private bool _hasUpkeep;
 
@@ -192,7 +194,11 @@ public sealed partial class ShardReplica : IDisposable
             return;
         }
 
-        if (Load is not null && now.MonotonicMs - _snapshots.PieceAtMs >= _options.ReplicaTimeoutMs)
+        bool mayPause = Phase == ReplicaPhase.Loading && _options.MaxSyncPauseMs > _options.ReplicaTimeoutMs;
+        if (mayPause)
+            DetectPause(now);
+        _tickedAtMs = now.MonotonicMs;
+        if (Load is not null && now.MonotonicMs - Math.Max(_snapshots.PieceAtMs, _pausedAtMs) >= _options.ReplicaTimeoutMs)
         {
             FailLoad(ReplicaEvent.LoadStalled, $"no piece of the snapshot arrived for {now.MonotonicMs - _snapshots.PieceAtMs} ms", now);
             return;
@@ -205,7 +211,7 @@ public sealed partial class ShardReplica : IDisposable
         bool isReportDue = now.MonotonicMs - _link.ReportedAtMs >= Math.Min(_options.ReplicaTimeoutMs / 4, Ticks.MaxSilenceMs);
         if (Phase == ReplicaPhase.Loading && _snapshots.PieceAtMs > _link.ReportedAtMs && isReportDue)
             _link.Acknowledge(-1, now);
-        if (now.MonotonicMs - _link.ReceivedAtMs >= _options.ReplicaTimeoutMs)
+        if (now.MonotonicMs - _link.ReceivedAtMs >= (mayPause ? _options.MaxSyncPauseMs : _options.ReplicaTimeoutMs))
         {
             DropLoad("the primary is not responding");
             DetachAndRetry(now);
@@ -271,6 +277,15 @@ public sealed partial class ShardReplica : IDisposable
         _output.Report(kind, reason);
         DropLoad(reason);
         DetachAndRetry(now);
+    }
+
+    /// <summary>
+    /// Detects a pause of this process, the primary or the network. A snapshot counts as stalled only while other items keep arriving.
+    /// </summary>
+    private void DetectPause(Instant now)
+    {
+        if (now.MonotonicMs - Math.Min(_tickedAtMs, _link.ReceivedAtMs) >= _options.ReplicaTimeoutMs / 2)
+            _pausedAtMs = now.MonotonicMs;
     }
 
     private void TickFollower(Instant now)

@@ -4,8 +4,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Grid.Silo.Hosting;
 
 /// <summary>
-/// Derives the delivery timeout of the replication streams from the replica timeout. A stream that timed out first would end links before
-/// the replica timeout.
+/// Derives the delivery timeout of the replication streams from the longest silence that a link survives. A stream that timed out
+/// first would end the link sooner.
 /// </summary>
 internal static class StreamDeliveryTimeout
 {
@@ -24,13 +24,13 @@ internal static class StreamDeliveryTimeout
         Follow(settings.Current);
         settings.Changed += Follow;
 
-        void Follow(GridOptions options) => streams.DeliveryTimeMax = For(options.ReplicaTimeoutMs, least);
+        void Follow(GridOptions options) => streams.DeliveryTimeMax = For(options.MaxSyncPauseMs(), least);
     });
 
-    /// <summary>Returns 125% of the replica timeout, and at least <paramref name="least"/>.</summary>
-    private static TimeSpan For(int replicaTimeoutMs, TimeSpan least)
+    /// <summary>Returns 125% of the silence, and at least <paramref name="least"/>.</summary>
+    private static TimeSpan For(int silenceMs, TimeSpan least)
     {
-        TimeSpan timeout = TimeSpan.FromMilliseconds(replicaTimeoutMs * 1.25);
+        TimeSpan timeout = TimeSpan.FromMilliseconds(silenceMs * 1.25);
         return timeout > least ? timeout : least;
     }
 }

@@ -43,8 +43,10 @@ internal sealed partial class CopyReattacher(
     {
         long endsAtMs = time.NowMs + settings.Current.ReplicaTimeoutMs;
 
-        // The primaries ended all links when they learned of the suspension, whatever state the replicas are in.
-        await Task.WhenAll(host.All.Where(static copy => copy.Primary is null).Select(copy => FollowAsync(copy, hasLinkEnded: true)));
+        // The primaries ended all links when they learned of the suspension, except for those of syncs in progress.
+        await Task.WhenAll(host.All
+            .Where(static copy => copy.Primary is null && copy.Replica?.Phase != ReplicaPhase.Loading)
+            .Select(copy => FollowAsync(copy, hasLinkEnded: true)));
 
         // A primary rejects the attach until it has learned that the suspension is over.
         while (time.NowMs < endsAtMs && membership.Current.Active.Contains(membership.Local))

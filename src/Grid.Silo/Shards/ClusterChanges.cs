@@ -69,7 +69,7 @@ internal sealed class ClusterChanges(
         if (!ReferenceEquals(view, _view))
         {
             _view = view;
-            turns.Run(primary, static (primary, alive, now) => primary.OnSilosChanged(alive, now), view.Active);
+            turns.Run(primary, static (primary, view, now) => primary.OnSilosChanged(view.Active, view.Suspended, now), view);
         }
 
         UpdateDrainingSilos(primary, turns);

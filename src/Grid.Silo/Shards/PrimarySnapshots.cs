@@ -68,6 +68,7 @@ internal sealed class PrimarySnapshots(
             // A received chunk includes its stream's ID, and the buffer pool rounds up to a power of two.
             ChunkBytes = settings.Current.SnapshotChunkBytes - StreamFrames.MaxIdBytes,
             StallTime = TimeSpan.FromMilliseconds(settings.Current.ReplicaTimeoutMs),
+            MaxPause = TimeSpan.FromMilliseconds(settings.Current.MaxSyncPauseMs()),
             IsRetry = () => _hasUnservedMember,
             RateLimiter = syncs.RateLimiter,
             Effort = () => SnapshotEffort.Choose(settings.Current, plan.Transport, plan.Members, streams.IsStoringFaster),

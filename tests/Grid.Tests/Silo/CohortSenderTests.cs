@@ -270,6 +270,19 @@ public sealed class CohortSenderTests
         }
     }
 
+    [Theory]
+    [InlineData(true, 20_000)]
+    [InlineData(false, StallMs)]
+    public async Task A_paused_member_is_awaited_unless_it_keeps_another_idle(bool isAlone, int waitMs)
+    {
+        Taker paused = new("b", _time, 5) { StallsAfter = 3 };
+        CohortSender sender = NewSender(isAlone ? [paused] : [paused, new("a", _time, 5)], maxPauseMs: 20_000);
+        long began = _time.NowMs;
+        await _time.RunAsync(() => SendAllAsync(sender, 10, TestContext.Current.CancellationToken));
+        Assert.Equal("b", Assert.Single(_leftBehind).Silo);
+        Assert.InRange(_time.NowMs - began, waitMs, waitMs + 1000);
+    }
+
     private Task SendAsync(Taker[] takers, int chunks) =>
         _time.RunAsync(() => SendAllAsync(NewSender(takers), chunks, TestContext.Current.CancellationToken));
 
@@ -280,12 +293,13 @@ public sealed class CohortSenderTests
         await sender.EndAsync(0, cancellation);
     }
 
-    private CohortSender NewSender(Taker[] takers, int bytesPerSecond = 0, bool isRetry = false)
+    private CohortSender NewSender(Taker[] takers, int bytesPerSecond = 0, bool isRetry = false, int maxPauseMs = 0)
     {
         SyncRateLimiter limiter = new(new GridSettings(Options.Create(new GridOptions { SyncBytesPerSecondMax = bytesPerSecond })), _time);
         return new CohortSender([.. takers.Select(static taker => taker.Member)], new SnapshotItems(7, epoch: 1), limiter, TimeSpan.FromMilliseconds(StallMs), LeftBehind, _time)
         {
             IsRetry = isRetry,
+            MaxPause = TimeSpan.FromMilliseconds(maxPauseMs),
         };
     }
 
