@@ -46,12 +46,15 @@ public interface IReplyReceiver
     void OnFault(Exception fault, bool wasSent);
 }
 
-/// <summary>An <see cref="IReplyReceiver"/> that must distinguish a slow upload from a lost request.</summary>
-public interface IUploadObserver
+/// <summary>An <see cref="IReplyReceiver"/> that follows its batch through a <see cref="CarrierBacklog"/>.</summary>
+/// <remarks>The methods are called under the carrier's lock, so they must take no locks.</remarks>
+public interface IQueueObserver
 {
-    /// <summary>Called on the sending thread before a connection sends the request in parts.</summary>
-    /// <param name="upload">Completes when the silo has acknowledged all parts, or when the connection will not send them.</param>
-    void OnUploading(Task upload);
+    void OnQueued();
+
+    /// <summary>Called before the batch is sent or failed.</summary>
+    /// <returns>The request to send, which has no payload if no caller waits for it anymore. The receiver keeps its reference.</returns>
+    PooledBuffer OnDequeued();
 }
 
 /// <summary>Application code that is ready to resume, and that may block. Call one of the methods, once.</summary>

@@ -12,7 +12,8 @@ namespace Grid.Client.Hosting;
 /// <remarks>
 /// Orleans pins each front key to a gateway of its choice, so this class probes keys until every silo with a gateway has one. Batches for
 /// other silos go through any front, which forwards them. Silos report route changes on direct connections, so this class polls only
-/// while some front has none.
+/// while some front has none. A poll can wait behind batches, so a silo that misses one keeps its connections, and they are reopened
+/// without it.
 /// </remarks>
 internal sealed class FrontTransport : IGridTransport
 {
@@ -37,6 +38,7 @@ internal sealed class FrontTransport : IGridTransport
     private readonly BalancedConnections? _balanced;
     private readonly Dictionary<string, Front> _fronts = [];
     private HashSet<string> _silos = [];
+    private FrontInfo? _view;
     private int _nextKey;
     private int _keysEnd = KeysMax;
     private bool _complete;
@@ -62,12 +64,16 @@ internal sealed class FrontTransport : IGridTransport
         _clock = new MonotonicClock(time);
         _calls = new ClusterInfoCalls(grains, watch);
         _balanced = connector is null ? null : new BalancedConnections(connector, time);
-        Router = new ShardRouter(new AnyFront(grains, watch), _routes);
+        long maxUnroutedBytes = maxBundles > 0 ? BoundedCalls.MaxBytesDuringDiscovery : BoundedCalls.MaxBytes;
+        Router = new ShardRouter(new BoundedCalls(new AnyFront(grains, watch), maxUnroutedBytes), _routes);
     }
 
     /// <summary>A silo's front, the grain key that reaches it, and a connection for each of its lanes.</summary>
-    private sealed record Front(int Key, ConnectionSlot[] Connections, SiloRoute Route)
+    private sealed record Front(int Key, FrontInfo Info, ConnectionSlot[] Connections, SiloRoute Route)
     {
+        /// <summary>Whether the silo has missed the latest poll.</summary>
+        public bool IsSilent { get; set; }
+
         /// <summary>Whether every lane has a connection to the silo's own address.</summary>
         public bool IsConnected => Enumerable.Range(0, Connections.Length).All(lane =>
             Route.FindOpenConnection(lane) is { } open && open == Connections[lane].Current);
@@ -131,7 +137,7 @@ internal sealed class FrontTransport : IGridTransport
 
     /// <summary>Returns the tasks that report route changes, or null if only polling can detect them.</summary>
     private Task[]? FindChangeReports() =>
-        _fronts.Count > 0 && !IsProbing && _fronts.Values.All(static front => front.IsConnected)
+        _fronts.Count > 0 && !IsProbing && _fronts.Values.All(static front => front is { IsSilent: false, IsConnected: true })
             ? [.. Connections.Select(static connection => connection.Current!.RoutesChanged)]
             : null;
 
@@ -152,7 +158,7 @@ internal sealed class FrontTransport : IGridTransport
         List<int> keys = [.. _fronts.Values.Select(static front => front.Key)];
         for (int i = 0; i < KeysPerRefresh && IsProbing; i++)
             keys.Add(_nextKey++);
-        (int Key, FrontInfo? Info)[] answers = await Task.WhenAll(keys.Select(AskAsync)).ConfigureAwait(false);
+        (int Key, FrontInfo? Info)[] answers = await Task.WhenAll(keys.Distinct().Select(AskAsync)).ConfigureAwait(false);
         FrontInfo? newest = null;
         HashSet<string> received = [];
         foreach ((int key, FrontInfo? info) in answers)
@@ -160,23 +166,21 @@ internal sealed class FrontTransport : IGridTransport
             if (info is null)
                 continue;
             newest = info;
-            if (!received.Add(info.Silo))
-                continue;
-            Front front = _fronts[info.Silo] = Renew(_fronts.GetValueOrDefault(info.Silo), key, info);
-            if (_connector is null || info.BundleAddress is null)
-                continue;
-            foreach ((int lane, ConnectionSlot connection) in front.Connections.Index())
-                connection.EnsureConnected(cancellation => ConnectAsync(info, lane, cancellation));
+            if (received.Add(info.Silo))
+                _fronts[info.Silo] = Renew(_fronts.GetValueOrDefault(info.Silo), key, info);
         }
 
-        foreach (string silo in _fronts.Keys.Where(silo => !received.Contains(silo)).ToArray())
+        foreach (Front missed in _fronts.Values.Where(front => !received.Contains(front.Info.Silo)).ToArray())
         {
-            _fronts.Remove(silo, out Front? gone);
-            gone!.Route.Abandon("The silo stopped responding.");
-            foreach (ConnectionSlot connection in gone.Connections)
-                connection.Dispose();
+            bool reachesAnotherSilo = Array.Exists(answers, answer => answer.Key == missed.Key && answer.Info is not null);
+            if (reachesAnotherSilo || newest?.Silos.Contains(missed.Info.Silo) is false)
+                Remove(missed);
+            else
+                MarkSilent(missed, othersRespond: newest is not null);
         }
 
+        foreach (Front front in _fronts.Values)
+            EnsureConnected(front);
         if (newest is not null && !_silos.SetEquals(newest.Silos))
         {
             // Probed keys stay pinned to their gateways, so reaching a new silo requires new keys.
@@ -184,12 +188,37 @@ internal sealed class FrontTransport : IGridTransport
             _keysEnd = _nextKey + KeysMax;
         }
 
-        if (newest is not null && _isBehindProxy)
-            _balanced!.EnsureConnected([.. newest.Silos.Where(silo => _fronts.GetValueOrDefault(silo) is not { IsConnected: true })]);
-        _complete = newest is not null && newest.Silos.All(_fronts.ContainsKey);
-        if (_fronts.Count == 0)
+        _view = newest ?? _view;
+        if (_view is not null && _isBehindProxy)
+            _balanced!.EnsureConnected([.. _view.Silos.Where(silo => _fronts.GetValueOrDefault(silo) is not { IsConnected: true })]);
+        _complete = newest is not null && newest.Silos.All(received.Contains);
+        if (newest is null)
             _nextKey = 0;
-        SetRoutes(newest);
+        SetRoutes(_view);
+    }
+
+    /// <summary>Moves a silent silo's calls to other silos, unless the cause may be this client's own link or upload.</summary>
+    private static void MarkSilent(Front front, bool othersRespond)
+    {
+        front.IsSilent = true;
+        if (othersRespond && !front.Route.MayBeUploading)
+            front.Route.Abandon("The silo stopped responding.");
+    }
+
+    private void Remove(Front front)
+    {
+        _fronts.Remove(front.Info.Silo);
+        front.Route.Abandon("The silo stopped responding.");
+        foreach (ConnectionSlot connection in front.Connections)
+            connection.Dispose();
+    }
+
+    private void EnsureConnected(Front front)
+    {
+        if (_connector is null || front.Info.BundleAddress is null)
+            return;
+        foreach ((int lane, ConnectionSlot connection) in front.Connections.Index())
+            connection.EnsureConnected(cancellation => ConnectAsync(front.Info, lane, cancellation));
     }
 
     private async Task<RequestConnection?> ConnectAsync(FrontInfo front, int lane, CancellationToken cancellation)
@@ -212,11 +241,13 @@ internal sealed class FrontTransport : IGridTransport
         }
     }
 
-    /// <summary>Returns the same front if its route is healthy. Otherwise creates a new route, which keeps the open connections.</summary>
+    /// <summary>Keeps the route of a front that has responded if it is healthy. Otherwise creates one, which keeps the open connections.</summary>
     private Front Renew(Front? front, int key, FrontInfo info)
     {
+        if (front is { IsSilent: true })
+            Array.ForEach(front.Connections, static connection => connection.ResetBackoff());
         if (front?.Key == key && !front.Route.IsBroken)
-            return front;
+            return front with { Info = info, IsSilent = false };
         front?.Route.Abandon("The route to the silo was replaced.");
         ConnectionSlot[] connections = front?.Connections
             ?? [.. Enumerable.Range(0, Math.Clamp(info.Lanes, 1, Lanes.MaxCount)).Select(_ => new ConnectionSlot(_clock.Time))];
@@ -227,7 +258,7 @@ internal sealed class FrontTransport : IGridTransport
             lane => connections[lane].Current ?? _balanced?.Find(info.Silo),
             CreateChannel(_maxBundles),
             info.AcceptsReads ? CreateChannel(maxInFlight: 1) : null);
-        return new Front(key, connections, route);
+        return new Front(key, info, connections, route);
 
         BundleChannel CreateChannel(int maxInFlight) => new(carrier, Router, maxInFlight, _work, _clock) { SendsInline = true };
     }

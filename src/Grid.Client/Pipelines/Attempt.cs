@@ -11,7 +11,7 @@ using Grid.Transport.Telemetry;
 namespace Grid.Client.Pipelines;
 
 /// <summary>One transport call that sends a batch. Holds a reference to the request buffer until the reply arrives.</summary>
-internal sealed class Attempt : IReplyReceiver, IUploadObserver
+internal sealed class Attempt : IReplyReceiver, IQueueObserver
 {
     /// <summary>The maximum number of call spans that a batch's span links to.</summary>
     private const int LinksMax = 32;
@@ -48,7 +48,15 @@ internal sealed class Attempt : IReplyReceiver, IUploadObserver
             RequestHeader.PatchTrace(batch.Request, GridSpans.ToWire(span));
         }
 
+        // The shard only answers epoch 0 with its own epoch, so it needs no payload.
+        if (epoch == 0 && batch.Bytes > OverdueBatches.MaxCheapBytes)
+        {
+            Request = EmptyRequests.PlaceholderFor(batch.Request.Span);
+            return;
+        }
+
         Request = batch.Request.Retain();
+        batch.Lent++;
     }
 
     /// <summary>Passes the request to the router; see <see cref="ShardRouter.Send"/>.</summary>
@@ -63,7 +71,19 @@ internal sealed class Attempt : IReplyReceiver, IUploadObserver
         return router.Send(shard, Request, this, inline ? SendMode.Inline : _mayRunLong ? SendMode.LongRunning : SendMode.Queued);
     }
 
-    public void OnUploading(Task upload) => Batch.Upload = upload;
+    public void OnQueued() => Batch.CountInBacklog(1);
+
+    /// <remarks>An abandoned batch must still consume its number, because the shard would reject the batches behind a gap.</remarks>
+    public PooledBuffer OnDequeued()
+    {
+        Batch.CountInBacklog(-1);
+        if (!Batch.IsAbandoned)
+            return Request;
+        PooledBuffer payload = Request;
+        Request = EmptyRequests.PlaceholderFor(payload.Span);
+        payload.Release();
+        return Request;
+    }
 
     public void OnReply(ReadOnlySpan<byte> reply, ref IContinuations? continuations)
     {

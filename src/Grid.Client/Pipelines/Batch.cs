@@ -34,6 +34,7 @@ internal sealed class Batch
 
     private OperationWriter _writer;
     private BatchAddress _address;
+    private int _attemptsInBacklog;
 
     /// <summary>By position, or null if no operation has had one. A context outlives its entry, whose call can be reused.</summary>
     private OrderContext?[]? _contexts;
@@ -94,11 +95,14 @@ internal sealed class Batch
     /// <summary>The number of sends under the current batch number.</summary>
     public int Sends { get; set; }
 
-    /// <summary>The time of the latest send. It advances while <see cref="Upload"/> is in progress.</summary>
+    /// <summary>The time of the latest send. It advances while <see cref="IsInBacklog"/> is true.</summary>
     public long LastSentMs { get; set; }
 
-    /// <summary>The latest attempt's transfer in parts, or null. The sending thread sets it without the pipeline's lock.</summary>
-    public Task? Upload { get; set; }
+    /// <summary>Whether an attempt still waits in a carrier's backlog.</summary>
+    public bool IsInBacklog => Volatile.Read(ref _attemptsInBacklog) > 0;
+
+    /// <summary>Whether all calls have ended without a reply. A carrier reads this without the pipeline's lock.</summary>
+    public bool IsAbandoned { get; set; }
 
     /// <summary>Whether an attempt under the current number ended with an unknown outcome.</summary>
     public bool IsUnknown { get; set; }
@@ -179,6 +183,9 @@ internal sealed class Batch
         EarliestDeadlineMs = Math.Min(EarliestDeadlineMs, operation.DeadlineMs);
         LatestDeadlineMs = Math.Max(LatestDeadlineMs, operation.DeadlineMs);
     }
+
+    /// <summary>Counts an attempt that enters or leaves a carrier's backlog. The caller need not hold the pipeline's lock.</summary>
+    public void CountInBacklog(int attempts) => Interlocked.Add(ref _attemptsInBacklog, attempts);
 
     public bool HasContext(OrderContext context) => _contexts is not null && Array.IndexOf(_contexts, context, 0, Count) >= 0;
 
@@ -308,7 +315,7 @@ internal sealed class Batch
         Array.Clear(Entries, 0, Count);
         _contexts?.AsSpan(0, Count).Clear();
         Next = null;
-        Upload = null;
+        IsAbandoned = false;
         Number = 0;
         Count = Sends = Lent = AttemptsOut = TicksWaited = 0;
         IsSealed = IsUnknown = IsDone = IsAnswered = NeedsSend = Repeats = MayBeApplied = false;

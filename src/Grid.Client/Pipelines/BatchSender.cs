@@ -138,7 +138,6 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
         batch.Address(_epoch.Current, _window.Low, unresolved.SettledBelow(), timeoutMs, needsSession);
         batch.NeedsSend = false;
         batch.AttemptsOut++;
-        batch.Lent++;
         batch.Users++;
         batch.Sends++;
         batch.LastSentMs = now;

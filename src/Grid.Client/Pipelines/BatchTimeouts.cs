@@ -2,7 +2,7 @@ using Grid.Client.Operations;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>Fails a pipeline's calls at their deadlines, and schedules the resends of unanswered batches. Runs under its lock.</summary>
+/// <summary>Fails a pipeline's calls at their deadlines. Runs under its lock.</summary>
 internal sealed class BatchTimeouts(PipelineState state, UnresolvedCommands unresolved)
 {
     /// <summary>The time that fails every call, at shutdown.</summary>
@@ -24,17 +24,7 @@ internal sealed class BatchTimeouts(PipelineState state, UnresolvedCommands unre
                 // The shard is not responding. Send one batch at a time until it does.
                 state.Retry.IsProbing = true;
                 state.Abandon(batch);
-                continue;
             }
-
-            // A duplicate would only queue behind the upload. The connection fails the attempt if its parts are not acknowledged.
-            if (batch.Upload is { IsCompleted: false })
-                batch.LastSentMs = now;
-
-            // Resend even if no attempt is in flight: the last one may have completed under an earlier batch number.
-            long resendAfterMs = (long)state.Settings.ResendAfterMs << Math.Clamp(batch.Sends - 2, 0, 4);
-            if (!batch.NeedsSend && now - batch.LastSentMs >= resendAfterMs)
-                state.Retry.HasResends = batch.NeedsSend = true;
         }
     }
 

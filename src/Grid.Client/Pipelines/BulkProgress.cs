@@ -10,7 +10,7 @@ internal sealed class BulkProgress(PipelineState state)
     private (long Epoch, long Progress) _reported;
     private long _nextRenewalMs = long.MinValue;
 
-    /// <summary>Handles the shard's report that a resent batch is still running. The next resend asks again, without backoff.</summary>
+    /// <summary>Handles the shard's report that a batch is still running. The pipeline asks again without backoff.</summary>
     public void OnRunning(Batch batch, long progress)
     {
         batch.IsUnknown = true;

@@ -86,6 +86,7 @@ internal sealed class PipelineState
     public void Abandon(Batch batch)
     {
         Dispatcher.Admission.ReleaseLater(batch.Count, batch.Bytes);
+        batch.IsAbandoned = true;
         Window.MarkDone(batch);
 
         // Later batches may have been waiting for this batch's reply before being resent.

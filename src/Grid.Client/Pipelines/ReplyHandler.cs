@@ -6,15 +6,14 @@ using Grid.Formats.Ordering;
 namespace Grid.Client.Pipelines;
 
 /// <summary>Decides what a reply or a transport fault means for a pending batch. Runs under the pipeline's lock.</summary>
-internal sealed class ReplyHandler(PipelineState state, WriteParking parking, UnresolvedCommands unresolved, bool expectsStores)
+internal sealed class ReplyHandler(
+    PipelineState state, WriteParking parking, UnresolvedCommands unresolved, BulkProgress bulk, bool expectsStores)
 {
     /// <summary>The reply size from which the shard may have skipped operations.</summary>
     private const int LongReplyBytes = 32 * 1024 * 1024;
 
     /// <summary>A send time that makes the pipeline stop waiting for a batch's earlier attempts.</summary>
     private const long LongAgo = long.MinValue / 2;
-
-    private readonly BulkProgress _bulk = new(state);
 
     /// <summary>Handles a reply. Returns true if it has the batch's results, which the caller must deliver.</summary>
     public bool OnReply(Batch batch, ReadOnlySpan<byte> reply)
@@ -36,11 +35,11 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
         }
 
         if (header.Status == BatchStatus.Ok && batch.Settings.IsBulk && HasCompletedAny(batch))
-            _bulk.Renew();
+            bulk.Renew();
         if (header.Status == BatchStatus.Ok)
             OnAnswered(batch);
         else if (header.Progress > 0)
-            _bulk.OnRunning(batch, header.Progress);
+            bulk.OnRunning(batch, header.Progress);
         else
             OnRejected(batch, header, new Trouble(header.Status, message, null));
         return header.Status == BatchStatus.Ok;
@@ -138,8 +137,12 @@ internal sealed class ReplyHandler(PipelineState state, WriteParking parking, Un
         long now = state.Dispatcher.Clock.NowMs;
         foreach (Batch batch in state.Window.Pending)
         {
-            if (batch.Number >= number && batch.Number < rejected.Number)
-                batch.NeedsSend |= batch.AttemptsOut == 0 || now - batch.LastSentMs >= 4 * PipelineSettings.TickMs;
+            if (batch.Number < number || batch.Number >= rejected.Number || batch.IsInBacklog)
+                continue;
+
+            // A larger batch was probably overtaken on a slow link. If it was lost, an inquiry will show that.
+            bool seemsLost = batch.Bytes <= OverdueBatches.MaxCheapBytes && now - batch.LastSentMs >= 4 * PipelineSettings.TickMs;
+            batch.NeedsSend |= batch.AttemptsOut == 0 || seemsLost;
         }
 
         state.Pause(new Trouble(BatchStatus.ResendFrom, "batches were lost in transit", null));

@@ -1,7 +1,6 @@
 using Grid.Client.Operations;
 using Grid.Formats.Operations;
 using Grid.Transport;
-using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Pipelines;
 
@@ -13,7 +12,7 @@ namespace Grid.Client.Pipelines;
 /// <para>
 /// Operations join the <see cref="SendQueue"/>, and the <see cref="BatchSender"/> moves its batches to the <see cref="SendWindow"/>, which
 /// numbers them. The shard applies batches in number order, each at most once, however they are reordered or duplicated. A rejected or
-/// unanswered batch is therefore resent under the same number (<see cref="ReplyHandler"/>, <see cref="BatchTimeouts"/>). When the epoch
+/// unanswered batch is therefore resent under the same number (<see cref="ReplyHandler"/>, <see cref="OverdueBatches"/>). When the epoch
 /// changes or the shard has passed a number, all unanswered batches get new numbers in their original order (<see cref="Renumbering"/>).
 /// </para>
 /// <para>
@@ -41,6 +40,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
     private readonly UnresolvedCommands _unresolved;
     private readonly WriteParking _parking;
     private readonly BatchTimeouts _timeouts;
+    private readonly OverdueBatches _overdue;
     private readonly EarlierOperations _earlier;
     private readonly ShardSet _shards;
     private readonly CrossShardOrder _crossShard;
@@ -59,7 +59,9 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         _unresolved = new UnresolvedCommands(this, _state);
         _sender = new BatchSender(this, _state, _unresolved);
         _parking = new WriteParking(_state, _unresolved, RetryDeferred);
-        _replies = new ReplyHandler(_state, _parking, _unresolved, expectsStores: slot >= shards.Count);
+        BulkProgress bulk = new(_state);
+        _overdue = new OverdueBatches(this, _state, bulk);
+        _replies = new ReplyHandler(_state, _parking, _unresolved, bulk, expectsStores: slot >= shards.Count);
         _timeouts = new BatchTimeouts(_state, _unresolved);
         _earlier = new EarlierOperations(_state, _parking);
     }
@@ -239,54 +241,6 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         QueuePumpIf(pump);
     }
 
-    /// <summary>Handles the reply to an attempt, and adds the calls that it completes to <paramref name="continuations"/>.</summary>
-    public void OnReply(Attempt attempt, ReadOnlySpan<byte> reply, ref IContinuations? continuations)
-    {
-        Batch batch = attempt.Batch;
-        bool pump, hasResults, isLastUser;
-        lock (_lock)
-        {
-            hasResults = _sender.EndAttempt(attempt, isBufferFree: true, ErrorOf(attempt, reply)) && _replies.OnReply(batch, reply);
-
-            // The attempt's reference keeps an answered batch alive until its results are delivered.
-            isLastUser = batch.Users == 1;
-            if (hasResults)
-                OpenGateIfIdle();
-            else
-                _state.Pool.Release(batch);
-            pump = EndAttemptStep();
-        }
-
-        QueuePumpIf(pump);
-        if (!hasResults)
-            return;
-        ResultDelivery.Deliver(_dispatcher, this, batch, reply, CompletionRun.In(ref continuations, _dispatcher.Work));
-        if (isLastUser)
-        {
-            _state.Pool.ReleaseLast(batch);
-            return;
-        }
-
-        lock (_lock)
-            _state.Pool.Release(batch);
-    }
-
-    /// <summary>Handles an attempt that failed without a reply; see <see cref="IReplyReceiver.OnFault"/>.</summary>
-    public void OnFault(Attempt attempt, Exception fault, bool wasSent)
-    {
-        Batch batch = attempt.Batch;
-        bool pump;
-        lock (_lock)
-        {
-            if (_sender.EndAttempt(attempt, isBufferFree: !wasSent, "not_answered"))
-                _replies.OnFault(batch, fault, wasSent);
-            _state.Pool.Release(batch);
-            pump = EndAttemptStep();
-        }
-
-        QueuePumpIf(pump);
-    }
-
     /// <summary>Runs the timed work. Called every <see cref="PipelineSettings.TickMs"/>.</summary>
     public void Tick(long now)
     {
@@ -299,6 +253,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
             if (!_parking.IsEmpty)
                 _parking.Tick(now);
             _timeouts.Expire(now);
+            _overdue.Tick(now);
             if (_state.Epoch.IsRenumbering)
                 Renumbering.TryComplete(_state, now);
             _state.Retry.Tick(now);
@@ -366,10 +321,6 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         for (bool hasMore = true; hasMore;)
             TakeAttempt(out hasMore)?.Start(_dispatcher.Router, _dispatcher.Meter, Shard, inline: false);
     }
-
-    /// <summary>Returns the error type for the attempt's span, or null if there is no span or no error.</summary>
-    private static string? ErrorOf(Attempt attempt, ReadOnlySpan<byte> reply) =>
-        attempt.Span is not null && ReplyHeader.ReadStatus(reply) is not BatchStatus.Ok and var status ? GridAttributes.NameOf(status) : null;
 
     private void AfterEnqueue(PendingOperation operation, OperationScope scope, bool pump, bool mayRunInline = true)
     {

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Grid.Client.Contracts;
 using Grid.Client.Local;
 using Grid.Formats.Buffers;
-using Grid.Formats.Operations;
 using Grid.Transport;
 using Grid.Transport.Frames;
 
@@ -15,7 +14,8 @@ namespace Grid.Client.Routes;
 /// <remarks>
 /// <para>
 /// A slow shard does not delay the others: the silo returns the replies that it has (<see cref="IFrontGrain.ExecuteAsync"/>), and the
-/// channel collects the rest while it sends further bundles.
+/// channel collects the rest while it sends further bundles. Orleans queues calls without a limit and cannot withdraw one, so
+/// only a few bundles are in flight, and all other requests wait in a <see cref="CarrierBacklog"/>.
 /// </para>
 /// <para>
 /// Thread-safe. After a fault or a silence the channel stays broken. Queued batches are sent elsewhere; batches in flight fail, or are
@@ -36,6 +36,12 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     /// </summary>
     public const int SilenceMs = 900;
 
+    /// <summary>The slowest link that is not mistaken for silence, 2 Mbit/s. Orleans does not report the progress of a call.</summary>
+    public const int MinBytesPerMs = 256;
+
+    /// <summary>The bytes in flight from which no further bundle starts, unless it is the only one with small batches.</summary>
+    private const int MaxBytesInFlight = 2 * 1024 * 1024;
+
     /// <summary>The size at which a bundle is full. Its last batch may exceed it.</summary>
     private const int MaxBundleBytes = 512 * 1024;
     private const int MaxBundleBatches = 1024;
@@ -47,13 +53,14 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     private const int CollectMs = 60_000;
 
     private readonly Lock _lock = new();
-    private readonly Queue<QueuedRequest> _queue = new();
+    private readonly CarrierBacklog _queue = new(clock.Time, work);
     private readonly HashSet<IReplyReceiver?[]> _carried = [];
     private bool _isFlushing;
     private int _sendingThread;
     private volatile bool _isBroken;
     private volatile bool _isAbandoned;
     private int _inFlight;
+    private long _bytesInFlight;
     private int _calls;
     private long _silentSinceMs;
 
@@ -63,16 +70,40 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     /// <summary>Whether a lone request starts its call on the sending thread. In a silo, it would belong to that thread's grain.</summary>
     public bool SendsInline { get; init; }
 
+    /// <summary>Gets whether the bundles in flight are large enough to explain why the silo has not responded.</summary>
+    public bool MayBeUploading
+    {
+        get
+        {
+            lock (_lock)
+                return clock.NowMs - _silentSinceMs < UploadMs;
+        }
+    }
+
     bool IReadChannel.IsClosed => _isBroken;
+
+    private long UploadMs => _bytesInFlight / MinBytesPerMs;
+
+    /// <summary>A large batch is a bundle of its own. It takes no slot, so that it does not delay the small ones.</summary>
+    private bool CanStartBundle
+    {
+        get
+        {
+            if (_isBroken || _queue.Count == 0)
+                return false;
+            bool hasCapacity = _bytesInFlight < MaxBytesInFlight;
+            return _queue.Head.IsLarge ? hasCapacity : _inFlight == 0 || (hasCapacity && _inFlight < maxInFlight);
+        }
+    }
 
     public bool CanSendInline(int shard) => SendsInline && !_isBroken;
 
     public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
     {
-        if (request.Length < Frame.LargeBatchBytes && !RequestHeader.IsUnordered(request.Span))
+        if (!BoundedCalls.IsPoll(request.Span))
             return TryEnqueue(new QueuedRequest(FrameKind.Batch, shard, request, receiver), inline);
 
-        // A large batch or a long poll takes long even on a healthy silo. It must neither delay other batches nor count as silence.
+        // A long poll takes long even on a healthy silo. It must neither delay other batches nor count as silence.
         if (_isBroken)
             return false;
         work.Queue(new HeldSend(new HeldBundles(carrier), shard, request, receiver));
@@ -112,11 +143,11 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     {
         lock (_lock)
         {
-            if (_calls > 0 && clock.NowMs - _silentSinceMs > SilenceMs)
+            if (_calls > 0 && clock.NowMs - _silentSinceMs > SilenceMs + UploadMs)
                 Break();
             if (_isBroken)
                 return false;
-            _queue.Enqueue(request);
+            _queue.Add(request);
             if (!TakeFlush())
                 return true;
         }
@@ -134,8 +165,8 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     /// <summary>Sends bundles, and leaves the rest to the work queue, so that a caller never keeps sending for others.</summary>
     private void Send(int maxBundles)
     {
-        for (int sent = 0; sent < maxBundles && TakeBundle() is (var bundle, var receivers); sent++)
-            _ = CarryAsync(bundle, receivers);
+        for (int sent = 0; sent < maxBundles && TakeBundle() is (var bundle, var receivers, var flight); sent++)
+            _ = CarryAsync(bundle, receivers, flight);
         lock (_lock)
         {
             _isFlushing = false;
@@ -149,39 +180,46 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
 
     private bool TakeFlush()
     {
-        if (_isFlushing || _queue.Count == 0 || _inFlight >= maxInFlight || _isBroken)
+        if (_isFlushing || !CanStartBundle)
             return false;
         return _isFlushing = true;
     }
 
-    private (BatchBundle Bundle, IReplyReceiver?[] Receivers)? TakeBundle()
+    private (BatchBundle Bundle, IReplyReceiver?[] Receivers, Flight Flight)? TakeBundle()
     {
         lock (_lock)
         {
-            if (_isBroken || _queue.Count == 0 || _inFlight >= maxInFlight)
+            if (!CanStartBundle)
                 return null;
+            bool isLarge = _queue.Head.IsLarge;
             bool isSplit = _inFlight == 0 && maxInFlight > 1 && _queue.Count >= MinBatchesToSplit;
-            _inFlight++;
-            _sendingThread = Environment.CurrentManagedThreadId;
-            IReplyReceiver?[] receivers = new IReplyReceiver?[Math.Min(isSplit ? _queue.Count / 2 : _queue.Count, MaxBundleBatches)];
-            BatchBundle bundle = new(receivers.Length);
-            for (int bytes = 0; bundle.Count < receivers.Length && bytes < MaxBundleBytes;)
+            int count = isLarge ? 1 : Math.Min(isSplit ? _queue.Count / 2 : _queue.Count, MaxBundleBatches);
+            IReplyReceiver?[] receivers = new IReplyReceiver?[count];
+            BatchBundle bundle = new(count);
+            int bytes = 0;
+            for (int taken = 0; taken < count && bytes < MaxBundleBytes && _queue.Head.IsLarge == isLarge; taken++)
             {
-                QueuedRequest batch = _queue.Dequeue();
+                if (_queue.Take() is not { } batch)
+                    continue;
                 bytes += batch.Request.Length;
                 receivers[bundle.Count] = batch.Receiver;
                 bundle.Add(bundle.Count, batch.Kind, batch.Request);
             }
 
+            if (bundle.Count == 0)
+                return null;
+            Flight flight = new(Slots: isLarge ? 0 : 1, bytes);
+            _inFlight += flight.Slots;
+            _bytesInFlight += flight.Bytes;
+            _sendingThread = Environment.CurrentManagedThreadId;
             _carried.Add(receivers);
-            return (bundle, receivers);
+            return (bundle, receivers, flight);
         }
     }
 
-    private async Task CarryAsync(BatchBundle bundle, IReplyReceiver?[] receivers)
+    private async Task CarryAsync(BatchBundle bundle, IReplyReceiver?[] receivers, Flight flight)
     {
         int missing = bundle.Count;
-        bool isInFlight = true;
         long untilMs = clock.NowMs + CollectMs;
         try
         {
@@ -189,12 +227,12 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
 
             // The replies to reads must not overtake each other. The next batches need not wait for deserializers.
             if (!bundle.HasReads)
-                EndFlight(ref isInFlight);
-            missing -= Deliver(receivers, replies, ref isInFlight);
+                EndFlight(ref flight);
+            missing -= Deliver(receivers, replies, ref flight);
             while (missing > 0 && replies.Ticket != 0 && clock.NowMs < untilMs && !_isAbandoned)
             {
                 replies = await CallAsync(null, replies.Ticket).ConfigureAwait(false);
-                missing -= Deliver(receivers, replies, ref isInFlight);
+                missing -= Deliver(receivers, replies, ref flight);
             }
 
             if (missing > 0)
@@ -204,7 +242,7 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
         {
             lock (_lock)
                 Break();
-            EndFlight(ref isInFlight);
+            EndFlight(ref flight);
             FailAll(receivers, fault);
         }
         finally
@@ -250,24 +288,26 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
         }
     }
 
-    private void EndFlight(ref bool isInFlight)
+    /// <summary>Releases a bundle's share of the limits, unless that has been done.</summary>
+    private void EndFlight(ref Flight flight)
     {
-        if (!isInFlight)
+        if (flight == default)
             return;
-        isInFlight = false;
         bool flush;
         lock (_lock)
         {
-            _inFlight--;
+            _inFlight -= flight.Slots;
+            _bytesInFlight -= flight.Bytes;
             flush = TakeFlush();
         }
 
+        flight = default;
         if (flush)
             work.QueueSending(this);
     }
 
     /// <summary>Passes replies to their receivers, ends the flight, and returns the number of completed requests.</summary>
-    private int Deliver(IReplyReceiver?[] receivers, BatchBundle replies, ref bool isInFlight)
+    private int Deliver(IReplyReceiver?[] receivers, BatchBundle replies, ref Flight flight)
     {
         IContinuations? continuations = null;
         int completed = 0;
@@ -284,7 +324,7 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
         }
 
         replies.ReleaseReceived();
-        EndFlight(ref isInFlight);
+        EndFlight(ref flight);
 
         // Application code may block, so it must not run on a thread that still has replies to collect or bundles to send.
         if (replies.Ticket != 0 || Volatile.Read(ref _sendingThread) == Environment.CurrentManagedThreadId)
@@ -305,18 +345,18 @@ internal sealed class BundleChannel(IBundleCarrier carrier, ShardRouter elsewher
     {
         _isBroken = true;
         if (_queue.Count > 0)
-            work.Queue(new Diversion(elsewhere, [.. _queue]));
-        _queue.Clear();
+            work.Queue(new Diversion(elsewhere, _queue.TakeAll()));
     }
 
-    private readonly record struct QueuedRequest(FrameKind Kind, int Shard, PooledBuffer Request, IReplyReceiver Receiver);
+    /// <summary>A bundle's share of the limits, until the silo's first response shows that it has arrived.</summary>
+    private readonly record struct Flight(int Slots, int Bytes);
 
     private sealed class HeldSend(HeldBundles bundles, int shard, PooledBuffer request, IReplyReceiver receiver) : IThreadPoolWorkItem
     {
         public void Execute() => CallAdapter.Send(bundles, shard, request, receiver);
     }
 
-    private sealed class Diversion(ShardRouter elsewhere, QueuedRequest[] requests) : IThreadPoolWorkItem
+    private sealed class Diversion(ShardRouter elsewhere, IReadOnlyList<QueuedRequest> requests) : IThreadPoolWorkItem
     {
         public void Execute()
         {

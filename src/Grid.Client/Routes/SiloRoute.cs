@@ -26,6 +26,9 @@ internal sealed class SiloRoute(
     public bool IsBroken => bundles is { IsBroken: true } || reads is { IsBroken: true }
         || Array.Exists(_connections, static connection => connection is { IsClosed: true });
 
+    /// <inheritdoc cref="BundleChannel.MayBeUploading"/>
+    public bool MayBeUploading => bundles is { MayBeUploading: true };
+
     public bool CanSendInline(int shard) => _connections[lanes.Of(shard)] is { IsOpen: true } || bundles?.CanSendInline(shard) is true;
 
     /// <summary>Returns the channel for the direct reads of a shard, or null if there is none.</summary>

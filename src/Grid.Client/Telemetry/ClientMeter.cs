@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Grid.Formats.Operations;
+using Grid.Transport;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Telemetry;
@@ -56,6 +57,8 @@ internal sealed class ClientMeter
     {
         _meter?.CreateObservableUpDownCounter("grid.client.outstanding", () => outstanding().Operations, "{operation}", "Operations in flight or queued for a shard, excluding those waiting for capacity.");
         _meter?.CreateObservableUpDownCounter("grid.client.outstanding.size", () => outstanding().Bytes, "By", "Size of the keys and values of outstanding operations.");
+        _meter?.CreateObservableUpDownCounter(
+            "grid.client.backlog.size", static () => CarrierBacklog.ProcessBytes, "By", "Size of the requests that wait for the network.");
     }
 
     /// <summary>Returns whether the opt-in value selects the database conventions, alone or alongside the earlier ones.</summary>

@@ -44,6 +44,8 @@ internal sealed class RequestIntake(
                 Held.Hold(token, request);
             else if (Watchers.AsksForChanges(request, header, operations))
                 watchers.Watch(token, request, header, operations, KeyCheck, now);
+            else if (EmptyRequests.InquiredNumber(header, operations) is > 0 and long inquired)
+                AnswerInquiry(token, header with { Number = inquired });
             else if (header.Number == 0)
                 ExecuteBatch(token, request, header, operations, now);
             else if (header.Epoch != term.Epoch)
@@ -85,7 +87,7 @@ internal sealed class RequestIntake(
                 ExecuteBatch(token, request, header, operations, now);
                 break;
             case OrderVerdict.Stale when header.WantsProgress && executor.Waiting.FindCurrent(header) is { } current:
-                term.Output.Reply(token, ReplyHeader.Refusal(BatchStatus.Indeterminate, term.Epoch, "The batch is still running.", current));
+                ReplyReceived(token, current);
                 break;
             case OrderVerdict.Stale:
                 OnDuplicate(new DuplicateBatch(header.Client, header.Number, token, StaleRefusal()));
@@ -125,6 +127,21 @@ internal sealed class RequestIntake(
             executor.Transactions.Continue(now);
         committer.OnAppended(now);
     }
+
+    /// <summary>Reports whether a batch has been received, and its progress if it is waiting.</summary>
+    private void AnswerInquiry(object token, in RequestHeader batch)
+    {
+        long next = clients.NextOf(batch.Client);
+        if (batch.Epoch != term.Epoch)
+            ReplyEpochChanged(token);
+        else if (batch.Number >= next)
+            ReplyResend(token, next);
+        else
+            ReplyReceived(token, executor.Waiting.FindCurrent(batch) ?? 0);
+    }
+
+    private void ReplyReceived(object token, long progress) =>
+        term.Output.Reply(token, ReplyHeader.Refusal(BatchStatus.Indeterminate, term.Epoch, "The batch has been received.", progress));
 
     private void OnDuplicate(DuplicateBatch duplicate)
     {

@@ -29,24 +29,27 @@ internal sealed class ShardMessenger : IShardMessenger
     private readonly PrimaryMap _primaries;
     private readonly ISiloConnections _connections;
     private readonly IGrainFactory _grains;
+    private readonly MessagesInTransit _inTransit;
 
     /// <summary>A thread always uses the same queue, and threads rarely share one, so that they deliver in parallel.</summary>
     private readonly MessageQueue[] _queues;
     private long _callBytes;
 
-    public ShardMessenger(LocalShards shards, CopyHost copies, PrimaryMap primaries, ISiloConnections connections, IGrainFactory grains)
+    public ShardMessenger(
+        LocalShards shards, CopyHost copies, PrimaryMap primaries, ISiloConnections connections, IGrainFactory grains, TimeProvider time)
     {
         _shards = shards;
         _copies = copies;
         _primaries = primaries;
         _connections = connections;
         _grains = grains;
+        _inTransit = new MessagesInTransit(time);
         _queues = [.. Enumerable.Range(0, 4 * Environment.ProcessorCount).Select(_ => new MessageQueue(Deliver, ThreadPoolWorkQueue.Instance))];
     }
 
     public void Send(int shard, ReadOnlySpan<byte> message)
     {
-        if (_shards.Find(shard) is not null || Connection(shard)?.TryPost(FrameKind.ShardMessage, shard, message) is not true)
+        if (_shards.Find(shard) is not null || !TryPost(shard, message))
             Receive(shard, message);
     }
 
@@ -70,12 +73,30 @@ internal sealed class ShardMessenger : IShardMessenger
 
         foreach (Range message in messages)
         {
-            if (Volatile.Read(ref _callBytes) <= MaxCallBytes)
-                _ = CallAsync(shard, bytes[message].ToArray());
+            MessagesInTransit.Key? key = MessagesInTransit.KeyOf(_primaries.NextHopOf(shard), shard, bytes[message]);
+            if (Volatile.Read(ref _callBytes) > MaxCallBytes || _inTransit.Contains(key))
+                continue;
+            Task call = CallAsync(shard, bytes[message].ToArray());
+            if (key is not null)
+                _ = _inTransit.TrackAsync(key.Value, call);
         }
     }
 
-    private RequestConnection? Connection(int shard) => _primaries.NextHopOf(shard) is { } silo ? _connections.Find(silo, shard) : null;
+    /// <returns>True if the message is on its way to the primary's silo.</returns>
+    private bool TryPost(int shard, ReadOnlySpan<byte> message)
+    {
+        if (_primaries.NextHopOf(shard) is not { } silo)
+            return false;
+        MessagesInTransit.Key? key = MessagesInTransit.KeyOf(silo, shard, message);
+        if (_inTransit.Contains(key))
+            return true;
+        RequestConnection? connection = _connections.Find(silo, shard);
+        if (connection is null || !connection.TryPost(FrameKind.ShardMessage, shard, message))
+            return false;
+        if (key is not null)
+            _ = _inTransit.TrackAsync(key.Value, connection.WhenReceivedAsync());
+        return true;
+    }
 
     private async Task CallAsync(int shard, byte[] message)
     {

@@ -24,7 +24,7 @@ internal sealed class SiloTransport : IGridTransport
 
     private readonly ILocalShards _shards;
     private readonly ClusterInfoCalls _cluster;
-    private readonly ShardGrainCalls _grains;
+    private readonly BoundedCalls _grains;
     private readonly SiloRoutes _own;
     private readonly SiloRoutes _relayed;
 
@@ -42,7 +42,7 @@ internal sealed class SiloTransport : IGridTransport
     {
         _shards = shards;
         _cluster = new ClusterInfoCalls(grains, new SuspensionWatch(membership));
-        _grains = new ShardGrainCalls(grains, new SuspensionWatch(membership));
+        _grains = new BoundedCalls(new ShardGrainCalls(grains, new SuspensionWatch(membership)), BoundedCalls.MaxBytes);
         int maxBundles = options.Value.BundlesInFlightMax;
         _own = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, maxBundles));
         _relayed = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, MaxRelayedBundles));
@@ -112,6 +112,9 @@ internal sealed class SiloTransport : IGridTransport
             HashSet<string?> needed = [.. siloOfShard];
             foreach ((string silo, SiloRoute route) in _routes)
             {
+                // A client does not resend a batch that its shard has received, so it must learn that the reply may be lost.
+                if (route.IsBroken)
+                    route.Abandon("The silo stopped responding.");
                 if (route.IsBroken || !needed.Contains(silo))
                     _routes.Remove(silo);
             }

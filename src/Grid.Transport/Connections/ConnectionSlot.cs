@@ -41,6 +41,13 @@ public sealed class ConnectionSlot(TimeProvider time) : IDisposable
         Attempt = ConnectAsync(connect);
     }
 
+    /// <summary>Ends the backoff, because the silo responds again. Only the caller of <see cref="EnsureConnected"/> may call this.</summary>
+    public void ResetBackoff()
+    {
+        _attempts = 0;
+        _notBefore = TimeSpan.Zero;
+    }
+
     public void Dispose()
     {
         _closing.Cancel();

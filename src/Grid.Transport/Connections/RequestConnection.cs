@@ -22,7 +22,10 @@ public sealed class RequestConnection : IRequestChannel, IReadChannel
     private readonly PipeReader _input;
     private readonly FrameWriter _writer;
     private readonly RequestTable _requests;
-    private readonly PartSender _parts;
+    private readonly BatchUploader _batches;
+
+    /// <summary>The pings in flight, which the silo answers in order. Also the lock that orders them.</summary>
+    private readonly Queue<TaskCompletionSource> _pings = new();
     private readonly IWorkQueue _work;
     private readonly Action _onRead;
     private ConfiguredValueTaskAwaitable<ReadResult>.ConfiguredValueTaskAwaiter _reading;
@@ -44,8 +47,9 @@ public sealed class RequestConnection : IRequestChannel, IReadChannel
         _input = pipe.Input;
         _work = work;
         _writer = writer ?? new FrameWriter(pipe.Output, work, Close);
-        _requests = new RequestTable(time, Ping, () => Close(new RequestLostException("The silo stopped responding.")));
-        _parts = new PartSender(_writer, _requests, Close);
+        _requests = new RequestTable(time, Ping, OnUnresponsive);
+        _batches = new BatchUploader(_writer, _requests, new CarrierBacklog(time, work), Close);
+        _writer.OnWritten = _batches.OnWritten;
         _onRead = OnRead;
     }
 
@@ -97,9 +101,14 @@ public sealed class RequestConnection : IRequestChannel, IReadChannel
     /// <summary>Starts reading. Call once.</summary>
     public void Start() => Read(null);
 
-    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline) => request.Length < Frame.LargeBatchBytes
-        ? TrySend(FrameKind.Batch, request, receiver, inline)
-        : AcceptsParts && !_isLeaving && _parts.TrySend(request, receiver);
+    public bool TrySend(int shard, PooledBuffer request, IReplyReceiver receiver, bool inline)
+    {
+        bool isSmall = request.Length < Frame.LargeBatchBytes;
+        if (isSmall && !_batches.MustWait(shard))
+            return TrySend(FrameKind.Batch, request, receiver, inline);
+        bool fits = isSmall || (AcceptsParts && request.Length <= PartAssembler.MaxBatchBytes);
+        return fits && !_isLeaving && _batches.TrySend(new QueuedRequest(FrameKind.Batch, shard, request, receiver));
+    }
 
     bool IReadChannel.TrySend(FrameKind kind, PooledBuffer request, IReplyReceiver receiver, bool inline) =>
         TrySend(kind, request, receiver, inline);
@@ -142,13 +151,25 @@ public sealed class RequestConnection : IRequestChannel, IReadChannel
         return true;
     }
 
+    /// <summary>Returns a task that completes when the silo has read the frames sent so far, or the connection has closed.</summary>
+    /// <remarks>It never writes on the calling thread. Continuations run on the reading thread, so they must not block.</remarks>
+    public Task WhenReceivedAsync()
+    {
+        TaskCompletionSource pong = new();
+        if (AppendPing(pong) && !FlushScope.TryDefer(_writer))
+            _work.QueueSending(_writer);
+        return pong.Task;
+    }
+
     /// <summary>Closes the connection and fails the requests in flight with <paramref name="reason"/>.</summary>
     public void Close(Exception reason)
     {
         if (_requests.Close() is not { } unanswered)
             return;
         _routesChanged.TrySetResult();
-        _parts.Clear();
+        _batches.Clear(reason);
+        while (TakePing() is { } ping)
+            ping.SetResult();
         _input.CancelPendingRead();
         if (unanswered.Length > 0)
             _work.Queue(new Failure(unanswered, reason));
@@ -166,8 +187,36 @@ public sealed class RequestConnection : IRequestChannel, IReadChannel
 
     private void Ping()
     {
-        if (_writer.Append(FrameKind.Ping, 0, []))
+        if (AppendPing(new TaskCompletionSource()))
             _writer.Flush();
+    }
+
+    /// <returns>True if the caller must arrange a flush.</returns>
+    private bool AppendPing(TaskCompletionSource pong)
+    {
+        lock (_pings)
+        {
+            if (IsClosed)
+            {
+                pong.SetResult();
+                return false;
+            }
+
+            _pings.Enqueue(pong);
+            return _writer.Append(FrameKind.Ping, 0, []);
+        }
+    }
+
+    private TaskCompletionSource? TakePing()
+    {
+        lock (_pings)
+            return _pings.TryDequeue(out TaskCompletionSource? ping) ? ping : null;
+    }
+
+    private void OnUnresponsive()
+    {
+        Socket?.DiscardOutputOnClose();
+        Close(new RequestLostException("The silo stopped responding."));
     }
 
     private void OnRead()
@@ -262,6 +311,7 @@ public sealed class RequestConnection : IRequestChannel, IReadChannel
                 _routesChanged.TrySetResult();
                 break;
             case FrameKind.Pong:
+                TakePing()?.SetResult();
                 break;
             default:
                 throw new InvalidDataException($"The silo sent a {frame.Kind} frame, which is not a reply.");

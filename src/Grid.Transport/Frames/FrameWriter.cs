@@ -45,6 +45,9 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
     /// <summary>Gets the number of bytes that wait for a write to start.</summary>
     public long WaitingBytes => Volatile.Read(ref _waitingBytes);
 
+    /// <summary>Gets or sets the action that runs after each successful write, outside the lock.</summary>
+    public Action? OnWritten { get; set; }
+
     /// <summary>Appends a frame and copies its payload, which starts with <paramref name="prefix"/>.</summary>
     /// <returns>True if the caller must arrange a flush.</returns>
     public bool Append(FrameKind kind, int id, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> prefix = default)
@@ -266,6 +269,8 @@ internal sealed class FrameWriter(PipeWriter output, IWorkQueue work, Action<Exc
 
         if (fault is not null)
             onFault(fault);
+        else
+            OnWritten?.Invoke();
         if (hasMore)
             Queue();
         drained?.SetResult();

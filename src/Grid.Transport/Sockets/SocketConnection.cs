@@ -145,6 +145,19 @@ public sealed class SocketConnection : DefaultConnectionContext
         }
     }
 
+    /// <summary>Makes the close reset the connection. The system would otherwise still send its unsent bytes when the link returns.</summary>
+    internal void DiscardOutputOnClose()
+    {
+        try
+        {
+            SocketTuning.TrySetLinger(_socket, resetsOnClose: true);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection has closed.
+        }
+    }
+
     public override void Abort(ConnectionAbortedException abortReason)
     {
         if (Interlocked.Exchange(ref _isAborted, 1) != 0)

@@ -43,7 +43,7 @@ public sealed class CarrierTests
         IKeyspace<int, string> orders = EmbeddedHost.GridOf(client).GetKeyspace<int, string>("orders");
 
         await ExpectAsync(usesGrainCalls ? ["batches"] : [], async () => await orders.SetAsync(1, "a", cancellationToken: Token));
-        await ExpectAsync(usesGrainCalls ? ["held"] : [], async () => await orders.SetAsync(2, Large, cancellationToken: Token));
+        await ExpectAsync(usesGrainCalls ? ["batches"] : [], async () => await orders.SetAsync(2, Large, cancellationToken: Token));
         Assert.Equal(Large, (await orders.GetAsync(2, cancellationToken: Token)).Value);
         await ExpectAsync(usesGrainCalls ? ["reads"] : [], async () =>
             Assert.Equal("a", (await orders.GetAsync(1, cancellationToken: Token)).Value));

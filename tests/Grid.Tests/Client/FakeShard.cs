@@ -129,7 +129,7 @@ internal sealed class FakeShard(int number, TimeProvider time)
             return;
         }
 
-        if (ShardCount != 0 && header.ShardCount != ShardCount)
+        if (ShardCount != 0 && RequestHeader.ReadCount(request) > 0 && header.ShardCount != ShardCount)
         {
             answer(ReplyHeader.Refusal(BatchStatus.ShardCountChanged, Epoch, "another cluster", ShardCount));
             return;
@@ -143,6 +143,12 @@ internal sealed class FakeShard(int number, TimeProvider time)
 
         if (!_sessions.TryGetValue(header.Client, out Session? session))
             _sessions[header.Client] = session = new();
+        if (EmptyRequests.InquiredNumber(header, RequestHeader.ReadCount(request)) is > 0 and long inquired)
+        {
+            answer(ReplyHeader.Refusal(inquired < session.Expected ? BatchStatus.Indeterminate : BatchStatus.ResendFrom, Epoch, "inquiry"));
+            return;
+        }
+
         Acknowledge(session, header.AcknowledgedBelow);
         if (header.Number < session.Expected)
         {

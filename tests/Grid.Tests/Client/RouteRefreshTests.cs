@@ -23,16 +23,18 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
     private readonly Dictionary<string, (ScriptedSilo Silo, RequestConnection Connection)> _ends = [];
     private readonly GatewayLossSignal _gateways = new();
     private readonly Channel<(TimeSpan Duration, Action Elapse)> _waits = Channel.CreateUnbounded<(TimeSpan, Action)>();
+    private readonly FakeTimeProvider _clock = new();
     private readonly AdjustedTime _time;
     private readonly FrontTransport _transport;
     private string? _unreachable;
     private Action? _whenAsked;
+    private bool _missesPolls;
     private int _primary;
     private int _refreshes;
 
     public RouteRefreshTests()
     {
-        _time = new AdjustedTime(new FakeTimeProvider()) { OnTimer = OnTimer };
+        _time = new AdjustedTime(_clock) { OnTimer = OnTimer };
         _transport = new FrontTransport(Played.Of<IGrainFactory>(FindGrain), 2, ThreadPoolWorkQueue.Instance, _time, _gateways, this);
     }
 
@@ -98,6 +100,20 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
         Assert.Equal(4, _refreshes);
     }
 
+    [Fact]
+    public async Task Connections_are_kept_and_reopened_while_the_polls_get_no_response()
+    {
+        await StartQuietAsync();
+        RequestConnection closed = _ends["a"].Connection;
+        RequestConnection healthy = _ends["b"].Connection;
+        _missesPolls = true;
+        _clock.Advance(Poll);
+        closed.Close(new IOException());
+        await NextWaitAsync(Poll);
+        Assert.True(healthy.IsOpen);
+        Assert.True(_transport.Router.FindConnection(0)?.IsOpen);
+    }
+
     public void Dispose() => _transport.Dispose();
 
     Task<RequestConnection?> IConnector.ConnectToAnyAsync(CancellationToken cancellation) => Task.FromResult<RequestConnection?>(null);
@@ -152,6 +168,8 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
 
     private FrontInfo Describe(long key)
     {
+        if (_missesPolls)
+            throw new TimeoutException();
         _refreshes += key == 0 ? 1 : 0;
         Interlocked.Exchange(ref _whenAsked, null)?.Invoke();
         return new FrontInfo(Silos[key % Silos.Length], Silos, [_primary]) { BundleAddress = "127.0.0.1:30000" };

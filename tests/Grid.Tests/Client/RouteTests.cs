@@ -119,13 +119,14 @@ public sealed class RouteTests
     }
 
     [Theory]
-    [InlineData(1, ShardRouter.LargeBatchBytes)]
+    [InlineData(1, 4 << 20)]
     [InlineData(0, 0)]
     public void A_large_batch_or_a_poll_takes_the_route_and_delays_no_other_batch(long number, int bytes)
     {
         BundleChannel route = Route(maxInFlight: 1);
         PooledBuffer request = Request(0, number);
         request.Write(new byte[bytes]);
+        RequestHeader.PatchCount(request, 1);
         Task<PooledBuffer> slow = new ShardRouter(_plain, new RouteTable { Routes = [route] }).ExecuteAsync(0, request).AsTask();
         _work.RunAll();
         _time.AdvanceTo(_time.NowMs + (2 * BundleChannel.SilenceMs));
@@ -134,6 +135,21 @@ public sealed class RouteTests
         Assert.Equal([1, 1], _carrier.Sent);
         _carrier.Answer(0, ticket: 0, 0);
         Assert.True(slow.IsCompletedSuccessfully);
+    }
+
+    [Fact]
+    public void Large_batches_wait_outside_Orleans_until_the_earlier_ones_have_arrived()
+    {
+        BundleChannel route = Route(maxInFlight: 2);
+        PooledBuffer request = Request(0);
+        request.Write(new byte[1 << 20]);
+        for (int shard = 0; shard < 5; shard++)
+            Assert.True(route.TrySend(shard, request, new ReplyTask(), inline: false));
+        _work.RunAll();
+        Assert.Equal([1, 1], _carrier.Sent);
+        _carrier.Answer(0, ticket: 77);
+        _work.RunAll();
+        Assert.Equal([1, 1, 1], _carrier.Sent);
     }
 
     [Fact]

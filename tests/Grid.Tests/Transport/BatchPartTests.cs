@@ -33,7 +33,7 @@ public sealed class BatchPartTests
     {
         byte[][] batches = [new byte[Frame.LargeBatchBytes], new byte[(3 << 20) + 1], new byte[200_000]];
         Array.ForEach(batches, new Random(1).NextBytes);
-        Task<PooledBuffer>[] replies = Array.ConvertAll(batches, Send);
+        Task<PooledBuffer>[] replies = Array.ConvertAll(batches, batch => Send(batch));
         while (_received.TryDequeue(out (int Id, byte[] Payload) part))
         {
             _silo.Answer(part.Id, _assembler.Add(part.Payload) ?? Frame.Copy([]));
@@ -52,16 +52,18 @@ public sealed class BatchPartTests
     }
 
     [Fact]
-    public void A_small_batch_waits_for_one_window_and_a_close_fails_the_large_one()
+    public void A_small_batch_of_another_shard_waits_for_one_window_and_a_close_fails_the_large_one()
     {
         Task<PooledBuffer> large = Send(new byte[4 << 20]);
-        _ = Send([7]);
+        Task<PooledBuffer> behind = Send([6]);
+        _ = Send([7], shard: 1);
         Assert.Equal(Window + 1, _received.Count);
         Assert.Equal([7], _received.Last().Payload);
 
         _connection.Close(new IOException("reset"));
         _work.RunAll();
         Assert.IsType<IOException>(large.Exception?.InnerException);
+        Assert.IsType<IOException>(behind.Exception?.InnerException);
     }
 
     [Theory]
@@ -72,10 +74,10 @@ public sealed class BatchPartTests
     public void A_part_that_does_not_fit_its_length_is_rejected(int length, int bytes) =>
         Assert.Throws<InvalidDataException>(() => _assembler.Add([.. BitConverter.GetBytes(length), .. new byte[bytes]]));
 
-    private Task<PooledBuffer> Send(byte[] batch)
+    private Task<PooledBuffer> Send(byte[] batch, int shard = 0)
     {
         ReplyTask reply = new();
-        Assert.True(_connection.TrySend(shard: 0, Frame.Copy(batch), reply, inline: false));
+        Assert.True(_connection.TrySend(shard, Frame.Copy(batch), reply, inline: false));
         _work.RunAll();
         return reply.Task;
     }

@@ -73,13 +73,14 @@ public sealed class RealClientTests
     }
 
     [Fact]
-    public void A_progress_report_marks_no_span_as_an_error()
+    public void A_progress_report_needs_no_resend_and_marks_no_span_as_an_error()
     {
         using RecordedTrace trace = new();
         Task call = SetUniqueValues(default);
         Run(6 * _cluster.Options.Timeout);
         Assert.True(call.IsCompletedSuccessfully, $"{call.Exception}");
-        Assert.Contains(trace.Spans, static span => span.GetTagItem("grid.outcome") is "indeterminate");
+        Assert.Contains(trace.Spans, static span => span.GetTagItem("grid.batch.attempt") is 1);
+        Assert.DoesNotContain(trace.Spans, static span => span.GetTagItem("grid.outcome") is "indeterminate");
         Assert.DoesNotContain(trace.Spans, static span => span.Status == ActivityStatusCode.Error);
     }
 
