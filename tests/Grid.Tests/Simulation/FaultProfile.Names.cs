@@ -20,6 +20,9 @@ internal static partial class FaultProfile
     /// <summary>Silos lose power, and their disks are slow, have outages and corrupt data.</summary>
     public const string BadDisks = "BadDisks";
 
+    /// <inheritdoc cref="Congestion.CongestionScenario"/>
+    public const string LimitedBandwidth = "LimitedBandwidth";
+
     /// <inheritdoc cref="ProgressScenario.Join"/>
     public const string BusyJoin = "BusyJoin";
 

@@ -20,7 +20,7 @@ internal static partial class FaultProfile
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
         PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
         PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica, RedisChains,
-        BusyJoin, LargeKey, BusyDrain, Survivor,
+        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth,
     ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
@@ -281,6 +281,7 @@ internal static partial class FaultProfile
         ([LargeKey, "RetriesSameSnapshotLimit"], ProgressScenario.LargeKey),
         ([BusyDrain, "DrainsAtFullSpeed", "OverrunsSuccessor", "AbandonsLastCopy", "UnsealsWhileCommitting"], ProgressScenario.Drain),
         ([Survivor, "DiscardsSurvivor"], ProgressScenario.Survivor),
+        ([LimitedBandwidth, "ResendsOnTimer", "QueuesCallsWithoutLimit"], Congestion.CongestionScenario.Plan),
         ([Placements], plan => plan with { PlacementChangeMs = 150, LeaveMs = 800 }),
         ([Quiet], plan => plan with
         {

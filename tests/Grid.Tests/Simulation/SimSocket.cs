@@ -11,7 +11,7 @@ namespace Grid.Tests.Simulation;
 internal sealed class SimSocket
 {
     /// <summary>The reader runs inside each write, so that it needs no thread.</summary>
-    private static readonly PipeOptions Inline = new(
+    public static readonly PipeOptions Inline = new(
         readerScheduler: PipeScheduler.Inline,
         writerScheduler: PipeScheduler.Inline,
         pauseWriterThreshold: 0,
