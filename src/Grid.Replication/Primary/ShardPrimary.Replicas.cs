@@ -71,7 +71,6 @@ public sealed partial class ShardPrimary
     }
 
     /// <summary>Sets the draining silos, which are not used to fill vacancies.</summary>
-    /// <param name="silos">The silos.</param>
     public void Avoid(IEnumerable<string> silos) => _targets.Avoid(silos);
 
     /// <summary>
@@ -229,9 +228,7 @@ public sealed partial class ShardPrimary
         return true;
     }
 
-    /// <summary>Handles a granted sync permit. The replicas that are waiting form the cohort.</summary>
-    /// <param name="request">The number of the granted request. A grant for a withdrawn request is ignored.</param>
-    /// <param name="now">The current time.</param>
+    /// <summary>Handles a granted sync permit, unless its request was withdrawn. The waiting replicas form the cohort.</summary>
     public void OnSyncPermitted(long request, Instant now)
     {
         if (IsStillPrimary())
