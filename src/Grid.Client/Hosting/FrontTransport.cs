@@ -241,7 +241,7 @@ internal sealed class FrontTransport : IGridTransport
         }
     }
 
-    /// <summary>Keeps the route of a front that has responded if it is healthy. Otherwise creates one, which keeps the open connections.</summary>
+    /// <summary>Updates a front that has responded. A broken route is replaced, and the new one keeps the open connections.</summary>
     private Front Renew(Front? front, int key, FrontInfo info)
     {
         if (front is { IsSilent: true })

@@ -41,7 +41,7 @@ public sealed class ConnectionSlot(TimeProvider time) : IDisposable
         Attempt = ConnectAsync(connect);
     }
 
-    /// <summary>Ends the backoff, because the silo responds again. Only the caller of <see cref="EnsureConnected"/> may call this.</summary>
+    /// <summary>Ends the backoff. Only the caller of <see cref="EnsureConnected"/> may call this.</summary>
     public void ResetBackoff()
     {
         _attempts = 0;

@@ -145,7 +145,7 @@ public sealed class SocketConnection : DefaultConnectionContext
         }
     }
 
-    /// <summary>Makes the close reset the connection. The system would otherwise still send its unsent bytes when the link returns.</summary>
+    /// <summary>Makes the close reset the connection. The system would otherwise send its unsent bytes when the link returns.</summary>
     internal void DiscardOutputOnClose()
     {
         try
