@@ -28,13 +28,15 @@ public sealed partial class ShardStore
     {
         if (Find(id) is not { Entries: 0 } keyspace)
             return false;
+
+        // Copy the tables, because concurrent readers might be using the old ones. Nothing changes if memory runs out.
+        Dictionary<int, Keyspace> byId = new(_byId);
+        Dictionary<string, Keyspace> byName = new(_byName, StringComparer.Ordinal);
+        _formerIds.EnsureCapacity(_formerIds.Count + 1);
+        _formerNames.EnsureCapacity(_formerNames.Count + 1);
         keyspace.End();
         keyspace.IsRemoved = true;
         _removed++;
-
-        // Copy the tables, because concurrent readers might be using the old ones.
-        Dictionary<int, Keyspace> byId = new(_byId);
-        Dictionary<string, Keyspace> byName = new(_byName, StringComparer.Ordinal);
         byId.Remove(id);
         byName.Remove(keyspace.Name);
         Volatile.Write(ref _byId, byId);

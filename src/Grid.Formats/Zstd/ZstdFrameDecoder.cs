@@ -184,6 +184,10 @@ internal sealed class ZstdFrameDecoder : IFrameDecoder
                     throw _fail(VcsError.Corrupt, "a Zstandard block exceeds the maximum decoded size");
             }
         }
+        catch (ZstdException shortage) when (shortage.Code == ZSTD_ErrorCode.ZSTD_error_memory_allocation)
+        {
+            throw new InsufficientMemoryException("There is not enough memory to decode a Zstandard frame.", shortage);
+        }
         catch (ZstdException wrong)
         {
             throw _fail(VcsError.Corrupt, $"the Zstandard frame cannot be decoded: {wrong.Message}");

@@ -75,7 +75,7 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
                 _writer ??= new BaseWriter(folder, of);
                 _writer.Append(piece);
             }
-            catch (IOException failure)
+            catch (Exception failure) when (failure is IOException or OutOfMemoryException)
             {
                 Abandon(failure);
             }
@@ -96,7 +96,7 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
                 _isOver = true;
                 completed(complete);
             }
-            catch (IOException failure)
+            catch (Exception failure) when (failure is IOException or OutOfMemoryException)
             {
                 Abandon(failure);
             }
@@ -123,9 +123,10 @@ internal sealed class ReceivedBase(ShardCopy copy, IDiskFolder folder, BaseFile 
         }
     }
 
-    private void Abandon(IOException failure)
+    private void Abandon(Exception failure)
     {
-        failed(failure, of.Shard);
+        // Reporting can run out of memory too, and the file must not be completed without a piece.
         Dispose();
+        failed(failure, of.Shard);
     }
 }

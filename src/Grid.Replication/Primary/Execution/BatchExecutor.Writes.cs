@@ -183,8 +183,8 @@ internal sealed partial class BatchExecutor
             return;
 
         ulong version = EntryVersion.Pack(_term.Epoch, offset);
-        keyspace.Data.Touch(hash);
         _sessions.Remember(origin, keyspace, hash, offset);
+        keyspace.Data.Touch(hash);
         run.Wrote(offset);
         run.Answer(OperationStatus.Ok, version, expiry);
     }

@@ -60,8 +60,8 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
             return term.TakeBack(offset);
         }
 
-        keyspace.Data.TouchWritten(hash);
         sessions.Remember(origin, keyspace, hash, offset, result ?? 0);
+        keyspace.Data.TouchWritten(hash);
         return offset;
     }
 
@@ -109,10 +109,11 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
             return term.TakeBack(offset);
         }
 
+        // The steps after this one can run out of memory, and a retry must then find the delete.
+        sessions.Remember(origin, keyspace, hash, offset);
         if (expired && keyspace.Data.Name != StagingKeyspace.Name)
             term.Output.CountExpired(keyspace.Data);
         NoteDeleted(keyspace, hash, offset);
-        sessions.Remember(origin, keyspace, hash, offset);
         return offset;
     }
 
@@ -157,7 +158,17 @@ internal sealed class EntryWriter(PrimaryTerm term, Deduplicator sessions)
         if (!term.TryReserve(Mutation.LengthMax(0, 0), out Span<byte> log))
             return PrimaryTerm.NoMemory;
         long offset = term.Append(Mutation.WriteClear(log, keyspace.Data.Id, origin, entries));
-        keyspace.Data.Clear(EntryVersion.Pack(term.Epoch, offset));
+        try
+        {
+            keyspace.Data.Clear(EntryVersion.Pack(term.Epoch, offset));
+        }
+        catch (OutOfMemoryException)
+        {
+            // The entries may be gone. The term ends, and the next user of the copy applies the clear again.
+            term.Copy.Applied = offset - 1;
+            throw;
+        }
+
         sessions.Remember(origin, keyspace, 0, offset, entries, clears: true);
         return keyspace.ClearedAt = keyspace.EmptiedAt = offset;
     }

@@ -64,8 +64,12 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
             return null;
         string text = Encoding.UTF8.GetString(name);
         int id = term.Copy.Store.FormerIdOf(text) ?? term.Copy.Store.NextId;
-        term.Append(Mutation.WriteCreateKeyspace(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(name.Length, 0)), id, text));
-        PrimaryKeyspace made = Bound(Add(term.Copy.Store.GetOrCreate(id, text)));
+        int length = Mutation.WriteCreateKeyspace(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(name.Length, 0)), id, text);
+
+        // The store can run out of memory. If the log already had the mutation, it would get the same id twice and could not be replayed.
+        Keyspace data = term.Copy.Store.GetOrCreate(id, text);
+        term.Append(length);
+        PrimaryKeyspace made = Bound(Add(data));
         if (goes is not null)
             RemoveKeyspace(goes);
         return made;
@@ -140,9 +144,10 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
 
     private void RemoveKeyspace(PrimaryKeyspace keyspace)
     {
-        term.Append(KeyspaceRemoval.Write(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(0, 0)), keyspace.Data.Id));
-        Remove(keyspace);
+        int length = KeyspaceRemoval.Write(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(0, 0)), keyspace.Data.Id);
         term.Copy.Store.Remove(keyspace.Data.Id);
+        term.Append(length);
+        Remove(keyspace);
     }
 
     private void Remove(PrimaryKeyspace keyspace)
