@@ -20,6 +20,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     private readonly IClusterInfoSource _source;
     private readonly FreeBatches[] _freeBatches;
     private volatile bool _isClosed;
+    private bool _hasWritten;
 
     public OperationDispatcher(
         GridClientOptions options,
@@ -228,6 +229,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         Admission.ExpireAll();
         Rerouting.Expire(long.MaxValue);
         Cluster.Close();
+        if (Interlocked.Exchange(ref _hasWritten, false) && Cluster.Shards is { } shards)
+            await SessionClosing.NotifyAsync(Router, shards).ConfigureAwait(false);
         await Detours.CloseAsync().ConfigureAwait(false);
     }
 
@@ -258,6 +261,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     private void BeginCall(PendingOperation operation, OperationScope scope)
     {
         ObjectDisposedException.ThrowIf(IsClosed, typeof(IGrid));
+        if (!_hasWritten && operation.IsWrite)
+            _hasWritten = true;
         _timer.EnsureRunning();
         operation.DeadlineMs = Clock.NowMs + operation.Settings.TimeoutMs;
         Order.Stamp(operation, scope);

@@ -25,8 +25,9 @@ internal sealed class ShardEpoch
     /// <summary>Returns whether the batch may have been applied.</summary>
     public bool IsOutcomeUnknown(Batch batch) => batch.MayBeApplied || (Current != 0 && (batch.IsUnknown || batch.AttemptsOut > 0));
 
-    /// <summary>Returns whether the batch was sent before, so the shard must check its operations for duplicates.</summary>
-    public bool IsRepetition(Batch batch) => batch.Repeats || (Current != 0 && batch.Sends > 0);
+    /// <summary>Returns whether the shard must check the batch's operations for duplicates.</summary>
+    /// <remarks>A batch whose attempts were all rejected is sent as a new one, because the shard may have evicted the session.</remarks>
+    public bool IsRepetition(Batch batch) => batch.Repeats || IsOutcomeUnknown(batch);
 
     /// <summary>Returns whether a new epoch was announced so long ago that replies from the old one are no longer awaited.</summary>
     public bool IsChangeOverdue(long now) => IsChanging && now - _announcedAtMs >= PipelineSettings.SettleMs;

@@ -20,6 +20,7 @@ internal sealed class ShardSession
     {
         _dispatcher = dispatcher;
         _order = shards.CrossShard;
+        ClientId = address.Client;
         _hasWrites = kind == SessionKind.Storing ? new bool[address.ShardCount] : null;
         _firstSlot = (int)kind * address.ShardCount;
         _gates = new ReadGates(address.ShardCount);
@@ -28,6 +29,8 @@ internal sealed class ShardSession
             Pipelines[shard] = new ShardPipeline(dispatcher, address with { Shard = shard }, _gates, shards, _firstSlot + shard);
         _reads = new DirectReads(dispatcher, Pipelines, _gates);
     }
+
+    public ulong ClientId { get; }
 
     public ShardPipeline[] Pipelines { get; }
 

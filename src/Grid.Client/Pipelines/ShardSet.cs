@@ -35,6 +35,9 @@ internal sealed class ShardSet
     /// <summary>The pipelines of all sessions.</summary>
     public IEnumerable<ShardPipeline> AllPipelines => _sessions.SelectMany(static session => session?.Pipelines ?? []);
 
+    /// <summary>The client IDs of all sessions.</summary>
+    public IEnumerable<ulong> ClientIds => _sessions.OfType<ShardSession>().Select(static session => session.ClientId);
+
     public CrossShardOrder CrossShard { get; }
 
     public int Count { get; }

@@ -25,11 +25,15 @@ public sealed record ShardDigest(int Shard, DigestVerdict Verdict, IReadOnlyList
     public static ShardDigest Compare(int shard, IReadOnlyList<CopyDigest> copies)
     {
         CopyDigest[] whole = [.. copies.Where(copy => copy.Problem is null)];
-        bool differs = whole.GroupBy(copy => copy.Offset).Any(same => same.Select(copy => (copy.Digest, copy.Entries, copy.Sessions)).Distinct().Count() > 1);
+        bool differs = whole.GroupBy(copy => copy.Offset).Any(Differ);
         DigestVerdict verdict = differs ? DigestVerdict.Differs
             : copies.Count == 0 ? DigestVerdict.Missing
             : whole.Length < copies.Count || whole.Select(copy => copy.Offset).Distinct().Count() > 1 ? DigestVerdict.Unsettled
             : DigestVerdict.Equal;
         return new ShardDigest(shard, verdict, copies);
     }
+
+    private static bool Differ(IGrouping<long, CopyDigest> copies) =>
+        copies.DistinctBy(static copy => (copy.Digest, copy.Entries)).Count() > 1
+        || copies.Where(static copy => copy.Sessions is { Length: > 0 }).DistinctBy(static copy => copy.Sessions).Count() > 1;
 }

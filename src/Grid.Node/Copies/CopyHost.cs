@@ -1,7 +1,9 @@
+using Grid.Formats.Buffers;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Log;
 using Grid.Replication.Records;
+using Grid.Replication.Sessions;
 using Grid.Replication.Time;
 using Grid.Storage;
 
@@ -23,6 +25,9 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
 
     /// <summary>The memory of the copies.</summary>
     public PagePool Pages => pages;
+
+    /// <summary>The budget of the client sessions in all copies.</summary>
+    public SessionBudget Sessions { get; } = new(Heap.LimitBytes);
 
     /// <summary>The source of the IDs and the jitter of the copies and their state machines.</summary>
     public IEntropy Entropy { get; init; } = SiloEntropy.Instance;
@@ -60,7 +65,7 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
 
     /// <summary>Creates a copy without installing it.</summary>
     public ShardCopy MakeCopy(int shard, Guid copyId) =>
-        new(shard, new CopyName(Silo, copyId), pages) { Persisted = KeepsOnDisk ? 0 : -1, Changes = Changes };
+        new(shard, new CopyName(Silo, copyId), pages) { Persisted = KeepsOnDisk ? 0 : -1, Changes = Changes, SessionBudget = Sessions };
 
     /// <summary>Adds a copy restored from disk. Call this before the silo has any other copies.</summary>
     public HostedCopy Restore(ShardCopy copy) => _copies.GetOrAdd(copy.Shard, () => new HostedCopy(copy));

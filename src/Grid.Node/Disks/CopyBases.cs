@@ -198,9 +198,12 @@ internal sealed partial class CopyBases(
         }
         catch (Exception failure)
         {
-            hold?.End();
-            LogNotMade(failure, shard);
+            // This comes first, because the steps after it can run out of memory too.
             _isProducing = false;
+            hold?.End();
+            if (hold is not null)
+                host.Find(shard)?.Use(copy => copy.IsJournalStarved = ResourceShortage.Is(failure));
+            LogNotMade(failure, shard);
         }
     }
 

@@ -232,8 +232,9 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             host.KeepsOnDisk = false;
             _reported.Clear();
             host.CopyTo(_reported);
+            bool isStarved = ResourceShortage.Is(failure);
             foreach (HostedCopy hosted in _reported)
-                hosted.Use(static copy => copy.Persisted = -1);
+                hosted.Use(copy => MarkFailed(copy, isStarved));
             if (disk.Failed(failure.Message))
                 LogFailed(failure);
             return false;
@@ -247,6 +248,12 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
         }
 
         return true;
+    }
+
+    private static long MarkFailed(ShardCopy copy, bool isStarved)
+    {
+        copy.IsJournalStarved = isStarved;
+        return copy.Persisted = -1;
     }
 
     /// <returns>False if the copies had more data than one round writes, or one was skipped.</returns>
@@ -355,6 +362,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             return false;
         long before = copy.Persisted;
         _journal!.Confirm(copy);
+        copy.IsJournalStarved &= _journal.IsStuck(copy.Shard);
         if (copy.Persisted < 0)
             copy.Persisted = 0;
         return before <= 0 && copy.Persisted > 0;

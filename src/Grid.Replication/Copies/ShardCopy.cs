@@ -88,6 +88,15 @@ public sealed class ShardCopy : IDisposable
     /// <summary>The client sessions, as of <see cref="Applied"/>.</summary>
     public SessionTable Sessions { get; } = new();
 
+    /// <summary>The silo's budget for <see cref="Sessions"/>, or null if they never end.</summary>
+    internal SessionBudget? SessionBudget
+    {
+        get => SessionExpiry?.Budget;
+        init => SessionExpiry = value is null ? null : new SessionExpiry(Sessions, value);
+    }
+
+    internal SessionExpiry? SessionExpiry { get; private init; }
+
     /// <summary>Samples the keys that the copy serves as a primary. Thread-safe.</summary>
     internal KeySampler Sampler { get; } = new();
 
@@ -133,6 +142,9 @@ public sealed class ShardCopy : IDisposable
                 Log.Readers.NotePersisted(value);
         }
     }
+
+    /// <summary>Whether the journal is behind only because the process has run out of memory or file handles.</summary>
+    internal bool IsJournalStarved { get; set; }
 
     /// <summary>How the copy was restored from disk, or null if it was not.</summary>
     public DiskOrigin? RestoredFrom { get; private set; }
@@ -268,6 +280,7 @@ public sealed class ShardCopy : IDisposable
     /// <summary>Appends mutations to the log, and records their epoch in the history if it is new.</summary>
     public void Append(in LogSlice slice)
     {
+        History.Reserve();
         Log.Append(slice);
         History.Observe(slice.Epoch, slice.FirstOffset);
     }
@@ -306,6 +319,13 @@ public sealed class ShardCopy : IDisposable
         Applied = Log.EndOffset;
     }
 
+    /// <summary>Loads one encoded part of a snapshot's sessions, and ends those that exceed the budget.</summary>
+    internal void LoadSessions(ReadOnlySpan<byte> part)
+    {
+        Sessions.Load(part);
+        SessionExpiry?.OnLoaded();
+    }
+
     /// <summary>Resets the log to start after the base offset of a snapshot that is being loaded.</summary>
     public void BeginAt(long baseOffset, IEnumerable<EpochStart> history)
     {
@@ -333,6 +353,7 @@ public sealed class ShardCopy : IDisposable
     public void Dispose()
     {
         Log.Dispose();
+        SessionExpiry?.Release();
         Changes?.Set();
         if (_ownsStore)
             Store.Dispose();

@@ -147,9 +147,10 @@ public sealed partial class CopyJournal : IDisposable
             // Skip a number, so that no record of the previous copy can appear to continue this one.
             _highestNumber = Math.Max(_highestNumber, _places.Count == 0 ? 0 : _places.Values.Max(static other => other.Taken.Number)) + 1;
             JournalPoint begin = JournalPoint.Of(copy, at, offset, _highestNumber);
+            JournalPlace next = new(copy.Shard, copy.Name.CopyId, copy.Lineage, begin) { IsNew = true };
+            next.BeginSegment(_sequence, offset);
             KeepEnded(place);
-            _places[copy.Shard] = place = new JournalPlace(copy.Shard, copy.Name.CopyId, copy.Lineage, begin) { IsNew = true };
-            place.BeginSegment(_sequence, offset);
+            _places[copy.Shard] = place = next;
         }
 
         if (at is not null)

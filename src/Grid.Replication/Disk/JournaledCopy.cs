@@ -118,14 +118,14 @@ public sealed class JournaledCopy
             if (Base is not null)
                 LoadBase(copy, Base, options);
         }
-        catch (Exception corrupt) when (corrupt is PayloadException or MalformedException or IOException)
+        catch (Exception corrupt) when (corrupt is PayloadException or MalformedException or IOException && !ResourceShortage.Is(corrupt))
         {
             Flaw = $"its checkpoint {Base!.Name} cannot be used: {corrupt.Message}";
             IsUsable = false;
             return false;
         }
 
-        using PieceReader reader = new(_folder);
+        using PieceReader reader = new(_folder) { ThrowsOnShortage = true };
         int unkept = 0;
         foreach (JournalPiece piece in pieces)
         {
@@ -142,6 +142,7 @@ public sealed class JournaledCopy
 
             bool isKept = piece.LastOffset > Seen.Committed;
             Take(copy, slice, piece, isKept);
+            copy.SessionExpiry?.OnLoaded();
             unkept += isKept ? 0 : 1;
         }
 

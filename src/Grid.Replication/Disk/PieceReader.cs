@@ -15,6 +15,9 @@ internal sealed class PieceReader(IDiskFolder folder) : IDisposable
     private Stream? _stream;
     private long _segment;
 
+    /// <summary>Whether a <see cref="ResourceShortage"/> is thrown, because the caller would take a failed read for corruption.</summary>
+    public bool ThrowsOnShortage { get; init; }
+
     /// <summary>Reads a record's valid mutations from <paramref name="next"/> on. The slice is valid until the next call.</summary>
     /// <returns>False if the record is missing or corrupt.</returns>
     public bool TryRead(in JournalPiece piece, long next, out LogSlice slice)
@@ -42,7 +45,7 @@ internal sealed class PieceReader(IDiskFolder folder) : IDisposable
                 : Part(run.Epoch, piece, next, body[head..]);
             return true;
         }
-        catch (Exception corrupt) when (corrupt is IOException or MalformedException)
+        catch (Exception corrupt) when (corrupt is IOException or MalformedException && !(ThrowsOnShortage && ResourceShortage.Is(corrupt)))
         {
             return false;
         }

@@ -113,7 +113,7 @@ internal sealed class SegmentContents : IDisposable
                 stream.Position = read;
                 stream.ReadExactly(piece);
             }
-            catch (IOException failure)
+            catch (IOException failure) when (!ResourceShortage.Is(failure))
             {
                 // Treat the unreadable range as corrupt, and continue with the rest.
                 piece.Clear();

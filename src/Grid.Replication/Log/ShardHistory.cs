@@ -48,6 +48,9 @@ public sealed class ShardHistory
             _starts.RemoveAt(0);
     }
 
+    /// <summary>Allocates room for another epoch, so that running out of memory cannot leave a mutation without its epoch.</summary>
+    internal void Reserve() => _starts.EnsureCapacity(_starts.Count + 1);
+
     /// <summary>Records the epoch of the mutation at <paramref name="offset"/> if it is new.</summary>
     public void Observe(long epoch, long offset)
     {

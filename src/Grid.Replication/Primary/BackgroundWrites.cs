@@ -41,8 +41,13 @@ internal sealed class BackgroundWrites(
     private void ReleaseResults(Instant now)
     {
         long end = term.LogEnd;
+        term.Copy.SessionExpiry?.Tick(now.MonotonicMs);
         if (!handOver.IsSealed)
+        {
             executor.Retained.Tick(now.MonotonicMs);
+            executor.Sessions.Tick(now.MonotonicMs);
+        }
+
         executor.Rejected.Prune(now.MonotonicMs);
         if (term.LogEnd == end)
             return;

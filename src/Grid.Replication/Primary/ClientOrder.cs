@@ -27,11 +27,15 @@ internal enum OrderVerdict
 /// Restores the order of each client's batches, which can arrive out of order. Limits the number of clients, the batches buffered after a
 /// gap, and their waiting time.
 /// </summary>
-internal sealed class ClientOrder(PrimaryOptions options)
+internal sealed class ClientOrder(PrimaryOptions options, SessionTable sessions)
 {
+    private const int SweepIntervalMs = 10_000;
+
     private readonly ClientTable<Client> _clients = new();
     private int _clientsWithHole;
     private long? _firstOfferAtMs;
+    private long _nextSweepMs = long.MinValue;
+    private bool _hasForgotten;
 
     /// <summary>Classifies a batch. For <see cref="OrderVerdict.Keep"/>, retains the request until it is taken or rejected.</summary>
     public OrderVerdict Offer(in RequestHeader header, object token, in BatchBytes request, long nowMs)
@@ -41,14 +45,14 @@ internal sealed class ClientOrder(PrimaryOptions options)
             _firstOfferAtMs ??= nowMs;
             if (_clients.Count >= options.ClientsMax && !TryForgetIdlest(nowMs))
                 return OrderVerdict.Crowded;
-            client = new Client { Next = 1 };
+            client = new Client { Next = 1, AppliedBelow = _hasForgotten ? sessions.Find(header.Client)?.NextNumber ?? 0 : 0 };
             _clients.TryAdd(header.Client, client);
         }
 
         client.UsedAtMs = nowMs;
         client.SettledBelow = Math.Max(client.SettledBelow, header.SettledBelow);
         client.Next = Math.Max(client.Next, header.AcknowledgedBelow);
-        if (header.Number < client.Next)
+        if (header.Number < client.Next || IsLateFirstAttempt(client, header))
             return OrderVerdict.Stale;
         if (header.Number == client.Next)
         {
@@ -92,7 +96,7 @@ internal sealed class ClientOrder(PrimaryOptions options)
     {
         batch = default;
         stale = false;
-        if (_clientsWithHole == 0 || _clients.Find(id) is not { } client || client.Kept.Count == 0)
+        if (_clientsWithHole == 0 || _clients.Find(id) is not { } client || !client.HasKept)
             return false;
         (long number, KeptBatch first) = client.Kept.First();
         if (number > client.Next)
@@ -123,7 +127,7 @@ internal sealed class ClientOrder(PrimaryOptions options)
             return;
         foreach (Client client in _clients.States)
         {
-            if (client.Kept.Count > 0 && nowMs - client.HoleSinceMs >= options.HoleWaitMs)
+            if (client.HasKept && nowMs - client.HoleSinceMs >= options.HoleWaitMs)
                 Refuse(client, refuse);
         }
     }
@@ -136,9 +140,30 @@ internal sealed class ClientOrder(PrimaryOptions options)
         _clients.Clear();
     }
 
+    /// <summary>Forgets the clients that were silent for a lifetime. Their next batches state where their order continues.</summary>
+    public void ForgetIdle(long nowMs, int lifetimeMs)
+    {
+        if (nowMs < _nextSweepMs || _clients.Count == 0)
+            return;
+        _nextSweepMs = nowMs + SweepIntervalMs;
+        List<ulong> idle = [];
+        foreach ((ulong id, Client client) in _clients)
+        {
+            if (!client.HasKept && nowMs - client.UsedAtMs >= Math.Max(lifetimeMs, options.ClientIdleMs))
+                idle.Add(id);
+        }
+
+        foreach (ulong id in idle)
+            _hasForgotten |= _clients.Remove(id);
+    }
+
+    /// <summary>A first attempt is not looked up in the session, so it must not run if its retry may have overtaken it.</summary>
+    private static bool IsLateFirstAttempt(Client client, in RequestHeader header) =>
+        header.FirstOperation < client.AppliedBelow && header is { FirstOperation: > 0, Repeats: false };
+
     private void Refuse(Client client, Action<object, long> refuse)
     {
-        if (client.Kept.Count == 0)
+        if (!client.HasKept)
             return;
         foreach (KeptBatch kept in client.Kept.Values)
         {
@@ -158,10 +183,11 @@ internal sealed class ClientOrder(PrimaryOptions options)
     {
         // The result is null if every client has buffered batches.
         (ulong id, Client idlest) = _clients
-            .Where(static entry => entry.State.Kept.Count == 0)
+            .Where(static entry => !entry.State.HasKept)
             .OrderBy(static entry => entry.State.UsedAtMs)
             .FirstOrDefault();
         bool isIdle = idlest is not null && nowMs - idlest.UsedAtMs >= options.ClientIdleMs;
+        _hasForgotten |= isIdle;
         return isIdle && _clients.Remove(id);
     }
 
@@ -173,6 +199,13 @@ internal sealed class ClientOrder(PrimaryOptions options)
         public long SettledBelow;
         public long UsedAtMs;
         public long HoleSinceMs;
-        public readonly SortedDictionary<long, KeptBatch> Kept = [];
+
+        /// <summary>The operations below this number may have been applied before the client was forgotten.</summary>
+        public long AppliedBelow;
+        private SortedDictionary<long, KeptBatch>? _kept;
+
+        public SortedDictionary<long, KeptBatch> Kept => _kept ??= [];
+
+        public bool HasKept => _kept is { Count: > 0 };
     }
 }

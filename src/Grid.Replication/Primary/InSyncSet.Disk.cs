@@ -1,3 +1,4 @@
+using Grid.Replication.Copies;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 
@@ -15,6 +16,12 @@ internal sealed partial class InSyncSet
 
     private DiskProgress _ownProgress;
     private long _ownPersisted = PrimaryLink.DiskUnknown;
+    private bool _isOwnJournalStarved;
+
+    public ShardCopy? OwnCopy { get; init; }
+
+    /// <summary>Whether writes must wait, because the only copy from which the shard could recover cannot journal them for now.</summary>
+    public bool IsLastJournalStarved => _isOwnJournalStarved && Record.OnDisk is [var only] && only == _own;
 
     /// <summary>The highest offset that may have been acknowledged as persisted, in this term or an earlier one.</summary>
     public long Promised { get; set; } = long.MaxValue;
@@ -31,7 +38,8 @@ internal sealed partial class InSyncSet
     public void NoteDisks(long own, long logEnd, Instant now)
     {
         _ownPersisted = own;
-        _ownProgress = _ownProgress.After(own, logEnd, now.MonotonicMs);
+        _isOwnJournalStarved = OwnCopy is { IsJournalStarved: true };
+        _ownProgress = _isOwnJournalStarved ? default : _ownProgress.After(own, logEnd, now.MonotonicMs);
         foreach (PrimaryLink link in _links)
             link.DiskProgress = link.DiskProgress.After(link.Persisted, link.Acknowledged, now.MonotonicMs);
     }
@@ -116,6 +124,10 @@ internal sealed partial class InSyncSet
     private bool IsKeptOnDisk(CopyName copy, Instant now)
     {
         bool isRecorded = Record.OnDisk.Contains(copy);
+
+        // All silos can run out of memory together and then abort. Their files are intact, but a shard that lists no copy is lost.
+        if (copy == _own && _isOwnJournalStarved)
+            return isRecorded;
         (long persisted, DiskProgress progress) = copy == _own ? (_ownPersisted, _ownProgress) : LinkOf(copy) is { } link ? (link.Persisted, link.DiskProgress) : (PrimaryLink.DiskUnknown, default);
         return persisted == PrimaryLink.DiskUnknown
             ? isRecorded

@@ -108,6 +108,7 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
     /// </summary>
     public void MakeRoomForBarrier()
     {
+        Copy.History.Reserve();
         if (!TryReserve(1, out _))
             Copy.Log.DropBefore(Committed + 1, bytesKept: 0);
     }

@@ -78,9 +78,9 @@ public sealed partial class ShardPrimary
         _ownerToken = ownerToken;
         _output = output;
         _epoch = record.Epoch;
-        _clients = new ClientOrder(options);
+        _clients = new ClientOrder(options, copy.Sessions);
         _targets = new ReplicaTargets(copy.Shard, copy.Name.Silo, _links);
-        _inSync = new InSyncSet(record, _links, _targets) { Options = options };
+        _inSync = new InSyncSet(record, _links, _targets) { Options = options, OwnCopy = copy };
         _term = new PrimaryTerm(copy, _inSync, output) { Options = options };
         _lease = new LeaseRenewal(_term);
         _inSync.LeaseChanged = _lease.LimitFreshness;
@@ -283,7 +283,7 @@ public sealed partial class ShardPrimary
         _term.IsOver = true;
         _clients.RefuseAll((token, _) => _output.Reply(token, ReplyHeader.Refusal(BatchStatus.NotPrimary, 0, reason)));
         _replies.RefuseAll(reason);
-        _executor.Waiting.RefuseAll(reason);
+        _executor.Close(reason);
         Transactions.Coordinator.RefuseAll(reason);
         _term.Ledger.Leave(_term.Account);
         _watchers.RefuseAll(reason);

@@ -32,7 +32,7 @@ internal sealed class DeltaLoad : IDisposable
         _maxResponseBytes = (int)Math.Min(2L * Mutation.LengthMax(options.KeyBytesMax, options.ValueBytesMax), Array.MaxLength);
         _comparison = new DeltaComparison(
             new RandomAccessSnapshot(_store, _store.LastVersion),
-            part => target.Sessions.Load(part.Span),
+            part => target.LoadSessions(part.Span),
             new EntryHasher((ulong)announcement.SnapshotId),
             options.Delta ?? DeltaOptions.Default);
     }

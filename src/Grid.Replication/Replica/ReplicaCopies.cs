@@ -66,9 +66,10 @@ internal sealed class ReplicaCopies(ShardCopy copy, long ownerToken, IEntropy en
         return null;
     }
 
-    /// <summary>Drops the part of the backlog that is too old or obsolete.</summary>
+    /// <summary>Drops the part of the backlog that is too old or obsolete, and ends the sessions that are due.</summary>
     public void TrimBacklog(ReplicaOptions options, Instant now)
     {
+        Current.SessionExpiry?.Tick(now.MonotonicMs);
         long tooOld = _backlogAge.Note(now.MonotonicMs, Current.Applied, options.BacklogMsMax);
         if (options.BacklogMsMax > 0)
             tooOld = Math.Max(tooOld, _obsoleteBacklog.Note(now.MonotonicMs, Current.Log, Current.Store, Current.Applied));

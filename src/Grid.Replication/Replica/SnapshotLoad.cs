@@ -139,7 +139,7 @@ public sealed class SnapshotLoad : ISnapshotHandler, IDisposable
     {
         if (name != SessionCodec.FieldName)
             return;
-        _target.Sessions.Load(value);
+        _target.LoadSessions(value);
         _hasSessions = true;
     }
 

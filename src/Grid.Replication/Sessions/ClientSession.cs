@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Grid.Formats.Operations;
 
 namespace Grid.Replication.Sessions;
 
@@ -31,6 +32,7 @@ internal readonly record struct AppliedOperation(long Number, ulong Version, lon
 internal sealed class ClientSession(int id, ulong client, long floor, long usedAt)
 {
     private const int EntriesMin = 4;
+    private const int EntryBytes = 32;
 
     private AppliedOperation[] _entries = new AppliedOperation[EntriesMin];
     private int _start;
@@ -56,6 +58,43 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
     /// <summary>The recorded replies that do not fit in <see cref="AppliedOperation.Result"/>, or null if there never were any.</summary>
     public ReplyLog? Replies { get; private set; }
 
+    public bool HasReplies => Replies is { Count: > 0 };
+
+    /// <summary>The approximate memory usage of the operations and replies.</summary>
+    public long RecordBytes => ((long)_entries.Length * EntryBytes) + (Replies?.HeapBytes ?? 0);
+
+    /// <summary>A number above those of all operations that the session has ever recorded.</summary>
+    public long NextNumber => Count == 0 ? Floor : Entries[^1].Number + 1;
+
+    /// <summary>Whether only the marker is left: the client id and the floor. The client's next write resumes the session.</summary>
+    public bool HasEnded => _entries.Length == 0;
+
+    /// <summary>Whether the client has closed, so that the session records nothing more.</summary>
+    public bool IsClosed => Floor >= Operation.NumberMax;
+
+    /// <summary>The time of the first sweep after the last write, on the clock of <see cref="SessionExpiry"/>.</summary>
+    public long IdleSinceMs { get; set; }
+
+    /// <summary>Frees all records without allocating. The floor rises above them, and at least to <paramref name="minFloor"/>.</summary>
+    public void End(long minFloor)
+    {
+        Floor = Math.Max(minFloor, NextNumber);
+        Replies = null;
+        Count = 0;
+        Use([]);
+    }
+
+    /// <summary>Frees the capacity that a burst of operations has left behind.</summary>
+    public void TrimExcess()
+    {
+        int capacity = Math.Max(2 * Count, EntriesMin);
+        if (2 * capacity > _entries.Length)
+            return;
+        AppliedOperation[] smaller = new AppliedOperation[capacity];
+        Entries.CopyTo(smaller);
+        Use(smaller);
+    }
+
     /// <summary>Records the reply to an operation that <see cref="Record"/> has recorded.</summary>
     public void RecordReply(long number, ReadOnlySpan<byte> reply)
     {
@@ -70,7 +109,7 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
         return new FrozenSession(Id, Client, Floor, UsedAt, _entries.AsMemory(_start, Count), Replies?.Freeze() ?? []);
     }
 
-    /// <summary>Records an operation and drops those below <paramref name="floor"/>.</summary>
+    /// <summary>Records an operation and drops those below <paramref name="floor"/>. Without memory, ends the session.</summary>
     public void Record(in AppliedOperation operation, long floor, long offset)
     {
         UsedAt = offset;
@@ -80,7 +119,15 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
         int at = Count;
         while (at > 0 && Entries[at - 1].Number >= operation.Number)
             at--;
-        MakeRoom(_start + at);
+        bool needsRoom = _start + Count == _entries.Length || _start + at < _frozenTo;
+        if (needsRoom && !TryMakeRoom())
+        {
+            // The operation has already taken effect, so it must not look unapplied.
+            End(operation.Number + 1);
+            return;
+        }
+
+        IdleSinceMs = long.MaxValue;
         if (at < Count)
             Array.Copy(_entries, _start + at, _entries, _start + at + 1, Count - at);
         _entries[_start + at] = operation;
@@ -130,21 +177,29 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
         _start = Count == 0 ? 0 : _start + dropped;
     }
 
-    /// <summary>Ensures that an entry can be inserted at array index <paramref name="place"/> without changing a frozen view.</summary>
-    private void MakeRoom(int place)
+    /// <summary>Moves the entries so that one can be inserted without changing a frozen view. Returns false if memory runs out.</summary>
+    private bool TryMakeRoom()
     {
-        bool isFull = _start + Count == _entries.Length;
-        if (!isFull && place >= _frozenTo)
-            return;
-        AppliedOperation[] from = _entries;
-        if (isFull && Count > _entries.Length / 2)
-            _entries = new AppliedOperation[_entries.Length * 2];
-        else if (_frozenTo > 0)
-            _entries = new AppliedOperation[_entries.Length];
-        Array.Copy(from, _start, _entries, 0, Count);
+        bool mustGrow = HasEnded || (_start + Count == _entries.Length && Count > _entries.Length / 2);
+        int capacity = mustGrow ? Math.Max(2 * _entries.Length, EntriesMin) : _entries.Length;
+        try
+        {
+            AppliedOperation[] target = mustGrow || _frozenTo > 0 ? new AppliedOperation[capacity] : _entries;
+            Entries.CopyTo(target);
+            Use(target);
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            return false;
+        }
+    }
+
+    private void Use(AppliedOperation[] entries)
+    {
+        _entries = entries;
         _start = 0;
-        if (_entries != from)
-            _frozenTo = 0;
+        _frozenTo = 0;
     }
 
     private static int LowerBound(ReadOnlySpan<AppliedOperation> entries, long number)

@@ -22,16 +22,26 @@ public sealed class FrozenSessions
 
     internal ReadOnlySpan<FrozenSession> Sessions => _sessions;
 
+    /// <summary>Whether a session has no records, which another copy may still have.</summary>
+    internal bool HasEndedSession => Array.Exists(_sessions, static session => session.Entries.IsEmpty);
+
     /// <summary>Encodes the table for a snapshot, in parts of about 64 KiB.</summary>
     public IReadOnlyList<byte[]> Pack() => SessionCodec.Pack(this);
 
-    /// <summary>Returns a hash of the table, which is equal on copies at the same position.</summary>
+    /// <summary>Returns a hash of the table, which is equal on copies at the same position that have ended the same sessions.</summary>
     public ulong Digest()
     {
         XxHash3 hash = new();
         foreach (byte[] part in Pack())
             hash.Append(part);
         return hash.GetCurrentHashAsUInt64();
+    }
+
+    /// <summary>Returns a hash of the sessions without their floors and records, which is equal on copies at the same position.</summary>
+    internal ulong DigestWithoutRecords()
+    {
+        FrozenSession[] bare = Array.ConvertAll(_sessions, static session => session with { Floor = 0, Entries = default, Replies = [] });
+        return new FrozenSessions(bare, EvictedUpTo).Digest();
     }
 }
 

@@ -6,10 +6,18 @@ internal readonly record struct RecordedReply(long Number, byte[] Bytes);
 /// <summary>A session's recorded replies, ordered by operation number.</summary>
 internal sealed class ReplyLog
 {
+    /// <summary>The header of a reply's array, and its slot in the list.</summary>
+    private const int OverheadBytes = 48;
+
     private readonly List<RecordedReply> _replies = [];
 
     /// <summary>The total size of the replies.</summary>
     public long Bytes { get; private set; }
+
+    public int Count => _replies.Count;
+
+    /// <summary>The approximate memory usage.</summary>
+    public long HeapBytes => Bytes + ((long)Count * OverheadBytes);
 
     /// <summary>Adds a reply, unless the operation already has one.</summary>
     public void Add(long number, byte[] reply)

@@ -95,7 +95,9 @@ internal static class SessionCodec
         {
             int id = reader.ReadVarInt();
             long number = reader.ReadInt64();
-            if (table.At(id) is not { } session || !session.TryFind(number, out _))
+
+            // The session may have been ended since its part was loaded.
+            if (table.At(id) is not { } session || (number >= session.Floor && !session.TryFind(number, out _)))
                 throw new MalformedException($"A reply belongs to operation {number} of session {id}, which is not recorded.");
             table.RecordReply(session, number, reader.ReadBytes());
         }
@@ -143,6 +145,8 @@ internal static class SessionCodec
         if (id > SessionTable.IdMax)
             throw new MalformedException($"Session id {id} is out of range.");
         ClientSession session = new(id, client, floor, usedAt);
+        if (count == 0)
+            session.End(floor);
         long before = floor;
         for (; count > 0; count--)
         {

@@ -1,17 +1,18 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
 
 namespace Grid.Replication.Sessions;
 
 /// <summary>
 /// Records which client operations took effect, so that a repeated operation gets its original result and is not applied again. The table
-/// is part of a copy and is a pure function of its snapshot and mutations.
+/// is part of a copy, and is built from its snapshot and mutations.
 /// </summary>
 /// <remarks>
 /// <para>
 /// A client's first write opens its session. Each numbered operation that causes a mutation is then recorded until a later mutation raises
-/// the floor (<see cref="MutationOrigin.Floor"/>). Only the primary raises floors and evicts sessions, through the log, so the table is
-/// bounded by the primary's settings and is equal on copies at the same position.
+/// the floor (<see cref="MutationOrigin.Floor"/>). Only the primary opens and evicts sessions, through the log, so copies at the same
+/// position have the same sessions. Each copy can also end a session on its own, which raises the floor above all its operations.
 /// </para>
 /// <para>
 /// A client without a session has no applied operations, unless its session was evicted. Client ids increase with creation time, so an id
@@ -38,6 +39,12 @@ public sealed class SessionTable
     /// <summary>The size of the recorded replies in all sessions, in bytes.</summary>
     internal long ReplyBytes { get; private set; }
 
+    /// <summary>The approximate memory usage of the recorded operations and replies.</summary>
+    internal long RecordBytes { get; private set; }
+
+    /// <summary>The part of <see cref="RecordBytes"/> that the replies use.</summary>
+    internal long ReplyHeapBytes { get; private set; }
+
     /// <summary>The highest client id whose session was evicted, or 0 if there is none.</summary>
     public ulong EvictedUpTo { get; private set; }
 
@@ -63,20 +70,41 @@ public sealed class SessionTable
     /// <summary>Records that an operation of <paramref name="session"/> took effect, and drops those below <paramref name="floor"/>.</summary>
     internal void Record(ClientSession session, in AppliedOperation operation, long floor)
     {
-        int countBefore = session.Count;
-        long bytesBefore = session.Replies?.Bytes ?? 0;
+        AddToTotals(session, -1);
         session.Record(operation, floor, EntryVersion.Offset(operation.Version));
-        Entries += session.Count - countBefore;
-        if (bytesBefore != 0)
-            ReplyBytes += session.Replies!.Bytes - bytesBefore;
+        AddToTotals(session, 1);
     }
 
     /// <summary>Records the reply to an operation that has been recorded.</summary>
     internal void RecordReply(ClientSession session, long number, ReadOnlySpan<byte> reply)
     {
-        long bytesBefore = session.Replies?.Bytes ?? 0;
-        session.RecordReply(number, reply);
-        ReplyBytes += (session.Replies?.Bytes ?? 0) - bytesBefore;
+        AddToTotals(session, -1);
+        try
+        {
+            session.RecordReply(number, reply);
+        }
+        finally
+        {
+            AddToTotals(session, 1);
+        }
+    }
+
+    /// <summary>Frees a session's records. Retries of its operations become indeterminate, and later operations are unaffected.</summary>
+    internal void End(ClientSession session, long minFloor = 0)
+    {
+        AddToTotals(session, -1);
+        session.End(minFloor);
+    }
+
+    /// <summary>Ends the session of a client that has closed, including the operations that this copy has yet to apply.</summary>
+    internal void Close(ClientSession session) => End(session, Operation.NumberMax);
+
+    /// <inheritdoc cref="ClientSession.TrimExcess"/>
+    internal void TrimExcess(ClientSession session)
+    {
+        long bytesBefore = session.RecordBytes;
+        session.TrimExcess();
+        RecordBytes += session.RecordBytes - bytesBefore;
     }
 
     /// <summary>Returns an immutable view of the table. The cost depends on the number of sessions, not operations.</summary>
@@ -89,7 +117,7 @@ public sealed class SessionTable
         return new FrozenSessions(sessions, EvictedUpTo);
     }
 
-    /// <summary>Returns a hash of the table, which is equal on copies at the same position.</summary>
+    /// <summary>Returns a hash of the table, which is equal on copies at the same position that have ended the same sessions.</summary>
     public ulong Digest() => Freeze().Digest();
 
     /// <summary>Encodes the table for a snapshot, in parts of about 64 KiB.</summary>
@@ -130,17 +158,32 @@ public sealed class SessionTable
         return _idToTry;
     }
 
-    /// <summary>Returns the least recently used session other than <paramref name="except"/>, or null if there is none.</summary>
-    internal ClientSession? Idlest(ClientSession? except)
+    /// <summary>Returns the session to evict first, or null if there is none.</summary>
+    /// <remarks>
+    /// That is the least recently used one, but closed clients go before idle ones, which may return. While few have closed, they get no
+    /// priority: they would be evicted at once, and <see cref="EvictedUpTo"/> would pass the ids of new clients.
+    /// </remarks>
+    /// <param name="except">A session that must stay.</param>
+    /// <param name="needsRecords">Whether to skip the ended sessions.</param>
+    internal ClientSession? Idlest(ClientSession? except, bool needsRecords = false)
     {
         ClientSession? idlest = null;
+        ClientSession? firstClosed = null;
+        int closed = 0;
         foreach (ClientSession? session in _byId)
         {
-            if (session is not null && session != except && (idlest is null || session.UsedAt < idlest.UsedAt))
+            if (session is null || session == except || (needsRecords && session.HasEnded))
+                continue;
+            if (idlest is null || session.UsedAt < idlest.UsedAt)
                 idlest = session;
+            if (!session.IsClosed)
+                continue;
+            closed++;
+            if (firstClosed is null || session.UsedAt < firstClosed.UsedAt)
+                firstClosed = session;
         }
 
-        return idlest;
+        return closed > Count / 4 ? firstClosed : idlest;
     }
 
     internal ClientSession Open(int id, ulong client, long floor, long offset)
@@ -153,25 +196,36 @@ public sealed class SessionTable
     internal void Evict(int id)
     {
         ClientSession session = At(id) ?? throw new InvalidOperationException($"Cannot evict session {id}, which this copy does not have.");
-        Entries -= session.Count;
-        ReplyBytes -= session.Replies?.Bytes ?? 0;
+        AddToTotals(session, -1);
         _byId[id] = null;
         _byClient.Remove(session.Client);
         _idToTry = Math.Min(_idToTry, id);
         NoteEvicted(session.Client);
     }
 
+    /// <summary>Adds a session, or changes nothing if memory runs out.</summary>
     internal void Add(ClientSession session)
     {
+        _byId.EnsureCapacity(Math.Min(session.Id, IdMax) + 1);
         if (session.Id > IdMax || At(session.Id) is not null || !_byClient.TryAdd(session.Client, session))
             throw new InvalidOperationException($"Session {session.Id} of client {session.Client:x} is already open.");
         while (_byId.Count <= session.Id)
             _byId.Add(null);
         _byId[session.Id] = session;
-        Entries += session.Count;
+        AddToTotals(session, 1);
     }
 
     internal void NoteEvicted(ulong client) => EvictedUpTo = Math.Max(EvictedUpTo, client);
+
+    private void AddToTotals(ClientSession session, int sign)
+    {
+        Entries += sign * session.Count;
+        RecordBytes += sign * session.RecordBytes;
+        if (session.Replies is not { } replies)
+            return;
+        ReplyBytes += sign * replies.Bytes;
+        ReplyHeapBytes += sign * replies.HeapBytes;
+    }
 
     private static InvalidOperationException UnknownSession(int id) => new($"The mutation refers to session {id}, which this copy does not have.");
 }

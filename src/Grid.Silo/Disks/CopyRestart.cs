@@ -127,6 +127,7 @@ internal sealed partial class CopyRestart(
                 events.Add(EventKind.Damage, EventSeverity.Error, $"corruption in {folder}: {damage}");
             }
 
+            host.Sessions.RestoringCopies = _journal.Found.Count;
             Restore(_journal.Found, cancellation);
         }
         catch (JournalRefusedException refused)
@@ -139,6 +140,7 @@ internal sealed partial class CopyRestart(
         }
         finally
         {
+            host.Sessions.RestoringCopies = 0;
             disk.Restoring = null;
         }
     }

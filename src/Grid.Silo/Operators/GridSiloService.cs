@@ -1,4 +1,3 @@
-using System.Globalization;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Mutations;
@@ -232,8 +231,7 @@ internal sealed class GridSiloService(
             (ShardSnapshot scan, long offset, FrozenSessions sessions) =
                 reading.BeginUncommitted(copy => Tuple.Create(reading.Scan(copy), copy.Applied, copy.Sessions.Freeze()));
             await reading.RunAsync(() => scan.Next(digest, DigestSliceEntries, DigestSliceBytes));
-            string sessionsDigest = sessions.Digest().ToString("x16", CultureInfo.InvariantCulture);
-            return answer with { Offset = offset, Entries = digest.Entries, Digest = digest.ToString(), Sessions = sessionsDigest };
+            return SessionDigests.Add(answer with { Offset = offset, Entries = digest.Entries, Digest = digest.ToString() }, sessions);
         }
         catch (InvalidOperationException ended)
         {

@@ -81,7 +81,7 @@ internal sealed partial class OperatorGrain(
         {
             CopyDigest[] digests = await DigestOnceAsync(shard);
             if (attempt == DigestAttempts || digests.Select(copy => copy.Offset).Distinct().Count() <= 1)
-                return digests;
+                return SessionDigests.MakeComparable(digests);
 
             // Replicas apply committed mutations with their next stream item, which is a heartbeat if there are no writes.
             await Task.Delay(DigestPause);

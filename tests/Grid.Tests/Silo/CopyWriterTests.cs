@@ -177,6 +177,24 @@ public sealed class CopyWriterTests : IDisposable
         _writer.End();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_lack_of_memory_is_distinguished_from_a_failed_disk_until_the_journal_has_caught_up(bool lacksMemory)
+    {
+        HostedCopy hosted = _host.GetOrCreate(Shard);
+        hosted.Use(Fill);
+        using CopyJournal journal = Open();
+        _folder.Before = _ => throw (lacksMemory ? new InsufficientMemoryException() : new IOException("The disk has failed."));
+        _writer.Start(journal);
+        Assert.True(SpinWait.SpinUntil(() => _disk.Trouble is not null, TimeSpan.FromMinutes(2)));
+        Assert.Equal(lacksMemory, hosted.Use(static copy => copy.IsJournalStarved));
+
+        _folder.Before = null;
+        _writer.End();
+        Assert.Equal((1, false), hosted.Use(static copy => (copy.Persisted, copy.IsJournalStarved)));
+    }
+
     private CopyJournal Open() => CopyJournal.Open(_folder, new JournalOptions { Cluster = "cluster" });
 
     /// <summary>Returns a complete copy with one mutation.</summary>

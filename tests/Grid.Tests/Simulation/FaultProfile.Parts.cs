@@ -191,6 +191,9 @@ internal static partial class FaultProfile
     /// <summary>Drops replies.</summary>
     private static SimPlan Repeats(SimPlan plan) => plan with { CallLost = 0.1, CallStuck = 0.1, NemesisMs = 200, ThinkMs = 5 };
 
+    /// <summary>Sessions end sooner than their clients retry.</summary>
+    public static SimPlan ShortSessions(SimPlan plan) => Repeats(plan) with { HasShortSessions = true };
+
     private static SimPlan Gaps(SimPlan plan) => plan with { ItemLost = 0.01, ItemCorruption = 0.005, NemesisMs = 200 };
 
     private static SimPlan ShortBacklog(SimPlan plan) => plan with

@@ -139,6 +139,7 @@ internal static partial class FaultProfile
             ShortTimeouts = 0,
             CallStuck = 0.02,
         }),
+        (["EndsSessionWithoutFloor", "EndsSessionBelowLastOperation"], ShortSessions),
         (["EvictsSilently", "IgnoresSessionFloor"], plan => Repeats(plan) with { Clients = 4, Primary = plan.Primary with { SessionsMax = 2 } }),
         (["RepeatsWithoutLookup", "RepeatsPlainSets", "RepeatsBehindLaterEffects", "TellsUncommittedResult", "RepeatsAsNew"], Repeats),
         (["SplitsCompound", "RepeatsCommands", "ReportsUncommittedPop", "ReadsUncommittedTransfer"], plan => Repeats(plan) with { Commands = true }),

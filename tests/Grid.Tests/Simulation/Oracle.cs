@@ -213,7 +213,7 @@ internal sealed partial class Oracle(World world, int shard)
 
         Require(_seen.Count == model.Entries.Count, $"4: {copy.Name} at {applied} has nothing for {string.Join(", ", model.Entries.Keys.Where(key => !_seen.Contains(key)).Take(5))}");
         CheckIndexes(copy, model);
-        string? sessions = model.Sessions.Compare(copy.Sessions);
+        string? sessions = model.Sessions.Compare(copy.Sessions, mayEndSessions: copy.SessionBudget is not null);
         Require(sessions is null, $"4: {copy.Name} at {applied} remembers {sessions}");
         Require(
             model.Names.All(name => copy.Store.Find(name.Key)?.Name == name.Value),

@@ -67,18 +67,24 @@ internal sealed class SessionModel
     }
 
     /// <summary>Returns how a copy's session table differs from the model, or null if it matches.</summary>
-    public string? Compare(SessionTable table)
+    /// <param name="table">The table.</param>
+    /// <param name="mayEndSessions">Whether a floor may be higher than in the log, up to the next operation.</param>
+    public string? Compare(SessionTable table, bool mayEndSessions)
     {
         if (table.EvictedUpTo != _evictedUpTo)
             return $"clients were evicted up to {table.EvictedUpTo}, not {_evictedUpTo}";
-        if (table.Count != _open.Count || table.Entries != _open.Values.Sum(session => session.Applied.Count))
+        if (table.Count != _open.Count || table.Entries != table.Sessions.Sum(static session => session.Count))
             return $"{table.Count} sessions with {table.Entries} operations, not {_open.Count} with {_open.Values.Sum(session => session.Applied.Count)}";
         foreach (ClientSession there in table.Sessions)
         {
-            if (!_open.TryGetValue(there.Id, out Session? session) || (session.Client, session.Floor, session.UsedAt) != (there.Client, there.Floor, there.UsedAt))
+            if (!_open.TryGetValue(there.Id, out Session? session) || (session.Client, session.UsedAt) != (there.Client, there.UsedAt))
                 return $"session {there.Id} of client {there.Client} from {there.Floor}, used at {there.UsedAt}, not {session}";
+            long maxFloor = mayEndSessions ? Math.Max(session.Floor, session.Applied.Keys.LastOrDefault(-1) + 1) : session.Floor;
+            KeyValuePair<long, TrueMutation>[] kept = [.. session.Applied.Where(applied => applied.Key >= there.Floor)];
+            if (there.Floor < session.Floor || there.Floor > maxFloor || there.Count != kept.Length)
+                return $"client {there.Client}: {there.Count} operations from {there.Floor}, not {kept.Length} of {session}";
             int i = 0;
-            foreach ((long number, TrueMutation mutation) in session.Applied)
+            foreach ((long number, TrueMutation mutation) in kept)
             {
                 AppliedOperation expected = new(number, mutation.Version, mutation.Result, mutation.KeyHash, AppliedOperation.PlaceOf(mutation.Keyspace, mutation.Kind == MutationKind.Clear));
                 if (there.Entries[i++] != expected)

@@ -20,6 +20,8 @@ internal sealed record SimPlan
     /// <summary>The virtual time after which the run is canceled, in milliseconds.</summary>
     public long EndMs { get; init; } = long.MaxValue;
 
+    public bool HasShortSessions { get; init; }
+
     public required PrimaryOptions Primary { get; init; }
 
     public required ReplicaOptions Replica { get; init; }

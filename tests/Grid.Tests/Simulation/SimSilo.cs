@@ -2,6 +2,7 @@ using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
+using Grid.Replication.Sessions;
 using Grid.Tests.Simulation.Pairs;
 
 namespace Grid.Tests.Simulation;
@@ -13,6 +14,7 @@ internal sealed class SimSilo
     private readonly List<Slot> _slots = [];
     private readonly long _monotonicAheadMs;
     private readonly long _driftPpm;
+    private readonly SessionBudget? _sessions;
     private readonly List<(long FromMs, int Ms)> _stalls = [];
 
     public SimSilo(World world, int index, int generation)
@@ -20,6 +22,10 @@ internal sealed class SimSilo
         World = world;
         Index = index;
         Generation = generation;
+
+        // The silos disagree about the lifetime, and every third one is always over its budget.
+        if (world.Plan.HasShortSessions)
+            _sessions = new SessionBudget(heapBytes: index % 3 == 0 ? 0 : 1 << 20) { LifetimeMs = 100 * index };
         Name = world.ControlPlane?.NameOf(index, generation)
             ?? (world.Plan.Broken.HasFlag(RuntimeBug.KeepsNameOfEmptiedCopy) ? $"s{index}" : $"s{index}#{generation}");
         _slotOfShard = new Slot?[world.Plan.Shards];
@@ -211,7 +217,8 @@ internal sealed class SimSilo
     }
 
     /// <summary>Creates an empty copy, which is persistent if the silo has a disk.</summary>
-    public ShardCopy MakeCopy(int shard, Guid id) => new(shard, new CopyName(Name, id), World.Pages) { Persisted = Disk is null ? -1 : 0 };
+    public ShardCopy MakeCopy(int shard, Guid id) =>
+        new(shard, new CopyName(Name, id), World.Pages) { Persisted = Disk is null ? -1 : 0, SessionBudget = _sessions };
 
     private Slot AddSlot(int shard)
     {

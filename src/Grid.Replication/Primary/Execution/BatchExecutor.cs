@@ -93,6 +93,8 @@ internal sealed partial class BatchExecutor
 
     public void ExecuteBatch(object token, in BatchBytes request, in RequestHeader header, int operations, Instant now)
     {
+        if (ClosingNotice.Is(header, operations))
+            _sessions.OnClosed(header.Client);
         int resultBytes = (int)Math.Min((long)operations * _resultBytes, 1 << 20);
         PooledBuffer reply = PooledBuffer.RentRecyclable(ReplyHeader.Length + OperationResult.OverheadMax + resultBytes);
         new ReplyHeader(BatchStatus.Ok, _term.Epoch, 0, operations).Write(reply);
@@ -128,6 +130,13 @@ internal sealed partial class BatchExecutor
             }
         },
         now.MonotonicMs);
+
+    /// <summary>Rejects the waiting batches and drops the retained results, at the end of the term.</summary>
+    public void Close(string reason)
+    {
+        Retained.Release();
+        Waiting.RefuseAll(reason);
+    }
 
     /// <summary>Replies to a batch once it has been executed and its calls across shards have ended.</summary>
     public void ReplyIfComplete(OpenBatch batch, Instant now)

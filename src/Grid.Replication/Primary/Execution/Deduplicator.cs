@@ -16,6 +16,9 @@ internal sealed class Deduplicator(
 {
     private const int NoKeyspace = -1;
 
+    /// <summary>Each eviction searches the whole table.</summary>
+    private const int MaxEvictionsPerTick = 32;
+
     /// <summary>Called with the client whose session has been evicted.</summary>
     public Action<ulong>? Evicted { get; set; }
 
@@ -120,7 +123,7 @@ internal sealed class Deduplicator(
         if (table.ReplyBytes + bytes > options.MaxShardReplyBytes / 2 || !term.TryReserve(2 * Mutation.LengthMax(0, 0), out _))
             return null;
         if (table.Entries >= options.SessionEntriesTotalMax || (table.Count >= options.SessionsMax && table.Find(client) is null))
-            TryEvict(run, isUrgent: false);
+            TryEvict(run, isUrgent: false, needsRecords: table.Entries >= options.SessionEntriesTotalMax);
         if (table.Find(client) is not { } session)
             return table.Count < options.SessionsMax ? Open(client, run.Header.SettledBelow) : null;
         bool hasRoom = session.Count < options.SessionEntriesMax && table.Entries < options.SessionEntriesTotalMax;
@@ -157,6 +160,26 @@ internal sealed class Deduplicator(
             term.Copy.Sessions.Record(origin, keyspace.Data.Id, clears, hash, EntryVersion.Pack(term.Epoch, offset), result);
     }
 
+    /// <summary>Makes all copies on this silo end the sessions of a client that has closed.</summary>
+    public void OnClosed(ulong client)
+    {
+        ClosedClients? closed = term.Copy.SessionBudget?.Closed;
+        closed?.Add(client);
+        closed?.Add(ResultLog.IdOf(client));
+    }
+
+    /// <summary>Forgets idle clients, and evicts some of the ended sessions that exceed the shard's share of the silo's budget.</summary>
+    public void Tick(long nowMs)
+    {
+        retention.ForgetIdleClients(nowMs);
+        for (int evictions = 0; evictions < MaxEvictionsPerTick; evictions++)
+        {
+            if (retention.FindExcessMarker(nowMs) is not { } marker || !term.TryReserve(Mutation.LengthMax(0, 0), out _))
+                return;
+            Evict(marker);
+        }
+    }
+
     /// <summary>Writes the original result. The reply waits for the original mutation to commit.</summary>
     private static void AnswerApplied(ref BatchRun run, in Operation operation, in AppliedOperation applied)
     {
@@ -180,6 +203,8 @@ internal sealed class Deduplicator(
 
     private void MakeRoomForReply(in BatchRun run, int bytes)
     {
+        if (bytes >= MemoryLimits.LargeValueBytes)
+            term.Copy.SessionExpiry?.Report();
         while (bytes > 0 && replies.FindEvictable(run, bytes) is { } unneeded && term.TryReserve(Mutation.LengthMax(0, 0), out _))
             Evict(unneeded);
     }
@@ -207,7 +232,10 @@ internal sealed class Deduplicator(
     private bool TryMakeRoomForEntry(in BatchRun run, long floor)
     {
         bool isAtLimit = term.Copy.Sessions.Entries >= term.Options.SessionEntriesTotalMax;
-        return !isAtLimit || TryEvict(run, retention.HasMaxEntries) || !retention.HasMaxEntries || run.Session!.HasEntryBelow(floor);
+        return !isAtLimit
+            || TryEvict(run, retention.HasMaxEntries, needsRecords: true)
+            || !retention.HasMaxEntries
+            || run.Session!.HasEntryBelow(floor);
     }
 
     /// <returns>Null if the table is full.</returns>
@@ -215,7 +243,7 @@ internal sealed class Deduplicator(
     {
         // The second eviction lets a table that has used its reserve return to the limit.
         for (int evictions = 0; evictions < 2 && term.Copy.Sessions.Count >= term.Options.SessionsMax; evictions++)
-            TryEvict(run, retention.HasMaxSessions);
+            TryEvict(run, retention.HasMaxSessions, needsRecords: false);
         if (retention.HasMaxSessions)
             return null;
 
@@ -228,13 +256,17 @@ internal sealed class Deduplicator(
     private ClientSession Open(ulong client, long floor)
     {
         int id = term.Copy.Sessions.FreeId();
-        long offset = term.Append(Mutation.WriteOpenSession(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(0, 0)), id, client, floor));
-        return term.Copy.Sessions.Open(id, client, floor, offset);
+        int length = Mutation.WriteOpenSession(term.Copy.Log.Reserve(term.Epoch, Mutation.LengthMax(0, 0)), id, client, floor);
+
+        // Opening can run out of memory. If the log already had the mutation, it would get the same id twice and could not be replayed.
+        ClientSession session = term.Copy.Sessions.Open(id, client, floor, term.LogEnd + 1);
+        term.Append(length);
+        return session;
     }
 
-    private bool TryEvict(in BatchRun run, bool isUrgent)
+    private bool TryEvict(in BatchRun run, bool isUrgent, bool needsRecords)
     {
-        if (retention.FindEvictable(run, isUrgent) is not { } session)
+        if (retention.FindEvictable(run, isUrgent, needsRecords) is not { } session)
             return false;
         Evict(session);
         return true;

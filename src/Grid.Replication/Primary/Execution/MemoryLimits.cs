@@ -23,7 +23,8 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
     private SiloAccount[] _silos = [];
 
     /// <summary>Whether every silo has memory to spare, so that a small write to a keyspace without limits is allowed.</summary>
-    public bool HasNoPressure => term.Copy.Store.Memory.Pressure == MemoryPressure.None && !Ledger.HasCrowdedPeer;
+    public bool HasNoPressure =>
+        term.Copy.Store.Memory.Pressure == MemoryPressure.None && !Ledger.HasCrowdedPeer && !term.InSync.IsLastJournalStarved;
 
     private CapacityLedger Ledger => term.Ledger;
 
@@ -41,7 +42,10 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
             : Keyspace.BytesOf(key.Length, entry.Stored.Length, entry.ExpiryUnixMs != 0) + entry.ValueBytes - entry.Stored.Length;
         Write write = new(new SparedKeys(hash, null), LimitExemption.None, new Amount(before == 0 ? 1 : 0, bytes - before), before);
         long freed = 0;
-        return CanHold(ref run, write) && FitsKeyspace(ref run, keyspace, write, ref freed) && FitsSilos(ref run, write, freed);
+        return CanJournal(ref run, write)
+            && CanHold(ref run, write)
+            && FitsKeyspace(ref run, keyspace, write, ref freed)
+            && FitsSilos(ref run, write, freed);
     }
 
     /// <summary>Like the other overload, for a transaction that changes the keyspaces in <paramref name="written"/>.</summary>
@@ -56,7 +60,7 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
             whole = whole with { Growth = whole.Growth + part.Growth, StoredBytes = whole.StoredBytes + part.StoredBytes };
         }
 
-        if (!CanHold(ref run, whole))
+        if (!CanJournal(ref run, whole) || !CanHold(ref run, whole))
             return false;
         long freed = 0;
         foreach (PrimaryKeyspace keyspace in written)
@@ -94,6 +98,15 @@ internal sealed class MemoryLimits(PrimaryTerm term, LinkTable links, KeyspaceTa
         foreach (Entry entry in transaction.Entries)
             stored += entry.IsChanged && entry.Keyspace == keyspace.Data.Name ? entry.StoredBytes : 0;
         return whole with { Growth = new Amount(entries, bytes), StoredBytes = stored };
+    }
+
+    /// <summary>Holds back a write that a restart would lose, unless it frees memory, which the journal may need to continue.</summary>
+    private bool CanJournal(ref BatchRun run, in Write write)
+    {
+        if (!term.InSync.IsLastJournalStarved || write.Growth.Bytes < 0)
+            return true;
+        string problem = $"silo {term.Copy.Name.Silo} lacks the memory or file handles to write its journal";
+        return Stop(ref run, Admission.Later, isShared: false, problem, remedy: "");
     }
 
     /// <summary>Returns whether a large write can fit on every silo, either now or after evictions. Evicts nothing.</summary>

@@ -19,11 +19,15 @@ internal sealed class RetainedResults(PrimaryTerm term, ResultLog log, Func<long
     private const int LifetimeMs = 5000;
 
     private const int MaxShardBytes = 16 << 20;
+
+    /// <summary>All primaries share the budget's counter, so smaller changes wait for the next sweep.</summary>
+    private const int ReportBytes = 64 << 10;
     private const int SweepIntervalMs = 1000;
 
     private readonly Dictionary<ulong, Client> _clients = [];
     private readonly List<int> _preceding = [];
     private long _bytes;
+    private long _reportedBytes;
     private long _nextSweepMs = long.MinValue;
 
     /// <summary>Returns whether a retry must keep the operation's order. A page of a scan or query may show later writes.</summary>
@@ -100,6 +104,23 @@ internal sealed class RetainedResults(PrimaryTerm term, ResultLog log, Func<long
             _bytes -= client.CountedBytes;
             _clients.Remove(id);
         }
+
+        Report();
+    }
+
+    /// <summary>Drops all results at the end of the term.</summary>
+    public void Release()
+    {
+        _clients.Clear();
+        _bytes = 0;
+        Report();
+    }
+
+    private void Report()
+    {
+        long bytes = term.IsOver ? 0 : _bytes;
+        term.Copy.SessionBudget?.AddResults(bytes - _reportedBytes);
+        _reportedBytes = bytes;
     }
 
     /// <summary>A client that has the later of two results for a key can no longer execute the earlier operation again.</summary>
@@ -118,6 +139,7 @@ internal sealed class RetainedResults(PrimaryTerm term, ResultLog log, Func<long
         results.Count < term.Options.SessionEntriesMax
         && results.Bytes + bytes <= MaxClientBytes
         && _bytes + bytes <= MaxShardBytes
+        && (term.Copy.SessionBudget is not { } budget || budget.ResultBytes + bytes <= budget.MaxResultBytes)
         && hasMemoryFor(4L * (results.Bytes + bytes));
 
     private Client? Find(in BatchRun run)
@@ -142,6 +164,8 @@ internal sealed class RetainedResults(PrimaryTerm term, ResultLog log, Func<long
     {
         _bytes += client.Results.Bytes - client.CountedBytes;
         client.CountedBytes = client.Results.Bytes;
+        if (Math.Abs(_bytes - _reportedBytes) >= ReportBytes)
+            Report();
     }
 
     private sealed class Client

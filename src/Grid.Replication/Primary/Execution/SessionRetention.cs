@@ -11,8 +11,10 @@ internal sealed class SessionRetention(PrimaryTerm term, ClientOrder clients)
 {
     /// <summary>A search visits every session, so one that has found nothing is not repeated for each write.</summary>
     private const int SearchPauseMs = 100;
+    private const int MarkerSearchPauseMs = 1000;
 
     private long _nextSearchMs = long.MinValue;
+    private long _nextMarkerSearchMs = long.MinValue;
 
     private SessionTable Sessions => term.Copy.Sessions;
 
@@ -25,13 +27,14 @@ internal sealed class SessionRetention(PrimaryTerm term, ClientOrder clients)
     /// <summary>Returns the session of another client to evict, or null if all must stay.</summary>
     /// <param name="run">The batch that needs room.</param>
     /// <param name="isUrgent">Whether the reserve is used up.</param>
-    public ClientSession? FindEvictable(in BatchRun run, bool isUrgent)
+    /// <param name="needsRecords">Whether the room is for an operation, so that evicting an ended session would not help.</param>
+    public ClientSession? FindEvictable(in BatchRun run, bool isUrgent, bool needsRecords)
     {
         ClientSession? own = run.Session;
         long nowMs = run.Now.MonotonicMs;
         if (!isUrgent && nowMs < _nextSearchMs)
             return null;
-        if (Sessions.Idlest(own) is not { } idlest)
+        if (Sessions.Idlest(own, needsRecords) is not { } idlest)
             return null;
         if (!HasNeededReply(idlest, nowMs))
             return idlest;
@@ -39,10 +42,29 @@ internal sealed class SessionRetention(PrimaryTerm term, ClientOrder clients)
         // The other sessions were used more recently, so one that may still be retried is spared for as long as the reserve lasts.
         ClientSession? spare = Sessions.Sessions
             .Where(session => session != own && !HasNeededReply(session, nowMs) && (isUrgent || !MayBeRetried(session, nowMs)))
+            .Where(session => !(needsRecords && session.HasEnded))
             .MinBy(static session => session.UsedAt);
         if (spare is null)
             _nextSearchMs = nowMs + SearchPauseMs;
         return spare;
+    }
+
+    /// <inheritdoc cref="ClientOrder.ForgetIdle"/>
+    public void ForgetIdleClients(long nowMs)
+    {
+        if (term.Copy.SessionBudget is { } budget)
+            clients.ForgetIdle(nowMs, budget.LifetimeMs);
+    }
+
+    /// <summary>Returns an ended session to evict, or null if there is none or the shard is within its share of the budget.</summary>
+    public ClientSession? FindExcessMarker(long nowMs)
+    {
+        if (term.Copy.SessionExpiry is not { } expiry || Sessions.Count <= expiry.Budget.MarkersPerCopy || nowMs < _nextMarkerSearchMs)
+            return null;
+        if (Sessions.Idlest(except: null) is { } idlest && expiry.IsEvictable(idlest))
+            return idlest;
+        _nextMarkerSearchMs = nowMs + MarkerSearchPauseMs;
+        return null;
     }
 
     /// <summary>Gets a session's floor for its next operation. Returns false if the session is full and can't drop any.</summary>
