@@ -54,6 +54,9 @@ internal sealed class SecureCluster : IAsyncDisposable
     /// <summary>The administrator's client.</summary>
     public ClusterConnection Admin => _admin ?? throw new InvalidOperationException($"Call {nameof(WaitUntilReadyAsync)} first.");
 
+    /// <summary>The environment variables of the silos that are started from now on.</summary>
+    public Dictionary<string, string> SiloEnvironment { get; } = [];
+
     public int SiloPort => _ports[0];
 
     public int GatewayPort => _ports[1];
@@ -104,7 +107,7 @@ internal sealed class SecureCluster : IAsyncDisposable
         string[] command = _network is null
             ? [GridBinary.Path, .. arguments]
             : [.. _network.WithinSilo(silo), GridBinary.Path, .. arguments, $"--Grid:DataDirectory={DataOf(silo)}"];
-        return _silos[silo] = Track(ChildProcess.Start(command[0], command[1..], DirectoryOf(silo)));
+        return _silos[silo] = Track(ChildProcess.Start(command[0], command[1..], DirectoryOf(silo), SiloEnvironment));
     }
 
     /// <summary>Starts a fourth silo from the settings of the first, without waiting for it.</summary>
