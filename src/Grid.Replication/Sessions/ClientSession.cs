@@ -119,6 +119,10 @@ internal sealed class ClientSession(int id, ulong client, long floor, long usedA
         int at = Count;
         while (at > 0 && Entries[at - 1].Number >= operation.Number)
             at--;
+
+        // A primary before version 0.7.0 that has loaded an ended session can log a result again.
+        if (at < Count && Entries[at].Number == operation.Number)
+            return;
         bool needsRoom = _start + Count == _entries.Length || _start + at < _frozenTo;
         if (needsRoom && !TryMakeRoom())
         {

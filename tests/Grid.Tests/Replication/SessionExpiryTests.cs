@@ -89,6 +89,16 @@ public sealed class SessionExpiryTests
     }
 
     [Fact]
+    public void A_result_that_is_logged_twice_is_recorded_once()
+    {
+        SessionTable table = new();
+        ClientSession session = table.Open(id: 0, client: 1, floor: 1, offset: 1);
+        table.Record(session, new AppliedOperation(Number: 5, Version: 2, 0, 0, 0), floor: 1);
+        table.Record(session, new AppliedOperation(Number: 5, Version: 3, 0, 0, 0), floor: 1);
+        Assert.Equal(1, table.Entries);
+    }
+
+    [Fact]
     public void The_closing_notice_keeps_its_bytes() => Assert.Equal(
         "01010100030000000807060504030201" + new string('0', 48) + "E80300000000000000000000000000000000000000000010",
         Convert.ToHexString(ClosingNotice.Create(shard: 3, client: 0x0102030405060708).Span));

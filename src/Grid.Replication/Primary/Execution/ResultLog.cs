@@ -36,6 +36,10 @@ internal sealed class ResultLog(PrimaryTerm term, BatchExecutor executor)
 
         if (executor.Sessions.OpenForResult(run, result.Length) is not { } session || session.TryFind(keys.Number, out _))
             return;
+
+        // This copy has ended the session, but another may still have a result with this number.
+        if (keys.Number < session.Floor)
+            return;
         MutationOrigin origin = new(session.Id, keys.Number, run.Header.SettledBelow);
         executor.Entries.AppendUnmarked(keyspace, keys.Hash, changes: [], origin, keys.Others, result);
         if (session.Replies?.Bytes > MaxIdleBytes || _large.ContainsKey(session.Client))
