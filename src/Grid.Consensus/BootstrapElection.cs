@@ -84,7 +84,9 @@ internal sealed class BootstrapElection(string own, int expectedSilos)
     /// <summary>Ends a round in which no silo knew a cluster, and returns whether this silo must bootstrap it.</summary>
     /// <param name="responses">The states of the silos that responded.</param>
     /// <param name="vacant">The addresses that certainly have no silo of this cluster.</param>
-    public bool EndRound(IReadOnlyDictionary<string, ElectionState> responses, IReadOnlyCollection<string> vacant)
+    /// <param name="hasLookupFailed">Whether this round's DNS lookup has failed.</param>
+    public bool EndRound(
+        IReadOnlyDictionary<string, ElectionState> responses, IReadOnlyCollection<string> vacant, bool hasLookupFailed = false)
     {
         lock (_lock)
         {
@@ -96,6 +98,13 @@ internal sealed class BootstrapElection(string own, int expectedSilos)
             {
                 _unopposedSinceMs = null;
                 Obstacle = opposition;
+                return false;
+            }
+
+            // Such a round proves nothing, but an unreliable name server must not restart the settling time for ever.
+            if (hasLookupFailed)
+            {
+                Obstacle = "the name may list the silos of a running cluster";
                 return false;
             }
 

@@ -15,15 +15,27 @@ namespace Grid.Consensus;
 /// seed is a DNS name, no silo is the first, and a <see cref="BootstrapElection"/> decides.
 /// </remarks>
 internal sealed partial class ClusterSearch(
-    RegisterSettings settings, VoterPeers peers, RememberedSilos remembered, BootstrapElection? election, ILogger logger)
+    RegisterSettings settings,
+    VoterPeers peers,
+    RememberedSilos remembered,
+    BootstrapElection? election,
+    Func<VoterHandshake> ownHandshake,
+    ILogger logger)
 {
+    private const int MaxCallers = 1024;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>Four periods of the probes that running silos send to a missing first seed.</summary>
     private static readonly TimeSpan ListenTime = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentDictionary<Guid, VoterSet> _received = new();
+    /// <summary>How long an invitation waits for silent seeds, whose responses take precedence.</summary>
+    private static readonly TimeSpan SeedResponseTime = TimeSpan.FromSeconds(3);
+
+    private readonly HostLookup _lookup = new(settings.Resolve);
+    private readonly ConcurrentDictionary<string, VoterHandshake> _callers = new();
+    private readonly Dictionary<Guid, VoterSet> _received = [];
     private volatile bool _isIsolated;
     private TimeSpan _logsAt = Stopwatch.GetElapsedTime(0) + TimeSpan.FromSeconds(3);
 
@@ -42,31 +54,35 @@ internal sealed partial class ClusterSearch(
     /// <summary>The election, or null if the seeds determine the silo that bootstraps.</summary>
     public BootstrapElection? Election => election;
 
+    /// <inheritdoc cref="VoterHandshake.Seeds"/>
+    public string[] Seeds { get; private set; } = [.. settings.Silos.Select(static seed => seed.ToString())];
+
     private static long NowMs => (long)Stopwatch.GetElapsedTime(0).TotalMilliseconds;
 
-    /// <summary>Records that another silo of this cluster exists.</summary>
-    public void RecordContact(VoterHandshake other) => Election?.OnContact(other.Voter.Address, NowMs);
+    /// <summary>Records the handshake of a silo with matching settings. Unlike the other methods, it can be called at any time.</summary>
+    public void OnHandshake(VoterHandshake other)
+    {
+        if (other.Set is not null && _callers.Count < MaxCallers)
+            _callers[other.Voter.Address] = other;
+        if (Election is not null && (other.Set is null || ClusterChoice.IsInvitation(ownHandshake(), other, isAlone: false)))
+            Election.OnContact(other.Voter.Address, NowMs);
+    }
 
     /// <summary>Forgets a cluster whose voters have exited since this silo found it. Any remaining member reports it again.</summary>
     public async Task ForgetIfStoppedAsync(VoterSet found, CancellationToken cancellation)
     {
         if (settings.ServiceName is not { } name)
             return;
-        IPAddress[] listed = await settings.TryResolveAsync(name.Host, cancellation).ConfigureAwait(false);
+        HostAddresses answer = await _lookup.ResolveAsync(name.Host, cancellation).ConfigureAwait(false);
+        if (answer is not { Failure: null, Addresses: var listed })
+            return;
         foreach (IPEndPoint voter in found.Voters.Select(static voter => IPEndPoint.Parse(voter.Address)))
         {
             if (listed.Contains(voter.Address) && !await ClosedPorts.RefusesAsync(voter, cancellation).ConfigureAwait(false))
                 return;
         }
 
-        _received.TryRemove(found.Cluster, out _);
-    }
-
-    /// <summary>Records the voter set from another silo's handshake.</summary>
-    public void RecordHandshake(VoterHandshake other)
-    {
-        if (other is { Set: { } set, SupersededBy: null })
-            _received.AddOrUpdate(set.Cluster, set, (_, known) => known.Number < set.Number ? set : known);
+        _received.Remove(found.Cluster);
     }
 
     /// <summary>Searches until a cluster is found or bootstrapped.</summary>
@@ -76,47 +92,8 @@ internal sealed partial class ClusterSearch(
         long began = Stopwatch.GetTimestamp();
         while (true)
         {
-            (List<IPEndPoint> others, bool isFirst, int silos) = await ResolveAsync(cancellation).ConfigureAwait(false);
-            remembered.IsNeeded = silos == 1;
-            string? former = silos == 1 && _received.IsEmpty ? FormerAddress(own) : null;
-            _isIsolated = former is not null;
-            if (_isIsolated)
-            {
-                if (IsLogDue())
-                    LogWaiting(Waiting = WhyIsolated(former!));
-                await Task.Delay(Pause, cancellation).ConfigureAwait(false);
-                continue;
-            }
-
-            if (Election is not null)
-                others = BeginRound(Election, isFirst ? [.. others, settings.Address] : others);
-            VoterHandshake?[] handshakes = await Task.WhenAll(others.Select(other => peers.HandshakeAsync(AddressOf(other), cancellation))).ConfigureAwait(false);
-
-            // A stale address of a name may have been given to a silo of another cluster.
-            foreach (VoterHandshake handshake in handshakes.OfType<VoterHandshake>().Where(other => Election is null || IsOfCluster(other)))
-                Check(handshake);
-            if (own.Set is { } last)
-                _received.AddOrUpdate(last.Cluster, last, (_, known) => known.Number < last.Number ? last : known);
-            if (_received.Count > 1)
-                throw new OrleansConfigurationException($"There are {_received.Count} clusters named '{settings.ClusterId}', each with its own metadata: {string.Join("; ", _received.Values)}. List the silos of only one cluster (Clustering:Silos), or rename one of them.");
-            if (_received.Values.FirstOrDefault() is { } known)
-                return known;
-
-            string[] gateways = [.. others.Select(DescribeGateway).OfType<string>()];
-            if (gateways.Length > 0 && gateways.Length == silos - 1 && !isFirst)
-                throw new OrleansConfigurationException($"This silo cannot find its cluster: {WhyWrongPorts(gateways)}.");
-
-            int withoutCluster = 1 + handshakes.Count(static handshake => handshake is { SupersededBy: null });
-            int needed = (silos / 2) + 1;
-            bool isConfirmed = Election is null
-                ? isFirst && withoutCluster >= needed
-                : await EndRoundAsync(Election, others, handshakes, cancellation).ConfigureAwait(false);
-            HostPort? silent = isConfirmed ? await AskRememberedAsync(cancellation).ConfigureAwait(false) : null;
-            bool isUnopposed = isConfirmed && silent is null && _received.IsEmpty;
-            if (isUnopposed && (settings.HasAnyPort || remembered.WasAlone || Stopwatch.GetElapsedTime(began) >= ListenTime))
-                return await BootstrapAsync(own).ConfigureAwait(false);
-            if (!isUnopposed && _received.IsEmpty && IsLogDue())
-                LogWaiting(Waiting = gateways.Length > 0 ? WhyWrongPorts(gateways) : WhyNot(isFirst, needed - withoutCluster, silent));
+            if (await RunRoundAsync(own, began, cancellation).ConfigureAwait(false) is { } found)
+                return found;
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
     }
@@ -135,22 +112,108 @@ internal sealed partial class ClusterSearch(
         await Task.Delay(Pause, cancellation).ConfigureAwait(false);
     }
 
+    /// <returns>Null if the search must continue.</returns>
+    private async Task<VoterSet?> RunRoundAsync(VoterHost own, long began, CancellationToken cancellation)
+    {
+        SeedAddresses seeds = await SeedAddresses.ResolveAsync(settings, _lookup, cancellation).ConfigureAwait(false);
+        Seeds = [.. settings.Silos.Select(static seed => seed.ToString()).Union(seeds.Others.Select(static seed => seed.ToString()))];
+        remembered.IsNeeded = seeds.Silos == 1;
+        AcceptInvitations(seeds);
+        string? former = seeds.Silos == 1 && _received.Count == 0 ? FormerAddress(own) : null;
+        _isIsolated = former is not null;
+        if (former is not null)
+            return KeepWaiting(WhyIsolated(former));
+
+        List<IPEndPoint> asked = seeds.Others;
+        if (Election is not null)
+            asked = BeginRound(Election, seeds.IsFirst ? [.. asked, settings.Address] : asked);
+        VoterHandshake?[] handshakes =
+            await Task.WhenAll(asked.Select(silo => peers.HandshakeAsync(AddressOf(silo), cancellation))).ConfigureAwait(false);
+        VoterHandshake[] responses = [.. handshakes.Where((_, index) => seeds.Others.Contains(asked[index])).OfType<VoterHandshake>()];
+        VoterHandshake[] matching = Array.FindAll(responses, settings.Matches);
+        VoterHandshake self = ownHandshake();
+        CheckSeeds(self, seeds, responses);
+        AcceptInvitations(seeds);
+        Array.ForEach([self, .. matching], Record);
+
+        Guid[] candidates = ClusterChoice.FindCandidates(self, matching, _received.Keys);
+        if (candidates.Length > 1)
+            return KeepWaiting(DescribeClusters(candidates.Select(cluster => _received[cluster])));
+        if (candidates is [var chosen])
+        {
+            bool isCertain = responses.Length == seeds.Others.Count || matching.Append(self).Any(silo => silo.Set?.Cluster == chosen);
+            return isCertain || Stopwatch.GetElapsedTime(began) >= SeedResponseTime ? _received[chosen] : null;
+        }
+
+        if (await FindObstacleAsync(seeds, asked, handshakes, cancellation).ConfigureAwait(false) is { } obstacle)
+            return KeepWaiting(seeds.Failure is { } failure ? $"{failure}, and {obstacle}" : obstacle);
+        AcceptInvitations(seeds);
+        bool hasListened = settings.HasAnyPort || remembered.WasAlone || Stopwatch.GetElapsedTime(began) >= ListenTime;
+        return hasListened && _received.Count == 0 ? await BootstrapAsync(own).ConfigureAwait(false) : null;
+    }
+
+    /// <summary>Returns the reason why this silo must not bootstrap after a round that found no cluster, or null.</summary>
+    private async Task<string?> FindObstacleAsync(
+        SeedAddresses seeds, List<IPEndPoint> asked, VoterHandshake?[] handshakes, CancellationToken cancellation)
+    {
+        string[] gateways = [.. asked.Select(DescribeGateway).OfType<string>()];
+        if (gateways.Length > 0 && gateways.Length == seeds.Silos - 1 && !seeds.IsFirst)
+            throw new OrleansConfigurationException($"This silo cannot find its cluster: {WhyWrongPorts(gateways)}.");
+
+        int missing = (seeds.Silos / 2) - handshakes.Count(silo => silo is { SupersededBy: null } && settings.Matches(silo));
+        bool isConfirmed = Election is null
+            ? seeds.IsFirst && missing <= 0
+            : await EndRoundAsync(Election, seeds, asked, handshakes, cancellation).ConfigureAwait(false);
+        HostPort? silent = isConfirmed ? await AskRememberedAsync(cancellation).ConfigureAwait(false) : null;
+        if (isConfirmed && silent is null)
+            return null;
+        string obstacle = gateways.Length > 0 ? WhyWrongPorts(gateways) : WhyNot(seeds.IsFirst, missing, silent);
+        VoterHandshake? foreign = Array.Find(handshakes, silo => silo is not null && !settings.Matches(silo));
+        return foreign is null ? obstacle : $"{obstacle}. {DescribeMismatch(foreign)}";
+    }
+
+    private void AcceptInvitations(SeedAddresses seeds)
+    {
+        foreach (string address in _callers.Keys)
+        {
+            bool isAlone = seeds.Silos == 1 && Election is null;
+            if (_callers.TryRemove(address, out VoterHandshake? caller) && ClusterChoice.IsInvitation(ownHandshake(), caller, isAlone))
+                Record(caller);
+        }
+    }
+
+    private void Record(VoterHandshake silo)
+    {
+        if (silo is { Set: { } set, SupersededBy: null } && set.Number > (_received.GetValueOrDefault(set.Cluster)?.Number ?? 0))
+            _received[set.Cluster] = set;
+    }
+
+    private VoterSet? KeepWaiting(string reason)
+    {
+        if (IsLogDue())
+            LogWaiting(Waiting = reason);
+        return null;
+    }
+
     private static List<IPEndPoint> BeginRound(BootstrapElection election, List<IPEndPoint> listed) =>
         [.. election.BeginRound([.. listed.Select(static silo => silo.ToString())], NowMs).Select(IPEndPoint.Parse)];
 
     private async Task<bool> EndRoundAsync(
-        BootstrapElection election, List<IPEndPoint> asked, VoterHandshake?[] handshakes, CancellationToken cancellation)
+        BootstrapElection election,
+        SeedAddresses seeds,
+        List<IPEndPoint> asked,
+        VoterHandshake?[] handshakes,
+        CancellationToken cancellation)
     {
         bool[] isVacant = await Task.WhenAll(asked.Zip(handshakes, (silo, handshake) => handshake is null
             ? ClosedPorts.RefusesAsync(silo, cancellation)
-            : Task.FromResult(!IsOfCluster(handshake)))).ConfigureAwait(false);
+            : Task.FromResult(!settings.Matches(handshake)))).ConfigureAwait(false);
         Dictionary<string, ElectionState> responses = asked.Zip(handshakes)
-            .Where(silo => silo.Second is { SupersededBy: null } handshake && IsOfCluster(handshake))
+            .Where(silo => silo.Second is { SupersededBy: null } handshake && settings.Matches(handshake))
             .ToDictionary(static silo => silo.First.ToString(), static silo => silo.Second!.Election ?? ElectionState.None);
-        return election.EndRound(responses, [.. asked.Where((_, index) => isVacant[index]).Select(static silo => silo.ToString())]);
+        string[] vacant = [.. asked.Where((_, index) => isVacant[index]).Select(static silo => silo.ToString())];
+        return election.EndRound(responses, vacant, hasLookupFailed: seeds.Failure is not null);
     }
-
-    private bool IsOfCluster(VoterHandshake other) => other.ClusterId == settings.ClusterId && other.ServiceId == settings.ServiceId;
 
     /// <summary>The voter's previous address if it has changed and the voter would contact others; otherwise null.</summary>
     private string? FormerAddress(VoterHost own) =>
@@ -191,10 +254,16 @@ internal sealed partial class ClusterSearch(
     {
         foreach (HostPort silo in remembered.Read())
         {
-            if (await peers.HandshakeAsync(silo, cancellation).ConfigureAwait(false) is { } handshake && handshake.ClusterId == settings.ClusterId && handshake.ServiceId == settings.ServiceId)
-                RecordHandshake(handshake);
-            else if (!peers.IsOpen(silo) && !await ClosedPorts.RefusesAsync(new DnsEndPoint(silo.Host, silo.Port), cancellation).ConfigureAwait(false))
+            if (await peers.HandshakeAsync(silo, cancellation).ConfigureAwait(false) is { } handshake)
+            {
+                if (settings.Matches(handshake))
+                    Record(handshake);
+            }
+            else if (!peers.IsOpen(silo)
+                && !await ClosedPorts.RefusesAsync(new DnsEndPoint(silo.Host, silo.Port), cancellation).ConfigureAwait(false))
+            {
                 return silo;
+            }
         }
 
         return null;
@@ -210,40 +279,25 @@ internal sealed partial class ClusterSearch(
         return first;
     }
 
-    private void Check(VoterHandshake other)
+    /// <summary>Fails if most seeds belong to another cluster. A few of them may only have addresses that were reused.</summary>
+    private void CheckSeeds(VoterHandshake self, SeedAddresses seeds, VoterHandshake[] responses)
     {
-        if (!IsOfCluster(other))
-            throw new OrleansConfigurationException($"The silo at {other.Voter.Address} belongs to cluster '{other.ClusterId}' of service '{other.ServiceId}', but this silo belongs to '{settings.ClusterId}' of '{settings.ServiceId}' (Silo:ClusterId, Silo:ServiceId). Both IDs must match.");
-        RecordHandshake(other);
+        VoterHandshake[] matching = Array.FindAll(responses, settings.Matches);
+        if (Election is null && matching.Length == 0 && 2 * responses.Length > seeds.Count)
+            throw new OrleansConfigurationException($"{DescribeMismatch(responses[0])}.");
+        if (ClusterChoice.FindContradiction(self, matching, seeds.Count) is { } other)
+            throw new OrleansConfigurationException($"This silo cannot join its seeds: {DescribeClusters([self.Set!, other.Set!])}.");
     }
 
-    /// <summary>Resolves the other configured silos and determines whether this silo is the first in the list.</summary>
-    private async Task<(List<IPEndPoint> Others, bool IsFirst, int Silos)> ResolveAsync(CancellationToken cancellation)
-    {
-        List<(HostPort Silo, IPAddress[] Addresses)> seeds = [];
-        foreach (HostPort silo in settings.Silos)
-            seeds.Add((silo, await settings.TryResolveAsync(silo.Host, cancellation).ConfigureAwait(false)));
+    private string DescribeClusters(IEnumerable<VoterSet> clusters) =>
+        $"there are several clusters named '{settings.ClusterId}', each with its own metadata: {string.Join("; ", clusters)}. List the " +
+        "silos of only one cluster (Clustering:Silos), or give each its own Grid:Installation";
 
-        // If a seed has exactly this silo's endpoint, the machine's name may denote another silo on this machine.
-        IPAddress own = settings.Address.Address;
-        bool isListed = seeds.Exists(seed => seed.Silo.Port == settings.Address.Port && seed.Addresses is [var only] && only.Equals(own));
-        List<IPEndPoint> others = [];
-        bool isFirst = settings.Silos.Count == 0;
-        int unknown = seeds.Count(static seed => seed.Addresses.Length == 0);
-        foreach ((HostPort silo, IPAddress[] resolved) in seeds)
-        {
-            IPAddress[] addresses = isListed ? resolved : OwnHostName.OfSeed(silo.Host, resolved, own);
-            bool isOwn = silo.Port == settings.Address.Port && (addresses.Contains(own) || IsNamedLikeThis(silo.Host, addresses));
-            if (silo == settings.Silos[0])
-                isFirst = isOwn && (addresses.Length <= 1 || Election is not null);
-            others.AddRange(addresses.Select(address => new IPEndPoint(address, silo.Port)).Where(at => !at.Equals(settings.Address) && !others.Contains(at)));
-        }
-
-        return (others, isFirst, 1 + others.Count + unknown);
-    }
-
-    /// <summary>Matches by machine name, because some platforms publish a host's DNS name only after the host is ready.</summary>
-    private static bool IsNamedLikeThis(string host, IPAddress[] addresses) => addresses.Length == 0 && host.Split('.')[0].Equals(Environment.MachineName, StringComparison.OrdinalIgnoreCase);
+    private string DescribeMismatch(VoterHandshake other) => settings.HasSameIds(other)
+        ? $"The silo at {other.Voter.Address} belongs to installation '{other.Installation}', but this silo belongs to " +
+            $"'{settings.Installation}' (Grid:Installation)"
+        : $"The silo at {other.Voter.Address} belongs to cluster '{other.ClusterId}' of service '{other.ServiceId}', but this silo " +
+            $"belongs to '{settings.ClusterId}' of '{settings.ServiceId}' (Silo:ClusterId, Silo:ServiceId). Both IDs must match";
 
     private bool IsLogDue()
     {

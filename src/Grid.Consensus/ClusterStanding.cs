@@ -1,3 +1,5 @@
+using Grid.Replication.Consensus;
+
 namespace Grid.Consensus;
 
 /// <summary>The facts that decide which of two clusters with the same name continues. Part of the <see cref="VoterHandshake"/>.</summary>
@@ -17,6 +19,8 @@ internal sealed record ClusterStanding(bool IsRunning, long AgeMs, bool HasData)
     {
         if (own is not { Standing: { IsRunning: true } ours, Set: { } ownSet } || rival is not { SupersededBy: null, Set: { } rivalSet })
             return false;
+        if (own.Installation != rival.Installation || (ours.HasData && !HasSplitFrom(ownSet, rival)))
+            return false;
         if (rival.Standing is { IsRunning: true } theirs)
             return theirs.HasData == ours.HasData ? theirs.AgeMs > ours.AgeMs : theirs.HasData;
 
@@ -27,4 +31,12 @@ internal sealed record ClusterStanding(bool IsRunning, long AgeMs, bool HasData)
             return hasFirstVoters && (replacesVoter || rivalSet.Number > 1) && (!ours.HasData || ours.AgeMs < NewForMs);
         return hasFirstVoters && replacesVoter && !ours.HasData;
     }
+
+    /// <summary>
+    /// Returns whether a cluster was bootstrapped by one of the rival's own seeds or voters, which had lost its state, and still has no
+    /// other voter. Any other cluster is unrelated, and has met this one only through a reused address.
+    /// </summary>
+    private static bool HasSplitFrom(VoterSet own, VoterHandshake rival) =>
+        own is { Number: 1, Voters: [var first] }
+        && rival.Set!.Voters.Select(static voter => voter.Address).Concat(rival.Seeds ?? []).Contains(first.Address);
 }

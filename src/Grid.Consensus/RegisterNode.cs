@@ -36,11 +36,16 @@ internal sealed class RegisterNode : IAsyncDisposable
         Settings = settings;
         Voter = voter;
         Rivals = new RivalClusters(() => VoterHandshake, logger);
-        Peers = new VoterPeers(voter, () => VoterHandshake) { HandshakeReceived = OnHandshakeReceived, Connector = connector };
+        Peers = new VoterPeers(voter, () => VoterHandshake)
+        {
+            HandshakeReceived = OnHandshakeReceived,
+            IsForeign = IsForeign,
+            Connector = connector,
+        };
         Remembered = new RememberedSilos(settings, logger);
         _client = new RegisterClient(Peers, FindVotersAsync, SiloEntropy.Instance);
         BootstrapElection? election = settings.ServiceName is null ? null : new(settings.Address.ToString(), settings.ExpectedSilos);
-        _search = new ClusterSearch(settings, Peers, Remembered, election, logger);
+        _search = new ClusterSearch(settings, Peers, Remembered, election, () => VoterHandshake, logger);
     }
 
     /// <summary>The timeout for one read or write.</summary>
@@ -99,6 +104,8 @@ internal sealed class RegisterNode : IAsyncDisposable
     {
         ClusterId = Settings.ClusterId,
         ServiceId = Settings.ServiceId,
+        Installation = Settings.Installation,
+        Seeds = _search.Seeds,
         Voter = Self,
         IsDurable = Voter.IsDurable,
         Trouble = Voter.Trouble,
@@ -114,9 +121,13 @@ internal sealed class RegisterNode : IAsyncDisposable
     public IReadOnlyDictionary<string, long> HeartbeatTicks => Peers.HeartbeatTicks;
 
     /// <summary>
-    /// Returns whether a silo belongs to this cluster. A silo of another cluster may have reused a former member's address.
+    /// Returns whether a silo certainly belongs to another cluster. Such a silo may have reused a former member's address.
     /// </summary>
-    public bool IsOfCluster(VoterHandshake other) => other.ClusterId == Settings.ClusterId && other.ServiceId == Settings.ServiceId;
+    public bool IsForeign(VoterHandshake other) =>
+        !Settings.Matches(other) || (other.Set is { } theirs && (Set ?? Voter.Set) is { } ours && theirs.Cluster != ours.Cluster);
+
+    /// <summary>Returns whether a silo certainly belongs to this cluster. A silo that has not found its cluster yet does not.</summary>
+    public bool IsMember(VoterHandshake other) => other.Set is not null && !IsForeign(other);
 
     /// <summary>Finds or bootstraps the cluster, and completes when the metadata is usable.</summary>
     /// <exception cref="OrleansConfigurationException">The configuration is wrong, or there are two clusters of this name.</exception>
@@ -239,7 +250,9 @@ internal sealed class RegisterNode : IAsyncDisposable
             .Where(address => address.ToString() != Settings.Address.ToString());
         VoterHandshake?[] handshakes = await Task.WhenAll(known.Select(address => Peers.HandshakeAsync(address, cancellation))).ConfigureAwait(false);
         return handshakes
-            .Select(static handshake => handshake?.Set)
+            .OfType<VoterHandshake>()
+            .Where(Settings.Matches)
+            .Select(static handshake => handshake.Set)
             .Append(Voter.Set)
             .OfType<VoterSet>()
             .Where(set => set.Cluster == _client.Set?.Cluster)
@@ -248,14 +261,12 @@ internal sealed class RegisterNode : IAsyncDisposable
 
     private void OnHandshakeReceived(VoterHandshake other)
     {
-        if (!_isJoined && IsOfCluster(other))
-            _search.RecordContact(other);
-        if (other.Set is not { } set || !IsOfCluster(other))
+        if (!Settings.Matches(other))
             return;
+        if (!_isJoined)
+            _search.OnHandshake(other);
         Rivals.OnHandshake(other);
-        if (_client.Set is not { } known)
-            _search.RecordHandshake(other);
-        else if (known.Cluster == set.Cluster && known.Number < set.Number)
+        if (other.Set is { } set && _client.Set is { } known && known.Cluster == set.Cluster && known.Number < set.Number)
             _ = FollowAsync(set);
     }
 

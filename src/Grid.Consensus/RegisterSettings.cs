@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Grid.Client.Hosting;
 
 namespace Grid.Consensus;
@@ -10,6 +9,9 @@ internal sealed record RegisterSettings
     public required string ClusterId { get; init; }
 
     public required string ServiceId { get; init; }
+
+    /// <summary>The name of the installation, or null.</summary>
+    public string? Installation { get; init; }
 
     /// <summary>The endpoint at which other silos reach this silo.</summary>
     public required IPEndPoint Address { get; init; }
@@ -43,6 +45,13 @@ internal sealed record RegisterSettings
     /// <inheritdoc cref="FindServiceName"/>
     public HostPort? ServiceName => FindServiceName(Silos);
 
+    /// <summary>Returns whether another silo's settings allow it to be in this silo's cluster.</summary>
+    public bool Matches(VoterHandshake other) =>
+        HasSameIds(other) && (Installation is null || other.Installation is null || Installation == other.Installation);
+
+    /// <summary>Returns whether another silo has this silo's cluster ID and service ID.</summary>
+    public bool HasSameIds(VoterHandshake other) => other.ClusterId == ClusterId && other.ServiceId == ServiceId;
+
     /// <summary>Returns the only seed if it is a DNS name that can stand for several machines; otherwise null.</summary>
     public static HostPort? FindServiceName(IReadOnlyList<HostPort> seeds)
     {
@@ -50,18 +59,5 @@ internal sealed record RegisterSettings
             return null;
         string[] ownNames = ["localhost", Environment.MachineName];
         return ownNames.Contains(only.Host.Split('.')[0], StringComparer.OrdinalIgnoreCase) ? null : only;
-    }
-
-    /// <summary>Returns the addresses of a host, or none if it cannot be resolved now.</summary>
-    public async Task<IPAddress[]> TryResolveAsync(string host, CancellationToken cancellation)
-    {
-        try
-        {
-            return await Resolve(host).WaitAsync(cancellation).ConfigureAwait(false);
-        }
-        catch (SocketException)
-        {
-            return [];
-        }
     }
 }

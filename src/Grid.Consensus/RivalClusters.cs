@@ -14,6 +14,7 @@ namespace Grid.Consensus;
 internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILogger logger)
 {
     private const int MaxEarlyHandshakes = 256;
+    private const long WarningLifetimeMs = 60_000;
 
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource<VoterHandshake> _superseded = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -22,12 +23,13 @@ internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILog
     private readonly HashSet<Guid> _withData = [];
     private Guid? _cluster;
     private volatile VoterSet? _foreign;
+    private long _foreignAtMs;
 
     /// <summary>Returns whether this silo holds an entry. Must not block for long.</summary>
     public Func<bool> HoldsData { get; set; } = static () => false;
 
-    /// <summary>The voter set of another cluster that this one did not yield to, if one was encountered.</summary>
-    public VoterSet? Foreign => _foreign;
+    /// <summary>The voter set of another cluster that this one did not yield to, if one was encountered recently.</summary>
+    public VoterSet? Foreign => NowMs - Volatile.Read(ref _foreignAtMs) < WarningLifetimeMs ? _foreign : null;
 
     /// <summary>Completes with a handshake from the cluster that this one must yield to.</summary>
     public Task<VoterHandshake> Superseded => _superseded.Task;
@@ -115,15 +117,17 @@ internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILog
         {
             _superseded.TrySetResult(rival with { SupersededBy = null });
         }
-        else if (own.SupersededBy is null && _foreign?.Cluster != rival.Set!.Cluster)
+        else if (own.SupersededBy is null)
         {
+            if (Foreign?.Cluster != rival.Set!.Cluster)
+                LogForeign(logger, rival.Voter.Address, own.ClusterId);
             _foreign = rival.Set;
-            LogForeign(logger, rival.Voter.Address, own.ClusterId);
+            Volatile.Write(ref _foreignAtMs, NowMs);
         }
     }
 
     [LoggerMessage(EventId = 2215, Level = LogLevel.Error,
         Message = "The silo at {Address} belongs to another cluster that is also named '{Cluster}' and has its own metadata. This cluster "
-            + "continues. If the other one does not stop by itself, stop it, and list several silos in Clustering:Silos on every silo")]
+            + "continues. If the two are meant to be one cluster, stop one of them. Otherwise, give each its own Grid:Installation")]
     private static partial void LogForeign(ILogger logger, string address, string cluster);
 }

@@ -12,6 +12,12 @@ internal sealed record VoterHandshake
     /// <summary>The configured service ID.</summary>
     public required string ServiceId { get; init; }
 
+    /// <summary>The configured name of the installation, or null.</summary>
+    public string? Installation { get; init; }
+
+    /// <summary>The silo's seeds, as configured and as resolved when it started; null from a silo before version 0.7.0.</summary>
+    public string[]? Seeds { get; init; }
+
     /// <summary>The silo's voter identity, even if it is not in the voter set.</summary>
     public required Voter Voter { get; init; }
 

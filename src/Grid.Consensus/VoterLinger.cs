@@ -43,7 +43,7 @@ internal sealed partial class VoterLinger(RegisterNode node, ILogger<RegisterNod
             .Select(static member => member.Item1.SiloAddress.Endpoint)
             .Where(silo => !silo.Equals(node.Settings.Address))
             .Select(silo => node.Peers.HandshakeAsync(new HostPort(silo.Address.ToString(), silo.Port), cancellation))).ConfigureAwait(false);
-        return others.Any(other => other is { IsLeaving: true } && node.IsOfCluster(other));
+        return others.Any(other => other is { IsLeaving: true } && node.IsMember(other));
     }
 
     [LoggerMessage(EventId = 2223, Level = LogLevel.Debug,

@@ -82,6 +82,9 @@ internal sealed class VoterLink(HostPort address) : IDisposable
         }
     }
 
+    /// <summary>Closes the connection. The next call resolves the address again.</summary>
+    public void Disconnect() => _connection?.Dispose();
+
     public void Dispose()
     {
         _connection?.Dispose();

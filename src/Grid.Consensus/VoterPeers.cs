@@ -35,6 +35,9 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
     /// <summary>Called with each handshake from another silo.</summary>
     public Action<VoterHandshake>? HandshakeReceived { get; set; }
 
+    /// <summary>Returns whether a handshake comes from another cluster. Neither its address nor the connection to it is kept.</summary>
+    public Predicate<VoterHandshake> IsForeign { get; init; } = static _ => false;
+
     /// <summary>Handles an operator's request to rebuild the metadata.</summary>
     public Func<byte[], Task<byte[]>>? Renewing { get; set; }
 
@@ -59,7 +62,10 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
         byte[]? answer = await CallAsync(address, VoterFrameKind.VoterHandshake, frame => frame.Write(JsonSerializer.SerializeToUtf8Bytes(handshake(), RegisterJson.Default.VoterHandshake)), cancellation).ConfigureAwait(false);
         try
         {
-            return answer is null ? null : Take(answer);
+            VoterHandshake? other = answer is null ? null : Take(answer);
+            if (other is not null && IsForeign(other) && _links.TryGetValue(address, out VoterLink? link))
+                link.Disconnect();
+            return other;
         }
         catch (MalformedException)
         {
@@ -210,7 +216,8 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
     private VoterHandshake Take(byte[] contents)
     {
         VoterHandshake other = Read(contents);
-        _addresses[other.Voter.Id] = other.Voter.Address;
+        if (!IsForeign(other))
+            _addresses[other.Voter.Id] = other.Voter.Address;
         HandshakeReceived?.Invoke(other);
         return other;
     }

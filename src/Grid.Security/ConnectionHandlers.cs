@@ -1,4 +1,5 @@
 using Grid.Client.Security;
+using Grid.Security.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
@@ -6,7 +7,7 @@ using Orleans.Configuration;
 namespace Grid.Security;
 
 /// <summary>
-/// Registers Grid's handlers of inbound connections. They run in registration order, after TLS and after all middleware of the
+/// Registers Grid's handlers of a silo's connections. They run in registration order, after TLS and after all middleware of the
 /// application, so no Grid protocol can bypass either.
 /// </summary>
 internal static class ConnectionHandlers
@@ -23,6 +24,14 @@ internal static class ConnectionHandlers
     public static void HandleSilos<TService>(this IServiceCollection services, Handler<TService> handler)
         where TService : notnull =>
         services.ConfigureLast<SiloConnectionOptions>(options => options.ConfigureSiloInboundConnection(port => port.Use(handler)));
+
+    /// <summary>Adds a handler to the connections that Orleans opens to other silos. Grid's own connections skip it.</summary>
+    public static void HandleOutbound<TService>(this IServiceCollection services, Handler<TService> handler)
+        where TService : notnull =>
+        services.ConfigureLast<SiloConnectionOptions>(options => options.ConfigureSiloOutboundConnection(port =>
+            port.Use(next => context => OrleansTypes.FindPeerConnection(context) is null
+                ? next(context)
+                : handler(port.ApplicationServices.GetRequiredService<TService>(), next, context))));
 
     /// <summary>Adds a handler to a pipeline. The service is resolved per connection: most of them depend on Orleans' listeners.</summary>
     public static void Use<TService>(this IConnectionBuilder port, Handler<TService> handler)

@@ -1,12 +1,19 @@
 namespace Grid.Silo;
 
 /// <content>
-/// Failure detection. A quorum suspends an unresponsive silo within seconds, and other silos take over its shards. Only a silo that stays
-/// unresponsive much longer is declared dead, and terminates itself once it finds out.
+/// Membership and failure detection. A quorum suspends an unresponsive silo within seconds, and other silos take over its shards. Only a
+/// silo that stays unresponsive much longer is declared dead, and terminates itself once it finds out.
 /// </content>
 public sealed partial class GridOptions
 {
     internal const int DefaultMaxPauseMs = 30_000;
+
+    /// <summary>
+    /// A name that distinguishes this deployment from others with the same cluster ID. Silos with different names never connect, and an
+    /// empty name matches any. Clients need not know it. The Helm chart and <c>grid init</c> set it.
+    /// </summary>
+    [Setting(FixedBecause = "it is checked when a connection opens")]
+    public string Installation { get; set; } = "";
 
     /// <summary>
     /// The probe timeout, in milliseconds. A frozen or partitioned silo is suspended, and its shards fail over, once it has not responded

@@ -214,6 +214,8 @@ public static class GridSiloExtensions
         ClientListener.AddTo(services);
         PairListener.AddTo(services);
         ClientsOnSiloPort.AddTo(services);
+        services.AddSingleton<IClusterIdentitySource, ClusterIdentitySource>();
+        SiloIdentityCheck.AddTo(services);
         services.AddSingleton<NamedAdministrator>();
         services.AddSingleton<IConfigurationValidator>(static sp => sp.GetRequiredService<NamedAdministrator>());
         services.AddLoop<ClusterUsers>();

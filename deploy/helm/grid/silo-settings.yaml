@@ -91,6 +91,7 @@ Grid:MovesMax: reload
 Grid:DrainMs: restart
 Grid:DataDirectory: restart
 Grid:FlushMs: reload
+Grid:Installation: restart
 Grid:NodeLeftDelayMs: reload
 Grid:ProbeTimeoutMs: restart
 Grid:ProbesMissedMax: restart

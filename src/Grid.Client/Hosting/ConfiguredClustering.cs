@@ -1,4 +1,5 @@
 using Grid.Client.Hosting;
+using Grid.Client.Security;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -21,6 +22,7 @@ internal sealed class ConfiguredClustering : IProviderBuilder<IClientBuilder>
             return;
         ConnectionText target = OwnClient.ReadTarget(null, builder.Configuration);
         builder.Configure<ClusterOptions>(cluster => OwnClient.Name(cluster, target));
+        builder.Services.AddSingleton(new RequiredInstallation(target.Installation));
         builder.Services.AddSingleton<IGatewayListProvider>(services => OwnClient.GatewaysOf(target, services));
     }
 }

@@ -72,6 +72,9 @@ internal sealed record ConnectionText
     /// <summary>The service id, or null if not specified.</summary>
     public string? ServiceId { get; private init; }
 
+    /// <summary>The only installation that a client may use, or empty for any.</summary>
+    public string Installation { get; private init; } = "";
+
     /// <summary>
     /// Returns the connection string's name: <c>Orleans:Clustering:ServiceKey</c> if Grid provides clustering and that key is set,
     /// otherwise <see cref="Name"/>.
@@ -101,6 +104,7 @@ internal sealed record ConnectionText
                 "SILOS" or "SILO" => read with { Silos = List(value, SiloPort, i, ref problem) },
                 "CLUSTER" or "CLUSTERID" when value.Length > 0 => read with { ClusterId = value },
                 "SERVICE" or "SERVICEID" when value.Length > 0 => read with { ServiceId = value },
+                "INSTALLATION" when value.Length > 0 => read with { Installation = value },
                 _ => Unknown(read, i, ref problem),
             };
         }

@@ -23,6 +23,7 @@ internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue wor
 {
     private readonly ConnectionDelegate _pipeline = Build(services);
     private readonly bool _isStandardConnection = !ClientMiddleware.HasApplicationMiddleware(services);
+    private readonly GatewayIdentityCheck _identities = services.GetRequiredService<GatewayIdentityCheck>();
     private uint _lastGateway;
 
     /// <inheritdoc cref="GridClientOptions.PollForReplies"/>
@@ -59,7 +60,11 @@ internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue wor
         SocketConnection socket = PollsForReplies && SocketPoller.GetShared() is { } poller
             ? await SocketConnection.ConnectAsync(address, SocketSettings.Default, poller, cancellation).ConfigureAwait(false)
             : await SocketConnection.ConnectAsync(address, cancellation).ConfigureAwait(false);
-        ConnectionOpener opener = new(silo, work, time, cancellation) { Lane = lane };
+        ConnectionOpener opener = new(silo, work, time, cancellation)
+        {
+            Lane = lane,
+            Verify = response => _identities.VerifyDirect(address, ClusterIdentity.Parse(response.Text)),
+        };
         return await opener.OpenAsync(socket, _pipeline).ConfigureAwait(false);
     }
 
@@ -68,6 +73,7 @@ internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue wor
         ConnectionBuilder connections = new(services);
         EncryptedTransport.Connect(connections);
         ClientLogin.Connect(connections);
+        connections.Use(next => context => services.GetRequiredService<GatewayIdentityCheck>().RunDirectAsync(context, next));
         connections.Run(ConnectionOpener.HandshakeAsync);
         return connections.Build();
     }

@@ -13,19 +13,22 @@ internal static class HostNames
     /// <summary>
     /// Returns a host's first address, or null if it cannot be resolved. Synchronous, for use while the host is being built.
     /// </summary>
-    public static IPAddress? Resolve(string host)
+    public static IPAddress? Resolve(string host) => ResolveAll(host).FirstOrDefault();
+
+    /// <summary>Like <see cref="Resolve"/>, but returns all addresses.</summary>
+    public static IPAddress[] ResolveAll(string host)
     {
         if (Known(host) is { } known)
-            return known;
+            return [known];
         if (Uri.CheckHostName(host) != UriHostNameType.Dns)
-            return null;
+            return [];
         try
         {
-            return Preferred(Dns.GetHostAddresses(host)).FirstOrDefault();
+            return Preferred(Dns.GetHostAddresses(host));
         }
         catch (SocketException)
         {
-            return null;
+            return [];
         }
     }
 

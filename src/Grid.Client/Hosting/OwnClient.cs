@@ -53,6 +53,7 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
         services.AddSingleton(Options.Create(options));
         foreach (ServiceDescriptor setting in application.Where(IsOrleansSetting))
             services.Add(setting);
+        services.AddSingleton(new RequiredInstallation(target.Installation));
         ClientMiddleware.AddTo(services);
         GatewayWatch.AddTo(services);
         services.AddSingleton<IClientConnectionRetryFilter>(this);

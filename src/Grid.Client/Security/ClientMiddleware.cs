@@ -1,11 +1,13 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace Grid.Client.Security;
 
 /// <summary>
-/// The order of a client's connection middleware, which mirrors the gateway's: Grid's TLS, the application's middleware, Grid's login.
+/// The order of a client's connection middleware, which mirrors the gateway's: Grid's TLS, the application's middleware, Grid's login,
+/// and the check of the cluster's identity.
 /// </summary>
 internal static class ClientMiddleware
 {
@@ -18,6 +20,8 @@ internal static class ClientMiddleware
         if (!services.Any(static service => !service.IsKeyedService && service.ImplementationInstance == Encryption))
             services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<ClientConnectionOptions>>(Encryption));
         services.ConfigureLast<ClientConnectionOptions>(static connections => connections.ConfigureConnection(ClientLogin.Connect));
+        services.TryAddSingleton<GatewayIdentityCheck>();
+        services.ConfigureLast<ClientConnectionOptions>(static options => options.ConfigureConnection(GatewayIdentityCheck.Connect));
     }
 
     /// <summary>

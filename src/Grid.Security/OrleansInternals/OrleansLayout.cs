@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Reflection;
 using Grid.Client.Hosting;
+using Grid.Client.Security;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
@@ -62,6 +63,20 @@ internal sealed class OrleansLayout(IServiceProvider services, TargetRules rules
         Require(read == (Client, bytes.Length), "the client ID in the handshake");
         GatewayPreamble? response = services.GetRequiredService<Serializer<GatewayPreamble>>().Deserialize(bytes.AsSpan(sizeof(int)));
         Require(response?.ClusterId == Cluster, "the cluster ID in the handshake");
+        CheckTrailer(helper, bytes);
+    }
+
+    /// <summary>Orleans must consume an <see cref="IdentityTrailer"/> with its handshake, and nothing after it.</summary>
+    private static void CheckTrailer(object helper, byte[] handshake)
+    {
+        Pipe pipe = new();
+        byte[] input = [.. IdentityTrailer.Append(handshake, ClusterIdentity.Unknown), 0];
+        pipe.Writer.WriteAsync(input).AsTask().GetAwaiter().GetResult();
+        DefaultConnectionContext connection = new() { Transport = new DuplexPipe(pipe.Reader, pipe.Writer) };
+        object reading = Call(helper, "Read", connection)!;
+        bool isRead = Get(reading, "IsCompleted") is true && Cluster.Equals(Get(Get(reading, "Result")!, "ClusterId"));
+        pipe.Writer.Complete();
+        Require(isRead && pipe.Reader.TryRead(out ReadResult rest) && rest.Buffer.Length == 1, "the end of the handshake");
     }
 
     private void CheckMessages()

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Client.Security;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Server.Telemetry;
@@ -96,6 +97,7 @@ internal sealed class ClusterConnection : IAsyncDisposable
             else
                 client.UseRedisClustering(options => options.ConfigurationOptions = ConfigurationOptions.Parse(plan.StoreConnection));
             client.Services.AddSingleton(plan);
+            client.Services.AddSingleton(new RequiredInstallation(plan.Installation));
             client.Services.AddSingleton(Options.Create(plan.Security));
             client.UseConnectionRetryFilter<GatewayRetryFilter>();
             client.AddOutgoingGrainCallFilter<GatewayWatchFilter>();

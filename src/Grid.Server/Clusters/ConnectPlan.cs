@@ -12,6 +12,9 @@ internal sealed record ConnectPlan
 
     public required string ServiceId { get; init; }
 
+    /// <summary>The only installation to connect to, or empty for any.</summary>
+    public string Installation { get; init; } = "";
+
     /// <summary>The gateways to connect to. If empty, they are read from the membership store.</summary>
     public required IReadOnlyList<IPEndPoint> Gateways { get; init; }
 
@@ -40,13 +43,13 @@ internal sealed record ConnectPlan
     {
         List<IPEndPoint> endpoints = [];
         foreach (string gateway in gateways)
-            endpoints.Add(Endpoints.Parse(gateway) ?? throw new CommandException(ExitCode.Usage,
+            endpoints.AddRange(Endpoints.ParseAll(gateway) is { Length: > 0 } found ? found : throw new CommandException(ExitCode.Usage,
                 $"--gateway {gateway}: expected HOST:PORT of a silo's client port, for example 127.0.0.1:30000. HOST must be an IP address " +
                 $"or a resolvable name."));
         if (endpoints.Count == 0 && settings.Gateways.Count > 0)
         {
             // The name of a stopped silo may not resolve.
-            endpoints.AddRange(settings.Gateways.Select(static gateway => Endpoints.Parse(gateway.ToString())).OfType<IPEndPoint>());
+            endpoints.AddRange(settings.Gateways.SelectMany(static gateway => Endpoints.ParseAll(gateway.ToString())));
             if (endpoints.Count == 0)
                 throw new CommandException(ExitCode.Unreachable, $"none of the gateways {string.Join(", ", settings.Gateways)} can be resolved.");
         }
@@ -57,6 +60,7 @@ internal sealed record ConnectPlan
         {
             ClusterId = settings.Silo.ClusterId,
             ServiceId = settings.Silo.ServiceId,
+            Installation = settings.Grid.Installation,
             Gateways = endpoints,
             Provider = settings.Clustering.Provider,
             StoreConnection = settings.Clustering.ConnectionString,

@@ -8,12 +8,15 @@ namespace Grid.Server.Configuration;
 internal static class Endpoints
 {
     /// <summary>Parses HOST:PORT. Returns null if the text is malformed or the host cannot be resolved.</summary>
-    public static IPEndPoint? Parse(string text)
+    public static IPEndPoint? Parse(string text) => ParseAll(text).FirstOrDefault();
+
+    /// <summary>Like <see cref="Parse"/>, but returns all addresses of the host.</summary>
+    public static IPEndPoint[] ParseAll(string text)
     {
         int colon = text.LastIndexOf(':');
         if (colon < 1 || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port) || port is < 1 or > 65535)
-            return null;
+            return [];
         string host = text[..colon].Trim('[', ']');
-        return HostNames.Resolve(host) is { } address ? OwnHostName.OfListener(host, new IPEndPoint(address, port)) : null;
+        return [.. HostNames.ResolveAll(host).Select(address => OwnHostName.OfListener(host, new IPEndPoint(address, port))).Distinct()];
     }
 }

@@ -111,7 +111,8 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
         for (VoterSet? last = own.Set; ;)
         {
             VoterHandshake?[] others = await Task.WhenAll(Others(last).Select(other => node.Peers.HandshakeAsync(other, CancellationToken.None))).ConfigureAwait(false);
-            VoterHandshake[] silos = [.. others.OfType<VoterHandshake>().Append(own).Where(silo => silo.Set is { } set && (last is null || set.Cluster == last.Cluster))];
+            VoterHandshake[] silos = [.. others.OfType<VoterHandshake>().Where(node.Settings.Matches).Append(own)
+                .Where(silo => silo.Set is { } set && (last is null || set.Cluster == last.Cluster))];
             VoterSet? newest = silos.Select(static silo => silo.Set).MaxBy(static set => set!.Number);
             if (newest?.Number == last?.Number)
                 return (last, silos);

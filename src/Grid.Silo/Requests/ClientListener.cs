@@ -21,6 +21,7 @@ internal sealed partial class ClientListener(
     Lanes lanes,
     SiloMembership membership,
     ILocalSiloDetails local,
+    IClusterIdentitySource cluster,
     ILogger<ClientListener> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
@@ -86,8 +87,9 @@ internal sealed partial class ClientListener(
 
         Handshake handshake = await Handshake.ReadAsync(context.Transport.Input, deadline.Token).ConfigureAwait(false);
         string? problem = WhyRejected(handshake);
+        string identity = cluster.GetIdentity().Format();
         Handshake response = Handshake.Response(
-            problem, Handshake.Queries, Handshake.Lanes, Handshake.Parts, Handshake.SiloPrefix + membership.Local);
+            problem, Handshake.Queries, Handshake.Lanes, Handshake.Parts, Handshake.SiloPrefix + membership.Local, identity);
         await context.Transport.Output.WriteAsync(response.ToBytes(), deadline.Token).ConfigureAwait(false);
         if (problem is null)
             await ReceiveAsync(context).ConfigureAwait(false);

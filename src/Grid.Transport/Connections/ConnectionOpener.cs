@@ -22,6 +22,9 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
     /// <summary>The lane whose shards the connection serves, or null to leave the choice of a thread to each side.</summary>
     public int? Lane { get; init; }
 
+    /// <summary>Checks the silo's handshake before any request is sent, and throws to refuse the silo. Null to accept any.</summary>
+    public Action<Handshake>? Verify { get; init; }
+
     /// <summary>The terminal step of a pipeline that is passed to <see cref="OpenAsync"/>.</summary>
     public static Task HandshakeAsync(ConnectionContext context) => context.Features.Get<ConnectionOpener>()!.RunAsync(context);
 
@@ -56,6 +59,7 @@ public sealed class ConnectionOpener(string text, IWorkQueue work, TimeProvider 
         Handshake response = await Handshake.ReadAsync(context.Transport.Input, cancellation).ConfigureAwait(false);
         if (response.IsRejected)
             throw new IOException($"The silo at {context.RemoteEndPoint} rejected the connection: {response.Text}");
+        Verify?.Invoke(response);
         if (Lane is { } lane)
             await JoinLaneAsync(context, lane, response).ConfigureAwait(false);
         (context as SocketConnection)?.ReadInline();

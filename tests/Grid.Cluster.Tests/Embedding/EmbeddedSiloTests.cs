@@ -82,13 +82,12 @@ public sealed class EmbeddedSiloTests
     }
 
     [Fact]
-    public async Task An_application_whose_cluster_yields_stops_with_an_error_and_the_other_keeps_its_data()
+    public async Task An_application_whose_empty_cluster_yields_stops_with_an_error_and_the_other_keeps_its_data()
     {
         IHost established = await EmbeddedHost.StartSiloAsync();
         IKeyspace<string, string> data = EmbeddedHost.GridOf(established).GetKeyspace<string, string>("a");
         await data.SetAsync("key", "kept", cancellationToken: Token);
         using IHost newcomer = await EmbeddedHost.StartSiloAsync();
-        await EmbeddedHost.GridOf(newcomer).GetKeyspace<string, string>("a").SetAsync("key", "lost", cancellationToken: Token);
 
         Task running = newcomer.WaitForShutdownAsync(Token);
         RegisterNode node = established.Services.GetRequiredService<RegisterNode>();

@@ -55,6 +55,19 @@ public sealed class BootstrapElectionTests
     }
 
     [Fact]
+    public void A_round_whose_lookup_has_failed_is_never_won()
+    {
+        BootstrapElection election = new("a", expectedSilos: 1);
+        Dictionary<string, ElectionState> responses = [];
+        election.BeginRound(["a"], 0);
+        Assert.False(election.EndRound(responses, []));
+        election.BeginRound([], 1_000_000);
+        Assert.False(election.EndRound(responses, [], hasLookupFailed: true));
+        election.BeginRound(["a"], 1_000_001);
+        Assert.True(election.EndRound(responses, []));
+    }
+
+    [Fact]
     public async Task Nodes_behind_one_name_form_one_cluster_although_a_stale_address_belongs_to_another()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "This test needs several loopback addresses.");

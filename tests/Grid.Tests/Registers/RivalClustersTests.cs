@@ -25,13 +25,29 @@ public sealed class RivalClustersTests : IDisposable
     [InlineData(Hour, true, 1000, true)]
     [InlineData(Hour, false, 1000, false)]
     [InlineData(1000, true, Hour, false)]
-    public void Of_two_running_clusters_exactly_one_yields(long winnerAgeMs, bool winnerHasData, long loserAgeMs, bool loserHasData)
+    public void Of_a_split_cluster_exactly_one_yields(long winnerAgeMs, bool winnerHasData, long loserAgeMs, bool loserHasData)
     {
-        VoterHandshake winner = Handshake("a:1", new ClusterStanding(true, winnerAgeMs, winnerHasData));
+        VoterHandshake winner = Handshake("a:1", new ClusterStanding(true, winnerAgeMs, winnerHasData)) with { Seeds = ["b:1"] };
         VoterHandshake loser = Handshake("b:1", new ClusterStanding(true, loserAgeMs, loserHasData));
         Assert.True(ClusterStanding.Yields(loser, winner));
         Assert.False(ClusterStanding.Yields(winner, loser));
         Assert.False(ClusterStanding.Yields(loser, winner with { SupersededBy = loser }));
+    }
+
+    [Theory]
+    [InlineData(1, "c:1")]
+    [InlineData(2, "b:1")]
+    public void A_cluster_with_data_does_not_yield_to_an_unrelated_one(long setNumber, string seed)
+    {
+        VoterHandshake own = Handshake("b:1", new ClusterStanding(true, 1000, true), setNumber);
+        Assert.False(ClusterStanding.Yields(own, Handshake("a:1", new ClusterStanding(true, Hour, true)) with { Seeds = [seed] }));
+    }
+
+    [Fact]
+    public void An_empty_installation_does_not_yield_to_a_cluster_without_its_name()
+    {
+        VoterHandshake own = Handshake("b:1", new ClusterStanding(true, 1000, false)) with { Installation = "shop" };
+        Assert.False(ClusterStanding.Yields(own, Handshake("a:1", new ClusterStanding(true, Hour, true))));
     }
 
     [Theory]
@@ -42,7 +58,7 @@ public sealed class RivalClustersTests : IDisposable
     public void Only_a_newcomer_yields_to_an_earlier_version(long setNumber, long ageMs, bool hasData, bool yields)
     {
         VoterHandshake own = Handshake("a:1", new ClusterStanding(true, ageMs, hasData), setNumber);
-        Assert.Equal(yields, ClusterStanding.Yields(own, Handshake("b:1", standing: null, setNumber: 3)));
+        Assert.Equal(yields, ClusterStanding.Yields(own, Handshake("b:1", standing: null, setNumber: 3, formerVoter: "a:1")));
         Assert.False(ClusterStanding.Yields(own, Handshake("b:1", standing: null)));
     }
 
@@ -145,10 +161,10 @@ public sealed class RivalClustersTests : IDisposable
         Assert.Equal([new HostPort("b", 1)], remembered.Read());
     }
 
-    private static VoterHandshake Handshake(string address, ClusterStanding? standing, long setNumber = 1)
+    private static VoterHandshake Handshake(string address, ClusterStanding? standing, long setNumber = 1, string? formerVoter = null)
     {
         Voter voter = new(Guid.NewGuid(), address);
-        VoterSet set = VoterSet.First(Guid.NewGuid(), voter) with { Number = setNumber };
+        VoterSet set = VoterSet.First(Guid.NewGuid(), voter with { Address = formerVoter ?? address }) with { Number = setNumber };
         return new VoterHandshake { ClusterId = "test", ServiceId = "test", Voter = voter, Set = set, Standing = standing };
     }
 }

@@ -30,16 +30,19 @@ public sealed class VoterSupervisorTests : IAsyncDisposable
 
     /// <summary>A silo of another cluster may reuse the address of a silo that has just stopped.</summary>
     [Theory]
-    [InlineData("ours")]
-    [InlineData("theirs")]
-    public async Task A_silo_that_leaves_hands_its_vote_to_one_of_its_own_cluster_only(string cluster)
+    [InlineData("ours", true)]
+    [InlineData("ours", false)]
+    [InlineData("theirs", false)]
+    public async Task A_silo_that_leaves_hands_its_vote_to_one_of_its_own_cluster_only(string cluster, bool isMember)
     {
-        RegisterNode other = _other.Start(null, clusterId: cluster);
+        RegisterNode other = _other.Start(null, [_own.Address], clusterId: cluster);
         await _node.JoinAsync(Ending);
+        if (isMember)
+            await other.JoinAsync(Ending);
         using VoterSupervisor supervisor = new(_node, _membership, new FakeSilo(), TimeProvider.System, NullLogger<VoterSupervisor>.Instance) { LeaveTime = ListeningNode.Timeout };
         await supervisor.LeaveAsync(Ending);
-        Assert.Equal(cluster == "ours" ? other.Voter.Id : _node.Voter.Id, Assert.Single(_node.Set!.Voters).Id);
-        Assert.Equal(cluster == "ours", other.Voter.Set is not null);
+        Assert.Equal(isMember ? other.Voter.Id : _node.Voter.Id, Assert.Single(_node.Set!.Voters).Id);
+        Assert.Equal(isMember, other.Voter.Set is not null);
     }
 
     [Fact]

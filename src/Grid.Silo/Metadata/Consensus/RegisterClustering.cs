@@ -74,6 +74,7 @@ internal static class RegisterClustering
         {
             ClusterId = cluster.ClusterId,
             ServiceId = cluster.ServiceId,
+            Installation = grid.Installation.Length > 0 ? grid.Installation : null,
             Address = address,
             GatewayPort = endpoints.GatewayPort,
             Silos = options.Parse(),

@@ -16,7 +16,12 @@ internal sealed class RegisterWarnings(RegisterNode? node, IClusterMembershipSer
         if (node.Voter.Trouble is { } failureReason)
             warnings.Add($"This silo cannot write the cluster metadata to {node.Settings.Folder}, so it cannot vote: {failureReason}.");
         if (node.Rivals.Foreign is { } foreign)
-            warnings.Add($"This silo has met another cluster named '{node.Settings.ClusterId}', whose metadata was stored by {Names(foreign)}. Make sure that it has stopped, and list several silos in Clustering:Silos on every silo.");
+        {
+            warnings.Add(
+                $"This silo has met another cluster named '{node.Settings.ClusterId}', whose metadata was stored by {Names(foreign)}. " +
+                "If the two are meant to be one cluster, stop one of them. Otherwise, give each its own Grid:Installation.");
+        }
+
         int silos = membership.CurrentSnapshot.Members.Values.Count(static member => member.Status == SiloStatus.Active);
         if (silos > 1 && node.Set is { Voters.Length: 1 } alone)
             warnings.Add($"Only one silo, {Names(alone)}, stores the cluster metadata. If it fails, shards cannot move or fail over{(node.Voter.IsDurable ? " until it is back" : "")}. With three silos, any one can fail.");

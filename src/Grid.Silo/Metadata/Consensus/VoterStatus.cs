@@ -101,6 +101,10 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
     {
         HostPort? address = node.Peers.AddressOf(voter);
         VoterHandshake? handshake = voter.Id == node.Voter.Id ? node.VoterHandshake : address is { } at ? await node.Peers.HandshakeAsync(at, cancellation).ConfigureAwait(false) : null;
+
+        // If another cluster has the address, the voter may still return elsewhere with its state.
+        if (handshake is not null && node.IsForeign(handshake))
+            handshake = null;
         return new RecordKeeper
         {
             Address = handshake?.Voter.Address ?? address?.ToString() ?? voter.Address,

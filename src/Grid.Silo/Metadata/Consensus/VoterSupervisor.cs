@@ -98,7 +98,7 @@ internal sealed partial class VoterSupervisor(
             if (isSettled && node.Peers.IsOpen(first) && tick % SlowProbeInterval != 0)
                 continue;
             VoterHandshake? seed = await node.Peers.HandshakeAsync(first, stopping);
-            isSettled = seed is not null && (!node.IsOfCluster(seed) || seed.Set?.Cluster == node.Set?.Cluster);
+            isSettled = seed is not null && node.IsMember(seed);
         }
     }
 
@@ -106,11 +106,12 @@ internal sealed partial class VoterSupervisor(
     private async Task WatchServiceAsync(HostPort name, CancellationToken stopping)
     {
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
+        HostLookup lookup = new(node.Settings.Resolve);
         IPAddress[] listed = [];
         for (int tick = 0; await timer.WaitForNextTickAsync(stopping); tick++)
         {
             if (tick % ResolveEvery == 0)
-                listed = await node.Settings.TryResolveAsync(name.Host, stopping);
+                listed = (await lookup.ResolveAsync(name.Host, stopping)).Addresses;
             await Task.WhenAll(listed
                 .Select(address => new IPEndPoint(address, name.Port))
                 .Where(silo => !silo.Equals(node.Settings.Address))
@@ -247,7 +248,7 @@ internal sealed partial class VoterSupervisor(
             .Select(member => member.SiloAddress.Endpoint)
             .Where(at => !at.Equals(node.Settings.Address))
             .Select(at => node.Peers.HandshakeAsync(new HostPort(at.Address.ToString(), at.Port), stopping)));
-        return [node.VoterHandshake, .. answers.OfType<VoterHandshake>().Where(node.IsOfCluster)];
+        return [node.VoterHandshake, .. answers.OfType<VoterHandshake>().Where(node.IsMember)];
     }
 
     private async Task<bool> ChangeAsync(VoterSet set, ImmutableArray<Voter> next, CancellationToken stopping)
