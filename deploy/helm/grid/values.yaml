@@ -44,6 +44,8 @@ settings:
     ClusterId: grid
     ServiceId: grid
   Grid:
+    # Distinguishes this release from others that reuse its addresses. By default, the StatefulSet's name and its namespace.
+    # Installation: grid.default
     # Fixed for the cluster's life.
     ShardCount: 64
     # Three copies of each shard. Writes continue while one is unavailable.

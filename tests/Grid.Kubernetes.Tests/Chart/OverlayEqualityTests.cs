@@ -65,9 +65,10 @@ public sealed class OverlayEqualityTests : IDisposable
     /// <summary>Returns one line for each field.</summary>
     private static string[] Normalize(Manifests manifests)
     {
-        // The chart names the provider and the profile, and sets the heap limit that .NET would otherwise compute.
+        // The chart names the provider, the profile and the installation, and sets the heap limit that .NET would otherwise compute.
         JsonNode settings = manifests.Settings;
         settings["Clustering"]!.AsObject().Remove("Provider");
+        settings["Grid"]!.AsObject().Remove("Installation");
         (settings["Security"] as JsonObject)?.Remove("TokenKeys");
         manifests.OfKind("ConfigMap").Single()["data"] = settings;
         manifests.Container["env"]!.AsArray().RemoveAll(static variable => (string?)variable!["name"] switch

@@ -9,8 +9,8 @@ namespace Grid.Kubernetes.Tests.Kustomize;
 /// </summary>
 internal static class ChartVariant
 {
-    /// <summary>No profile is set, because a user's overlay might not meet its requirements.</summary>
-    private const string SharedValues = "profile=None,admin.tokenSecret=grid-admin";
+    /// <summary>No profile is set, because a user's overlay might not meet its requirements. The namespace is unknown.</summary>
+    private const string SharedValues = "profile=None,admin.tokenSecret=grid-admin,settings.Grid.Installation=";
 
     /// <summary>The base has no volumes, because they are a component.</summary>
     private const string BaseValues = "disk.enabled=false,allowUnsafe=true,drainSeconds=25";

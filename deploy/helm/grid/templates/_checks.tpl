@@ -145,6 +145,10 @@
       {{- fail (printf "settings.%s is %s for the life of the cluster. To change it, restore a backup into a new release." (join "." .) $before) -}}
     {{- end -}}
   {{- end -}}
+  {{- $names := list (dig "Grid" "Installation" "" $old) (include "grid.installation" $) | compact | uniq -}}
+  {{- if gt (len $names) 1 -}}
+    {{- fail (printf "Silos of the installations %s cannot connect. First upgrade with an empty settings.Grid.Installation." (join " and " $names)) -}}
+  {{- end -}}
   {{- if not (has $v.metadataStore.provider (list $old.Clustering.Provider $old.Clustering.Next)) -}}
     {{- fail (printf "The cluster metadata is in the %s store. Set metadataStore.next and run 'grid records move' first." $old.Clustering.Provider) -}}
   {{- end -}}

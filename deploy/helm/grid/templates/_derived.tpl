@@ -73,6 +73,14 @@ Production
 {{- end -}}
 {{- end -}}
 
+{{/*
+Grid:Installation. Unlike the cluster ID, it is not stored with the data and clients need not know it. A new release and an existing one
+therefore get it alike, without a lookup.
+*/}}
+{{- define "grid.installation" -}}
+{{- dig "Grid" "Installation" (printf "%s.%s" (include "grid.name" .) .Release.Namespace) .Values.settings | default "" -}}
+{{- end -}}
+
 {{/* silo.json: the user's settings and the derived ones. */}}
 {{- define "grid.settings" -}}
 {{- $name := include "grid.name" . -}}
@@ -95,7 +103,12 @@ Production
 {{- if and .Values.tls.enabled (ne .Values.tls.mode "Required") -}}
   {{- $_ := set $derived "Security" (dict "Encryption" .Values.tls.mode) -}}
 {{- end -}}
-{{- mergeOverwrite (deepCopy .Values.settings) $derived | toPrettyJson -}}
+{{- $settings := deepCopy .Values.settings -}}
+{{- $_ := unset $settings.Grid "Installation" -}}
+{{- with include "grid.installation" . -}}
+  {{- $_ := set $derived.Grid "Installation" . -}}
+{{- end -}}
+{{- mergeOverwrite $settings $derived | toPrettyJson -}}
 {{- end -}}
 
 {{/* Flattens nested settings to a JSON object with keys such as Grid:Replicas. Takes (list PREFIX SETTINGS). */}}

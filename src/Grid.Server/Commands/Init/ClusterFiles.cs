@@ -37,6 +37,8 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
     /// <summary>The percentage of the memory for all silos on one machine.</summary>
     private const int SharedMemoryPercent = 75;
 
+    private readonly string _installation = $"grid-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+
     private string Authority => Path.Combine(root, Certificates);
 
     private string Gateways => $"gateways={plan.ListWith(plan.Ports.Gateway)}";
@@ -172,7 +174,12 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
 
     private JsonObject GridWith(string dataDirectory, string host)
     {
-        JsonObject grid = new() { ["Profile"] = nameof(GridProfile.Production), ["DataDirectory"] = dataDirectory };
+        JsonObject grid = new()
+        {
+            ["Profile"] = nameof(GridProfile.Production),
+            ["Installation"] = _installation,
+            ["DataDirectory"] = dataDirectory,
+        };
         if (plan.IsOnOneMachine)
             grid["MemoryMax"] = $"{Math.Max(1, SharedMemoryPercent / plan.Hosts.Count)}%";
         if (plan.Shards is { } shards)

@@ -1,3 +1,4 @@
+using Grid.Client.Security;
 using Grid.Server.Commands.Hosts;
 using Grid.Server.Commands.Init;
 using Grid.Server.Configuration;
@@ -12,6 +13,7 @@ internal sealed class SettingsRollout(Rollout rollout, IReadOnlyDictionary<strin
 {
     public const string SeedsKey = "Clustering:Silos";
 
+    private const string InstallationKey = "Grid:Installation";
     private const string KeyspacePrefix = "Grid:Keyspaces:";
     private const string NewCluster = "Restore a backup into a new cluster instead.";
     private const string NewSilo = "The silo would lose its data or its clients. Change it manually while the silo is stopped.";
@@ -86,6 +88,12 @@ internal sealed class SettingsRollout(Rollout rollout, IReadOnlyDictionary<strin
         SettingsText current = rollout.Cluster.Runner == SiloRunner.Systemd ? installed : applied ?? installed;
         foreach (string key in keys)
         {
+            if (key.Equals(InstallationKey, StringComparison.OrdinalIgnoreCase)
+                && ClusterIdentity.Differ(desired[key] ?? "", current[key] ?? ""))
+            {
+                throw Invalid($"{key} is '{current[key]}' on {silo.Host}, and silos with different names cannot connect. Clear it first.");
+            }
+
             if (FixedKeys.TryGetValue(key, out string? advice) && desired.ValueOrDefault(key) != current.ValueOrDefault(key))
                 throw Invalid($"{key} is '{current.ValueOrDefault(key)}' on {silo.Host}, and this command cannot change it. {advice}");
             if (desired[key] is not null && current[key] is null)
