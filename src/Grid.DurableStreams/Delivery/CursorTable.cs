@@ -89,6 +89,15 @@ internal sealed class CursorTable
         }
     }
 
+    /// <summary>Returns the subscriptions outside grains that have no undelivered events.</summary>
+    public Subscription[] GetIdleClients()
+    {
+        lock (_lock)
+            return [.. _explicit.Values.SelectMany(static all => all.Values).Where(IsIdleClient)];
+
+        bool IsIdleClient(Subscription subscription) => subscription.Consumer.IsClient() && !_cursors.ContainsKey(subscription.Id);
+    }
+
     /// <summary>Returns a cursor that has no pump yet, or null.</summary>
     public Cursor? TakeNewCursor()
     {

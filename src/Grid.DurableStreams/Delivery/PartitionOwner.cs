@@ -32,9 +32,10 @@ internal sealed class PartitionOwner(DeliveryServices services, PartitionStore p
         using ITimer retention = Context.Time.CreateTimer(_ => CheckPeriodically(owned), null, RetentionInterval, RetentionInterval);
         Task reading = ReadAsync(owned, running.Token);
         Task saving = checkpoints.RunAsync(running.Token);
-        Task first = await Task.WhenAny(reading, saving, check.Lost, _pumpFailure.Task).ConfigureAwait(false);
+        Task probing = new IdleClientCheck(services, owned).RunAsync(running.Token);
+        Task first = await Task.WhenAny(reading, saving, probing, check.Lost, _pumpFailure.Task).ConfigureAwait(false);
         await running.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(reading, saving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(reading, saving, probing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (saving.IsCompletedSuccessfully || check.Lost.IsCompleted)
             Context.Logger.PartitionLost(partition.Index, Context.Name);
         else if (!token.IsCancellationRequested)

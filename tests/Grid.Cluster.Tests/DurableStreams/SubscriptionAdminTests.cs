@@ -113,6 +113,27 @@ public sealed class SubscriptionAdminTests(StreamApp app)
     }
 
     [Fact]
+    public async Task A_subscriber_that_is_gone_is_removed_even_if_its_stream_has_no_events()
+    {
+        IAsyncStream<int> stream = app.NewStream();
+        Probe live = new();
+        StreamSubscriptionHandle<int> handle = await stream.SubscribeAsync((IAsyncObserver<int>)live);
+        GrainId consumer = (await UntilAsync(stream, static _ => true)).Consumer;
+        GrainId gone = GrainId.Create(consumer.Type, IdSpan.Create($"{StreamApp.NewKey()}+{StreamApp.NewKey()}"));
+        await Store.GetPartition(0).Subscriptions.AddAsync(Subscription.OfClient(stream.StreamId, gone), start: null);
+        Assert.True(await app.Admin.GetSubscriptionsAsync(stream.StreamId, 2, Token) is [_, _]);
+
+        await Until.AnswersAsync("only one subscription is left", async () =>
+        {
+            app.Time.Advance(TimeSpan.FromMinutes(10));
+            return await app.Admin.GetSubscriptionsAsync(stream.StreamId, 2, Token) is [_];
+        });
+        await stream.OnNextAsync(1);
+        await live.ExpectAsync(1);
+        await handle.UnsubscribeAsync();
+    }
+
+    [Fact]
     public async Task A_client_that_stops_answering_loses_its_subscription_but_a_slow_one_does_not()
     {
         IAsyncStream<int> stream = app.NewStream();
