@@ -1,4 +1,5 @@
 using Grid.Formats.Mutations;
+using Grid.Storage.Retention;
 
 namespace Grid.Storage;
 
@@ -16,11 +17,22 @@ namespace Grid.Storage;
 /// </remarks>
 internal sealed class AbsentKeys(ShardStore store, long epoch)
 {
-    /// <summary>The number of other keys that can be watched before a key is forgotten.</summary>
+    /// <summary>The number of other keys that can be watched before a key is forgotten, if the silo's budget allows it.</summary>
     public const int GenerationKeys = 16_384;
 
-    private readonly Generations _watched = new();
-    private readonly Generations _fetched = new();
+    /// <summary>Exceeds the duration of a call across shards.</summary>
+    private static readonly TimeSpan FetchLifetime = TimeSpan.FromMinutes(1);
+
+    private readonly GenerationalCache<(string Keyspace, ulong Hash), Absence> _watched =
+        new(store, store.Memory.Retained.WatchedKeys, GenerationKeys);
+
+    private readonly GenerationalCache<(string Keyspace, ulong Hash), Absence> _fetched =
+        new(store, store.Memory.Retained.FetchedKeys, GenerationKeys) { Lifetime = FetchLifetime };
+
+    /// <summary>The versions of the stored entries that fetches found expired. Running calls need them even if memory is short.</summary>
+    private readonly GenerationalCache<(string Keyspace, ulong Hash), ulong> _expired =
+        new(store, store.Memory.Retained.FetchedKeys, GenerationKeys) { Lifetime = FetchLifetime, MinEntries = GenerationKeys };
+
     private long _issued;
 
     public long Epoch => epoch;
@@ -31,31 +43,47 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
         Absence absence = Find(keyspace, key, hash) ?? Issue();
         Forget(keyspace, hash);
         _watched.MakeRoom();
-        _watched.Newer.Add((keyspace, hash), absence);
+        _watched.Set((keyspace, hash), absence);
         return absence.Version;
     }
 
     /// <summary>Starts a group of calls of <see cref="Fetch"/>. Its keys are kept together, however many they are.</summary>
-    public void BeginFetch() => _fetched.MakeRoom();
+    public void BeginFetch()
+    {
+        _fetched.MakeRoom();
+        _expired.MakeRoom();
+    }
 
     /// <summary>Like <see cref="Watch"/>, for a version that is needed only until a running call has validated it.</summary>
     public ulong Fetch(string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
         Absence absence = Find(keyspace, key, hash) ?? Issue();
-        if (_watched.Find(keyspace, hash) is not null)
-            return absence.Version;
-        _fetched.Remove(keyspace, hash);
-        _fetched.Newer.Add((keyspace, hash), absence);
+        if (!_watched.TryGetValue((keyspace, hash), out _))
+            _fetched.Set((keyspace, hash), absence);
         return absence.Version;
     }
 
     /// <summary>Returns the version of a key that has not been written since it was issued, or otherwise 0.</summary>
     public ulong VersionOf(string keyspace, ReadOnlySpan<byte> key, ulong hash) => Find(keyspace, key, hash)?.Version ?? 0;
 
+    /// <summary>Records that a fetch has reported a stored entry as missing, because it has expired.</summary>
+    public void NoteExpired(string keyspace, ulong hash, ulong version) => _expired.Set((keyspace, hash), version);
+
+    /// <summary>Returns whether a call has seen a stored entry as missing.</summary>
+    public bool WasSeenExpired(string keyspace, ReadOnlySpan<byte> key, ulong hash, ulong version) =>
+        VersionOf(keyspace, key, hash) != 0 || (_expired.TryGetValue((keyspace, hash), out ulong seen) && seen == version);
+
+    public void Clear()
+    {
+        _watched.Clear();
+        _fetched.Clear();
+        _expired.Clear();
+    }
+
     public void Forget(string keyspace, ulong hash)
     {
-        _watched.Remove(keyspace, hash);
-        _fetched.Remove(keyspace, hash);
+        _watched.Remove((keyspace, hash), out _);
+        _fetched.Remove((keyspace, hash), out _);
     }
 
     /// <summary>Reports an entry that is about to be removed.</summary>
@@ -65,16 +93,14 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
     public void BeforeClear(Keyspace keyspace)
     {
         DeleteSink sink = new(this, keyspace);
-        ReportEntries(_watched.Newer, keyspace, sink);
-        ReportEntries(_watched.Older, keyspace, sink);
-        ReportEntries(_fetched.Newer, keyspace, sink);
-        ReportEntries(_fetched.Older, keyspace, sink);
+        ReportEntries(_watched.Keys, keyspace, sink);
+        ReportEntries(_fetched.Keys, keyspace, sink);
     }
 
-    /// <remarks>A clear must work when memory is short, so the keys are not copied. A dictionary allows removals during enumeration.</remarks>
-    private static void ReportEntries(Dictionary<(string Keyspace, ulong Hash), Absence> generation, Keyspace keyspace, DeleteSink sink)
+    /// <remarks>A clear must work when memory is short, so the keys are not copied.</remarks>
+    private static void ReportEntries(IEnumerable<(string Keyspace, ulong Hash)> keys, Keyspace keyspace, DeleteSink sink)
     {
-        foreach (((string name, ulong hash), _) in generation)
+        foreach ((string name, ulong hash) in keys)
         {
             if (name == keyspace.Name)
                 keyspace.Scan(hash, entriesMax: 1, int.MaxValue, nowMs: 0, sink);
@@ -86,7 +112,7 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
     /// <summary>Finds a watched key, and forgets it instead if the store has an entry for it that was written later.</summary>
     private Absence? Find(string keyspace, ReadOnlySpan<byte> key, ulong hash)
     {
-        if ((_watched.Find(keyspace, hash) ?? _fetched.Find(keyspace, hash)) is not { } absence)
+        if (!_watched.TryGetValue((keyspace, hash), out Absence absence) && !_fetched.TryGetValue((keyspace, hash), out absence))
             return null;
         if (store.Find(keyspace) is not { } data || data.Lookup(key, hash, nowMs: 0, out EntryView entry) == EntryState.Missing
             || entry.Version <= absence.Since)
@@ -101,33 +127,6 @@ internal sealed class AbsentKeys(ShardStore store, long epoch)
     /// <param name="Version">The key's version.</param>
     /// <param name="Since">The store's version when the key was first watched. An entry up to this version had already expired.</param>
     private readonly record struct Absence(ulong Version, ulong Since);
-
-    /// <summary>Two generations of keys. When the newer one is full, the older one is dropped.</summary>
-    private sealed class Generations
-    {
-        public Dictionary<(string Keyspace, ulong Hash), Absence> Newer { get; private set; } = [];
-
-        public Dictionary<(string Keyspace, ulong Hash), Absence> Older { get; private set; } = [];
-
-        private bool IsEmpty => Newer.Count + Older.Count == 0;
-
-        public void MakeRoom()
-        {
-            if (Newer.Count >= GenerationKeys)
-                (Older, Newer) = (Newer, []);
-        }
-
-        public Absence? Find(string keyspace, ulong hash) =>
-            !IsEmpty && (Newer.TryGetValue((keyspace, hash), out Absence absence) || Older.TryGetValue((keyspace, hash), out absence))
-                ? absence
-                : null;
-
-        public void Remove(string keyspace, ulong hash)
-        {
-            if (!IsEmpty && !Newer.Remove((keyspace, hash)))
-                Older.Remove((keyspace, hash));
-        }
-    }
 
     private sealed class DeleteSink(AbsentKeys keys, Keyspace keyspace) : IEntrySink
     {

@@ -1,4 +1,6 @@
+using Grid.Formats.Buffers;
 using Grid.Storage.Eviction;
+using Grid.Storage.Retention;
 
 namespace Grid.Storage;
 
@@ -82,6 +84,9 @@ public sealed class MemoryBudget
 
     /// <summary>Dates the uses of the entries that share this budget.</summary>
     internal UseClock UseClock { get; } = new();
+
+    /// <summary>The budgets for state other than data. It is not part of <see cref="UsedBytes"/>.</summary>
+    internal RetainedMemory Retained { get; set; } = new(Heap.LimitBytes);
 
     /// <summary>Returns how far usage is above the level of <see cref="MemoryPressure.Crowded"/>.</summary>
     internal static long ExcessBytes(long usedBytes, long bytesMax) => usedBytes - bytesMax + (bytesMax / CrowdedFromLastPartOf);

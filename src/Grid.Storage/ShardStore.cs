@@ -179,6 +179,7 @@ public sealed partial class ShardStore : IDisposable
     /// <returns>Whether there is more to do.</returns>
     public bool Maintain(int stepsMax)
     {
+        TrimCaches();
         Reclaim(stepsMax);
         bool more = ReclaimNodes(stepsMax) || _reclaimed.Count > 0;
         Nodes.Trim();
@@ -201,6 +202,7 @@ public sealed partial class ShardStore : IDisposable
         AbandonMove();
         ReclaimNodes(int.MaxValue);
         Nodes.Trim();
+        ClearCaches();
     }
 
     internal void EndSnapshots()

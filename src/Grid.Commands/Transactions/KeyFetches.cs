@@ -92,6 +92,8 @@ internal static class KeyFetches
     {
         if (entry.Type is not { } type)
         {
+            if (entry.ExpiredVersion != 0)
+                transaction.AbsentKeys.NoteExpired(entry.Keyspace, entry.Hash, entry.ExpiredVersion);
             reply.WriteByte((byte)FetchedState.Missing);
             reply.WriteUInt64(transaction.AbsentKeys.Fetch(entry.Keyspace, entry.Key, entry.Hash));
             return;

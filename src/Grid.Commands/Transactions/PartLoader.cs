@@ -78,7 +78,8 @@ internal static class PartLoader
         KeyRead.Present => entry.Version == version,
 
         // The call precedes the expiry, so no other call may have seen it. A fetch leaves a version, and other reads delete the entry.
-        KeyRead.PresentUntilExpiry => entry.Version == version && transaction.AbsentKeys.VersionOf(entry.Keyspace, entry.Key, entry.Hash) == 0,
+        KeyRead.PresentUntilExpiry =>
+            entry.Version == version && !transaction.AbsentKeys.WasSeenExpired(entry.Keyspace, entry.Key, entry.Hash, version),
         KeyRead.Expired => entry.ExpiredVersion == version,
         KeyRead.Absent when check == PartCheck.Locking => !entry.Exists,
 

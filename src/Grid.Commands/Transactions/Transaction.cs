@@ -75,13 +75,13 @@ internal sealed partial class Transaction(ShardStore store, IShardRules rules)
     public Scratch Scratch { get; } = new();
 
     /// <summary>The positions of unfinished scans. They outlive the call.</summary>
-    public ScanBookmarks Bookmarks => field ??= new ScanBookmarks();
+    public ScanBookmarks Bookmarks => field ??= new ScanBookmarks(store);
 
     /// <summary>The latest positions at which scans have resumed. A call that waits for a lock or a fetch needs its own again.</summary>
-    public ScanBookmarks UsedBookmarks => field ??= new ScanBookmarks();
+    public ScanBookmarks UsedBookmarks => field ??= new ScanBookmarks(store);
 
     /// <summary>The clients that wait for the elements of keys. They outlive the call.</summary>
-    public WaitingLines Lines => field ??= new WaitingLines();
+    public WaitingLines Lines => field ??= new WaitingLines(store);
 
     /// <summary>The epoch of the primary that runs the commands.</summary>
     public long Epoch { get; init; }

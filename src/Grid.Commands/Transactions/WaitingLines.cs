@@ -1,4 +1,6 @@
 using Grid.Formats.Commands;
+using Grid.Storage;
+using Grid.Storage.Retention;
 
 namespace Grid.Commands.Transactions;
 
@@ -12,9 +14,9 @@ internal readonly record struct LineReport(long Owner, long Asker, long Other, l
 /// <summary>Decides which client's caller gets the next element of a key: the one that has waited longest.</summary>
 /// <remarks>
 /// This is a bounded cache on the primary, and it affects only the order in which callers make their attempts. Each client keeps its own
-/// callers in order, and reports again whenever the key changes. There are two generations: when the newer one is full, the older one is dropped.
+/// callers in order, and reports again whenever the key changes.
 /// </remarks>
-internal sealed class WaitingLines
+internal sealed class WaitingLines(ShardStore store)
 {
     /// <summary>How long a client that has failed, or whose attempts fail, can hold up the others.</summary>
     public const int GraceMs = 250;
@@ -22,12 +24,13 @@ internal sealed class WaitingLines
     /// <summary>Taking turns costs a notification for each element, so it ends if the consumers fall this far behind.</summary>
     public const int MinBacklog = 32;
 
-    private const int GenerationPlaces = 1 << 15;
+    private const int GenerationLines = 1 << 15;
+    private const int LineBytes = 88;
+    private const int PlaceBytes = 80;
     private const int MaxPlacesPerLine = 1024;
 
-    private Dictionary<(string Keyspace, ulong Line), List<Place>> _newer = [];
-    private Dictionary<(string Keyspace, ulong Line), List<Place>> _older = [];
-    private int _newerPlaces;
+    private readonly GenerationalCache<(string Keyspace, ulong Line), List<Place>> _lines =
+        new(store, store.Memory.Retained.Waiters, GenerationLines) { SizeOf = static places => LineBytes + (places.Count * PlaceBytes) };
 
     /// <summary>Records a client's report, and returns whether it is the turn of its caller.</summary>
     /// <param name="line">The keyspace, and the hash of the key and of what the callers take from it.</param>
@@ -37,9 +40,7 @@ internal sealed class WaitingLines
     /// <param name="nowMs">The current time.</param>
     public Turn Ask((string Keyspace, ulong Line) line, LineReport report, long elements, ulong version, long nowMs)
     {
-        if (_newer.Remove(line, out List<Place>? places))
-            _newerPlaces -= places.Count;
-        else if (!_older.Remove(line, out places))
+        if (!_lines.Remove(line, out List<Place>? places))
             places = [];
         Place? previous = places.Find(place => place.Report.Owner == report.Owner);
         places.RemoveAll(place => place == previous || place.SinceAt(version) == 0 || (elements > 0 && nowMs - place.DueAtMs >= GraceMs));
@@ -71,10 +72,8 @@ internal sealed class WaitingLines
     {
         if (places.Count == 0)
             return;
-        if (_newerPlaces >= GenerationPlaces)
-            (_older, _newer, _newerPlaces) = (_newer, [], 0);
-        _newer.Add(line, places);
-        _newerPlaces += places.Count;
+        _lines.MakeRoom();
+        _lines.Set(line, places);
     }
 
     /// <param name="report">The client's last report.</param>

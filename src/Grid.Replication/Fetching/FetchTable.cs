@@ -1,3 +1,6 @@
+using Grid.Storage;
+using Grid.Storage.Retention;
+
 namespace Grid.Replication.Fetching;
 
 /// <summary>The fetch of one value that is not in memory.</summary>
@@ -32,9 +35,12 @@ internal sealed class Fetch(string keyspace, byte[] key, ulong hash, long starte
 /// The keys of a keyspace that a primary is fetching, or has recently failed to find. It makes all callers share one fetch, and keeps a
 /// fetched value from replacing a newer one. It does not know where the values come from.
 /// </summary>
+/// <param name="store">The shard's store.</param>
 /// <param name="keyspace">The keyspace.</param>
 /// <param name="start">Starts a fetch without waiting for it. Every fetch must reach <see cref="End"/>, unless the term ends.</param>
-internal sealed class FetchTable(string keyspace, Action<Fetch> start)
+/// <param name="isAbandoned">Returns whether the table's owner has stopped calling <see cref="Prune"/>.</param>
+internal sealed class FetchTable(ShardStore store, string keyspace, Action<Fetch> start, Func<bool> isAbandoned)
+    : ShardCache(store, store.Memory.Retained.StoreMisses)
 {
     /// <summary>The time in which every deferred operation is sent again, and so sees an outcome that is not in the store.</summary>
     public const int MinKeptMs = 250;
@@ -50,7 +56,6 @@ internal sealed class FetchTable(string keyspace, Action<Fetch> start)
 
     private readonly KeyTable<Fetch> _current = new();
     private readonly PriorityQueue<Fetch, long> _kept = new();
-    private long _keptBytes;
     private int _running;
 
     /// <summary>The number of fetches that have not ended.</summary>
@@ -124,20 +129,32 @@ internal sealed class FetchTable(string keyspace, Action<Fetch> start)
         fetch.KeptUntilMs = nowMs + keptMs;
         fetch.RenewableUntilMs = fetch.KeptUntilMs + MaxRenewalMs;
         _kept.Enqueue(fetch, fetch.RenewableUntilMs);
-        _keptBytes += fetch.Key.Length + OverheadBytes;
+        Bytes += fetch.Key.Length + OverheadBytes;
         Prune(nowMs);
     }
 
     /// <summary>Frees the outcomes that have lapsed, and the oldest ones if there are too many.</summary>
     public void Prune(long nowMs)
     {
-        while (_kept.TryPeek(out Fetch? oldest, out long untilMs) && (untilMs <= nowMs || _keptBytes > MaxKeptBytes))
+        while (_kept.TryPeek(out Fetch? oldest, out long untilMs) && (untilMs <= nowMs || IsExcess(oldest, nowMs)))
         {
             _kept.Dequeue();
-            _keptBytes -= oldest.Key.Length + OverheadBytes;
+            Bytes -= oldest.Key.Length + OverheadBytes;
             Forget(oldest);
         }
     }
+
+    public override void Trim(long nowMs)
+    {
+        if (isAbandoned())
+            Clear();
+    }
+
+    public override void Clear() => Prune(long.MaxValue);
+
+    /// <summary>The budget spares recent outcomes, which their deferred operations may not have seen yet.</summary>
+    private bool IsExcess(Fetch oldest, long nowMs) =>
+        Bytes > MaxKeptBytes || (nowMs - oldest.StartedAtMs >= MaxRenewalMs && Budget.IsExceededBy(Bytes));
 
     private void Forget(Fetch fetch)
     {

@@ -21,7 +21,8 @@ internal sealed class BackedShard
         Name = name;
         NameBytes = Encoding.UTF8.GetBytes(name);
         Settings = settings;
-        Fetches = new FetchTable(name, fetch => stores.Gateway!.Load(fetch));
+        Fetches = new FetchTable(
+            stores.Term.Copy.Store, name, fetch => stores.Gateway!.Load(fetch), () => stores.Term.IsOver || stores.Find(name) != this);
         Behind = new WriteBehind(stores, this);
         Through = new WriteThrough(stores, this);
         Saver = new StoreSaver(stores, this);

@@ -21,7 +21,7 @@ internal sealed class DatabaseTracking(string keyspace, RespServer server)
     private readonly HashSet<Tracker> _trackers = [];
     private readonly HashSet<Tracker> _broadcasts = [];
     private readonly HashSet<Tracker> _early = [];
-    private readonly TrackedKeys _keys = new();
+    private readonly TrackedKeys _keys = new(server.TrackingBudget);
     private Watch? _watch;
     private long _departures;
 

@@ -2,11 +2,13 @@ using System.Text;
 using Grid.Client.Security;
 using Grid.Client.Topics;
 using Grid.Commands.Transactions;
+using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Node.Settings;
 using Grid.Resp.Hosting;
 using Grid.Resp.Protocol;
 using Grid.Security.Users;
+using Grid.Storage.Retention;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Resp.Sessions;
@@ -72,6 +74,9 @@ internal sealed partial class RespServer(
     public KeysInFlight KeysInFlight { get; } = new();
 
     public RespBuffers Buffers { get; init; } = new(RespBuffers.DefaultMaxBytes);
+
+    /// <summary>The budget for the tracked keys of all databases.</summary>
+    public RetentionBudget TrackingBudget { get; } = new("tracked_keys", Heap.LimitBytes / 8);
 
     public LoadedScripts Scripts { get; } = new();
 

@@ -1,9 +1,11 @@
 using System.Text;
+using Grid.Storage.Retention;
 
 namespace Grid.Resp.Sessions;
 
 /// <summary>The keys of one database that clients may have cached. Not thread-safe.</summary>
-internal sealed class TrackedKeys
+/// <param name="budget">The budget for all databases.</param>
+internal sealed class TrackedKeys(RetentionBudget budget)
 {
     /// <summary>The approximate memory beyond which keys are invalidated although they haven't changed.</summary>
     public const long MaxBytes = 64 << 20;
@@ -14,7 +16,16 @@ internal sealed class TrackedKeys
 
     /// <summary>The keys in the order of their first read. A key stays until it is evicted, even without readers.</summary>
     private readonly Queue<string> _order = new();
-    private long _bytes;
+
+    private long Bytes
+    {
+        get;
+        set
+        {
+            budget.Resize(field, value);
+            field = value;
+        }
+    }
 
     /// <summary>Records that a client has read a key.</summary>
     /// <returns>False if that was known.</returns>
@@ -25,11 +36,11 @@ internal sealed class TrackedKeys
         {
             _readers[name] = readers = [];
             _order.Enqueue(name);
-            _bytes += SizeOf(name);
+            Bytes += SizeOf(name);
         }
 
         bool isNew = readers.Add(reader);
-        _bytes += isNew ? BytesPerReader : 0;
+        Bytes += isNew ? BytesPerReader : 0;
         return isNew;
     }
 
@@ -42,7 +53,7 @@ internal sealed class TrackedKeys
     public bool Remove(ReadOnlySpan<byte> key, Tracker reader)
     {
         bool hasRead = _readers.GetValueOrDefault(Encoding.Latin1.GetString(key))?.Remove(reader) == true;
-        _bytes -= hasRead ? BytesPerReader : 0;
+        Bytes -= hasRead ? BytesPerReader : 0;
         return hasRead;
     }
 
@@ -50,21 +61,21 @@ internal sealed class TrackedKeys
     public void Retain(HashSet<Tracker> clients)
     {
         foreach (HashSet<Tracker> readers in _readers.Values)
-            _bytes -= (long)readers.RemoveWhere(reader => !clients.Contains(reader)) * BytesPerReader;
+            Bytes -= (long)readers.RemoveWhere(reader => !clients.Contains(reader)) * BytesPerReader;
     }
 
     /// <summary>Forgets the oldest key if there are too many.</summary>
     public bool TryEvict(out byte[] key, out IReadOnlyCollection<Tracker> readers)
     {
         (key, readers) = ([], []);
-        if (_bytes <= MaxBytes)
+        if (Bytes <= MaxBytes && !budget.IsExceededBy(Bytes))
             return false;
         string oldest = _order.Dequeue();
-        _bytes -= SizeOf(oldest);
+        Bytes -= SizeOf(oldest);
         key = Encoding.Latin1.GetBytes(oldest);
         _readers.Remove(oldest, out HashSet<Tracker>? removed);
         readers = removed!;
-        _bytes -= (long)readers.Count * BytesPerReader;
+        Bytes -= (long)readers.Count * BytesPerReader;
         return true;
     }
 
@@ -74,7 +85,7 @@ internal sealed class TrackedKeys
         HashSet<Tracker> readers = [.. _readers.Values.SelectMany(static readers => readers)];
         _readers.Clear();
         _order.Clear();
-        _bytes = 0;
+        Bytes = 0;
         return readers;
     }
 

@@ -7,9 +7,12 @@ namespace Grid.Silo.Events;
 /// Reports a recurring failure as two events: its start and its recovery. A flapping failure is reported at most twice a minute, so that it
 /// does not push all other events out of the ring.
 /// </summary>
-/// <remarks>Thread-safe. Bounded, because callers use few subjects.</remarks>
+/// <remarks>Thread-safe.</remarks>
 internal sealed class FailureReporter(EventRing events, TimeProvider time)
 {
+    /// <summary>A subject can name a silo that never returns, so the oldest one is forgotten at this limit.</summary>
+    public const int MaxSubjects = 1024;
+
     /// <summary>The minimum interval between reported failures of one subject.</summary>
     public static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
 
@@ -30,7 +33,7 @@ internal sealed class FailureReporter(EventRing events, TimeProvider time)
         lock (_lock)
         {
             if (!_failureReports.TryGetValue(subject, out Trouble? failureReason))
-                _failureReports.Add(subject, failureReason = new Trouble());
+                failureReason = AddSubject(subject);
             failureReason.Failures++;
             if (failureReason.Failures > 1)
                 return;
@@ -72,6 +75,19 @@ internal sealed class FailureReporter(EventRing events, TimeProvider time)
 
             failureReason.Failures = 0;
         }
+    }
+
+    private Trouble AddSubject(string subject)
+    {
+        if (_failureReports.Count == MaxSubjects)
+        {
+            (string oldest, Trouble forgotten) = _failureReports.MinBy(static report => report.Value.Since);
+            _failureReports.Remove(oldest);
+            if (forgotten.Failures > 0)
+                _failing--;
+        }
+
+        return _failureReports[subject] = new Trouble();
     }
 
     private void Add(EventSeverity severity, int? shard, string text, string about)

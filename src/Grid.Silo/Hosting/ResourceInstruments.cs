@@ -5,13 +5,20 @@ using Grid.Node.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Resources;
 using Grid.Silo.Telemetry;
+using Grid.Storage;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Hosting;
 
 /// <summary>Publishes the remaining lifetimes of certificates and the utilization of limits on the "Grid" meter.</summary>
 internal sealed class ResourceInstruments(
-    IMeterFactory meters, SiloResources resources, CopyHost copies, OperationMeter operations, GridSettings settings, TimeProvider time)
+    IMeterFactory meters,
+    SiloResources resources,
+    CopyHost copies,
+    PagePool pages,
+    OperationMeter operations,
+    GridSettings settings,
+    TimeProvider time)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>Creates the instruments at silo startup, when metric listeners are attached.</summary>
@@ -28,6 +35,7 @@ internal sealed class ResourceInstruments(
             meter.CreateObservableGauge("grid.silo.utilization", MeasureSilo, "{limit}", "Used fraction of a limit of the silo.");
             meter.CreateObservableGauge(
                 "grid.keyspace.utilization", MeasureKeyspaces, "{limit}", "Fraction of a keyspace's limit that the silo's primaries use.");
+            meter.CreateObservableGauge("grid.silo.retained", MeasureRetained, "By", "Estimated size of the state kept between requests.");
             return Task.CompletedTask;
         });
 
@@ -37,6 +45,10 @@ internal sealed class ResourceInstruments(
         from certificate in resources.Certificates
         group deadline(certificate.Lifetime) - time.GetUtcNow().UtcDateTime by certificate.Role into role
         select new Measurement<double>(role.Min().TotalSeconds, GridAttributes.Tag("grid.certificate.role", role.Key));
+
+    private IEnumerable<Measurement<long>> MeasureRetained() =>
+        from budget in pages.Memory.Retained.All
+        select new Measurement<long>(budget.Bytes, GridAttributes.Tag("grid.retained.kind", budget.Kind));
 
     private IEnumerable<Measurement<double>> MeasureSilo() =>
         from capacity in resources.GetCapacities()

@@ -10,9 +10,11 @@ namespace Grid.Silo.Grains;
 /// <content>Metrics and traces for the primary's operations.</content>
 internal sealed partial class ShardGrain
 {
+    private const int MaxCachedTallies = 1024;
+
     /// <summary>Null until a write is traced.</summary>
     private AwaitedAcknowledgements? _awaited;
-    private OperationTally?[] _tallies = new OperationTally?[4];
+    private (string Keyspace, OperationTally Tally)[] _tallies = new (string, OperationTally)[4];
 
     void IPrimaryOutput.CountOperations(object token, Keyspace? keyspace, OperationKind kind, OperationStatus status, int count) =>
         ((ReplyToken)token).Tally.Add(new BatchTally.Group(TallyOf(keyspace), kind, status, count));
@@ -42,16 +44,16 @@ internal sealed partial class ShardGrain
             _awaited.OnAcknowledged(acknowledgement);
     }
 
-    /// <summary>Caches the tally by keyspace ID, which is stable, so that each name is looked up once per activation.</summary>
+    /// <summary>Caches the tally by keyspace ID, which grows without limit as keyspaces are replaced, so IDs can share a slot.</summary>
     private OperationTally TallyOf(Keyspace? keyspace)
     {
         if (keyspace is null)
             return operations.TallyOf("");
-        if (keyspace.Id >= _tallies.Length)
-            Array.Resize(ref _tallies, Math.Max(keyspace.Id + 1, _tallies.Length * 2));
-        OperationTally? tally = _tallies[keyspace.Id];
-        if (tally is null || (tally.Keyspace != keyspace.Name && tally.Keyspace != Client.Telemetry.GridTelemetry.OtherKeyspaces))
-            _tallies[keyspace.Id] = tally = operations.TallyOf(keyspace.Name);
-        return tally;
+        int slot = keyspace.Id % MaxCachedTallies;
+        if (slot >= _tallies.Length)
+            Array.Resize(ref _tallies, Math.Max(slot + 1, _tallies.Length * 2));
+        if (_tallies[slot].Keyspace != keyspace.Name)
+            _tallies[slot] = (keyspace.Name, operations.TallyOf(keyspace.Name));
+        return _tallies[slot].Tally;
     }
 }

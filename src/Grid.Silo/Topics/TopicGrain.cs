@@ -2,6 +2,7 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Security;
 using Grid.Security.Users;
+using Grid.Storage;
 using Orleans.Concurrency;
 using Orleans.Placement;
 
@@ -9,7 +10,7 @@ namespace Grid.Silo.Topics;
 
 /// <summary>Hosts an external client's <see cref="TopicSession"/>, preferably on the silo of its gateway.</summary>
 [Reentrant, PreferLocalPlacement, Immovable, GrainType(TypeName)]
-internal sealed class TopicGrain(TopicHub hub, TopicSessionLimit limit, CallGate gate, AuditLog audit)
+internal sealed class TopicGrain(TopicHub hub, TopicSessionLimit limit, CallGate gate, AuditLog audit, PagePool pages, TimeProvider time)
     : Grain, ITopicGrain, IIncomingGrainCallFilter
 {
     public const string TypeName = "grid-topic";
@@ -42,7 +43,7 @@ internal sealed class TopicGrain(TopicHub hub, TopicSessionLimit limit, CallGate
             throw new GridOverloadedException($"The silo has reached its limit of {TopicSessionLimit.Max} clients that use topics.");
         }
 
-        _session = new TopicSession(hub, audit.Denied);
+        _session = new TopicSession(hub, pages.Memory.Retained.TopicMessages, time, audit.Denied);
         this.RegisterGrainTimer(CloseIfIdleAsync, IdleCheckPeriod, IdleCheckPeriod);
         return Task.CompletedTask;
     }

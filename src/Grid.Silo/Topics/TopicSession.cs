@@ -3,24 +3,37 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Topics;
 using Grid.Security.Users;
+using Grid.Storage.Retention;
 
 namespace Grid.Silo.Topics;
 
 /// <summary>The subscriptions of one external client, and the bounded buffer of deliveries that it polls.</summary>
 /// <remarks>Deliveries are thread-safe. The other methods run on the grain's scheduler.</remarks>
 /// <param name="bus">The silo's hub.</param>
+/// <param name="budget">The budget for the buffers of all sessions.</param>
+/// <param name="time">The clock.</param>
 /// <param name="onDenied">Audits a denied action, given the user's name.</param>
-internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenied)
+internal sealed class TopicSession(ITopicBus bus, RetentionBudget budget, TimeProvider time, Action<string, string> onDenied)
 {
     /// <summary>The buffer size above which messages are dropped.</summary>
     public const long MaxBytes = 32 << 20;
+
+    /// <summary>
+    /// The budget applies only to a buffer that has not been empty for this long. Sessions share their payloads, so a burst to many
+    /// healthy clients needs far less memory than their buffers add up to.
+    /// </summary>
+    public static readonly TimeSpan BurstTime = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<long, Subscription> _subscriptions = [];
     private readonly Queue<TopicDelivery> _deliveries = [];
     private TaskCompletionSource? _arrived;
     private long _bytes;
+    private long _emptyAt;
+    private bool _isClosed;
     private KnownUser? _user;
+
+    private bool IsFull => _bytes > MaxBytes || (budget.IsExceededBy(_bytes) && time.GetElapsedTime(_emptyAt) >= BurstTime);
 
     /// <summary>Sets the caller, or null if it has all permissions, and ends the subscriptions that it may not have.</summary>
     public void Authorize(KnownUser? user)
@@ -81,7 +94,7 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
         {
             for (long end = _bytes - TopicLimits.BatchBytes; _bytes > end && _deliveries.TryDequeue(out TopicDelivery delivery);)
             {
-                _bytes -= TopicLimits.SizeOf(delivery.Channel, delivery.Payload);
+                Resize(_bytes - TopicLimits.SizeOf(delivery.Channel, delivery.Payload));
                 batch.Add(delivery);
                 if (delivery.Payload is null && _subscriptions.TryGetValue(delivery.Subscription, out Subscription? subscription))
                     subscription.EndsWithGap = false;
@@ -96,6 +109,12 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
     {
         foreach (long id in _subscriptions.Keys.ToArray())
             _ = UnsubscribeAsync(id);
+        lock (_lock)
+        {
+            _isClosed = true;
+            _deliveries.Clear();
+            Resize(0);
+        }
     }
 
     private async Task SubscribeAsync(long id, TopicFilter filter)
@@ -132,11 +151,21 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
     {
         lock (_lock)
         {
+            if (_isClosed)
+                return;
+            if (_deliveries.Count == 0)
+                _emptyAt = time.GetTimestamp();
             _deliveries.Enqueue(delivery);
-            _bytes += TopicLimits.SizeOf(delivery.Channel, delivery.Payload);
+            Resize(_bytes + TopicLimits.SizeOf(delivery.Channel, delivery.Payload));
             _arrived?.SetResult();
             _arrived = null;
         }
+    }
+
+    private void Resize(long bytes)
+    {
+        budget.Resize(_bytes, bytes);
+        _bytes = bytes;
     }
 
     private sealed class Subscription(TopicSession session, long id, TopicFilter filter) : ITopicSubscriber
@@ -152,7 +181,7 @@ internal sealed class TopicSession(ITopicBus bus, Action<string, string> onDenie
         {
             lock (session._lock)
             {
-                if (session._bytes > MaxBytes)
+                if (session.IsFull)
                 {
                     OnGap();
                     return;

@@ -117,10 +117,10 @@ public sealed class ScanTests : IDisposable
     [Fact]
     public void Finished_scans_do_not_evict_a_bookmark_that_two_scans_share()
     {
-        ScanBookmarks bookmarks = new();
+        ScanBookmarks bookmarks = new(_rig.Store);
         bookmarks.Add(1, 1, "b"u8);
         bookmarks.Add(1, 1, "a"u8);
-        for (int cursor = 1; cursor < ScanBookmarks.GenerationBytes; cursor++)
+        for (int cursor = 1; cursor < 3 * ScanBookmarks.GenerationEntries; cursor++)
         {
             bookmarks.Add(2, cursor, "key"u8);
             bookmarks.TryTake(2, cursor, out _);
@@ -197,10 +197,10 @@ public sealed class ScanTests : IDisposable
 
     private static void Flood(Transaction transaction)
     {
-        for (int cursor = 1; cursor <= 3; cursor++)
+        for (int cursor = 1; cursor <= 2 * ScanBookmarks.GenerationEntries; cursor++)
         {
-            transaction.Bookmarks.Add(0, cursor, new byte[ScanBookmarks.GenerationBytes]);
-            transaction.UsedBookmarks.Add(0, cursor, new byte[ScanBookmarks.GenerationBytes]);
+            transaction.Bookmarks.Add(0, cursor, "key"u8);
+            transaction.UsedBookmarks.Add(0, cursor, "key"u8);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
+using Grid.Storage.Retention;
 using Xunit;
 
 namespace Grid.Tests.Resp;
@@ -295,16 +296,18 @@ public sealed class TrackingTests : IDisposable
         await UntilAsync(() => _client.IsClosed);
     }
 
-    [Fact]
-    public void The_oldest_keys_are_evicted_at_the_memory_limit()
+    [Theory]
+    [InlineData(1 << 20)]
+    [InlineData(1 << 30)]
+    public void The_oldest_keys_are_evicted_at_the_memory_limit(int budget)
     {
-        TrackedKeys keys = new();
+        TrackedKeys keys = new(new RetentionBudget("keys", budget));
         Tracker tracker = new(_client.Session, new TrackingOptions(), static (_, _) => Task.FromResult(true));
         byte[] key = new byte[64 << 10];
         int added = 0;
         for (; !keys.TryEvict(out byte[] evicted, out IReadOnlyCollection<Tracker> readers) || !IsFirst(evicted, readers); added++)
         {
-            Assert.InRange(added, 0, TrackedKeys.MaxBytes / key.Length);
+            Assert.InRange(added, 0, Math.Min(budget, TrackedKeys.MaxBytes) / key.Length);
             BitConverter.TryWriteBytes(key, added);
             keys.Add(key, tracker);
         }

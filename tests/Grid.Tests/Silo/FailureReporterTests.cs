@@ -18,6 +18,19 @@ public sealed class FailureReporterTests
     }
 
     [Fact]
+    public void The_oldest_subject_is_forgotten_at_the_limit()
+    {
+        for (int silo = 0; silo <= FailureReporter.MaxSubjects; silo++)
+        {
+            _failureReports.Failed($"silo {silo}", EventSeverity.Error, null, "it fails");
+            _time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.False(_failureReports.IsFailing("silo 0"));
+        Assert.True(_failureReports.IsFailing("silo 1"));
+    }
+
+    [Fact]
     public void A_failure_is_reported_when_it_begins_and_when_it_ends()
     {
         _failureReports.Works("store", null, "it works again");
