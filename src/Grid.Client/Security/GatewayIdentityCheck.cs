@@ -141,11 +141,11 @@ internal sealed partial class GatewayIdentityCheck(IServiceProvider services, Re
         return new IOException(reason);
     }
 
-    [LoggerMessage(EventId = 1240, Level = LogLevel.Warning,
+    [LoggerMessage(EventId = 1270, Level = LogLevel.Warning,
         Message = "Refused a gateway: {Reason}. If this continues, correct the client's gateway addresses")]
     private static partial void LogRefused(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 1241, Level = LogLevel.Warning,
+    [LoggerMessage(EventId = 1271, Level = LogLevel.Warning,
         Message = "The client now uses {Cluster} at {Gateway}, which has replaced {Previous}")]
     private static partial void LogSwitched(ILogger logger, ClusterIdentity cluster, string gateway, ClusterIdentity previous);
 }
