@@ -4,6 +4,7 @@ using Grid.Security.OrleansInternals;
 using Grid.Silo.Membership;
 using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
@@ -12,7 +13,8 @@ namespace Grid.Silo.Hosting;
 
 /// <summary>Keeps Grid's internal calls away from the application's call filters, which may require a tenant or call Grid.</summary>
 /// <remarks>The filters still see all calls of external clients, and the calls of <see cref="IKeyspaceGrain"/>.</remarks>
-internal sealed class ApplicationCallFilters(IServiceProvider services, IOptions<GridProcessOptions> process) : IDisposable
+internal sealed partial class ApplicationCallFilters(
+    IServiceProvider services, IOptions<GridProcessOptions> process, ILogger<ApplicationCallFilters> logger) : IDisposable
 {
     private static readonly Assembly SiloAssembly = typeof(GridOptions).Assembly;
     private static readonly Assembly StreamsAssembly = typeof(GridStreamOptions).Assembly;
@@ -31,22 +33,43 @@ internal sealed class ApplicationCallFilters(IServiceProvider services, IOptions
         AddList<IOutgoingGrainCallFilter>(static (filter, owner) => new OutgoingFilter(filter, owner));
 
         void AddList<T>(Func<T, ApplicationCallFilters, T> wrap)
-            where T : class => services.AddSingleton<IEnumerable<T>>(provider => [.. services
-                .Where(static service => service.ServiceType == typeof(T) && !service.IsKeyedService)
-                .Select(service => provider.GetRequiredService<ApplicationCallFilters>().Create(service, wrap))]);
+            where T : class => services.AddSingleton<IEnumerable<T>>(provider =>
+                provider.GetRequiredService<ApplicationCallFilters>().WrapAll(services, wrap));
     }
 
     public void Dispose() => _created.ForEach(static filter => filter.Dispose());
 
     private static bool IsExternalClient(GrainId? source) => source is { } id && id.IsClient() && !id.Key.AsSpan().StartsWith("hosted-"u8);
 
-    private T Create<T>(ServiceDescriptor service, Func<T, ApplicationCallFilters, T> wrap)
+    private T[] WrapAll<T>(IServiceCollection registrations, Func<T, ApplicationCallFilters, T> wrap)
+        where T : class => Array.ConvertAll(
+            Resolve<T>(registrations),
+            filter => process.Value.FilterInternalCalls || OrleansTypes.IsTracingFilter(filter) ? filter : wrap(filter, this));
+
+    /// <summary>
+    /// Only the default container is limited to the service collection. Others, such as Autofac, have their own registrations and
+    /// decorators, and supply the complete list as an array.
+    /// </summary>
+    private T[] Resolve<T>(IServiceCollection registrations)
+        where T : class
+    {
+        if (services.GetType().Assembly != typeof(ServiceProvider).Assembly)
+        {
+            if (services.GetService<T[]>() is { } filters)
+                return filters;
+            LogUnlisted(services.GetType().Name, typeof(T).Name);
+        }
+
+        return [.. registrations.Where(static service => service.ServiceType == typeof(T) && !service.IsKeyedService).Select(Create<T>)];
+    }
+
+    private T Create<T>(ServiceDescriptor service)
         where T : class
     {
         T filter = service.Create<T>(services);
         if (service.ImplementationInstance is null && filter is IDisposable disposable)
             _created.Add(disposable);
-        return process.Value.FilterInternalCalls || OrleansTypes.IsTracingFilter(filter) ? filter : wrap(filter, this);
+        return filter;
     }
 
     private bool IsInternal(IGrainCallContext call)
@@ -54,6 +77,10 @@ internal sealed class ApplicationCallFilters(IServiceProvider services, IOptions
         Assembly contract = call.Request.GetInterfaceType().Assembly;
         return contract == SiloAssembly || contract == StreamsAssembly || InternalGrains.Contains(call.TargetId.Type);
     }
+
+    [LoggerMessage(EventId = 1909, Level = LogLevel.Warning, Message =
+        "{Container} cannot resolve {Filter}[], so only the call filters in IServiceCollection run. Register all of your filters there.")]
+    private partial void LogUnlisted(string container, string filter);
 
     private sealed class IncomingFilter(IIncomingGrainCallFilter filter, ApplicationCallFilters owner) : IIncomingGrainCallFilter
     {

@@ -34,7 +34,11 @@ internal static class EarlierSilos
             VoterHost own = provider.GetRequiredService<VoterHost>();
             ILogger logger = provider.GetRequiredService<ILogger<RegisterNode>>();
             IReadOnlyList<HostPort> silos = settings.Silos.Count > 0 ? settings.Silos : new RememberedSilos(settings, logger) { IsNeeded = true }.Read();
-            Task<int> last = Task.Run(() => LastGenerationAsync(own, silos, settings.Address, provider.GetRequiredService<VoterConnector>(), provider.GetService<TimeProvider>()));
+
+            // Autofac holds a lock during this factory, so another thread would wait forever for a service.
+            VoterConnector connector = provider.GetRequiredService<VoterConnector>();
+            TimeProvider? time = provider.GetService<TimeProvider>();
+            Task<int> last = Task.Run(() => LastGenerationAsync(own, silos, settings.Address, connector, time));
             NewestSilo.Outrank(last.GetAwaiter().GetResult(), settings.Address, logger);
             return (ILocalSiloDetails)ActivatorUtilities.CreateInstance(provider, details);
         });
