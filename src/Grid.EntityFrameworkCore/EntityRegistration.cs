@@ -30,7 +30,7 @@ internal sealed class EntityRegistration<TKey, TEntity>(
     {
         EntityTable<TKey, TEntity> table = new(context, Keyspace, Options.Mode);
         if (services.GetService<ILoggerFactory>() is { } loggers)
-            StartupWarnings.Log(loggers, Keyspace, table.Type, FindProblem(context, table.Type, services)?.Describe(table.Type));
+            StartupWarnings.Log(loggers, Keyspace, table.Type, CheckContext(context, table.Type, services));
         object?[][] keys =
             [[.. table.Key.Properties.Select(static part => part.ClrType.IsValueType ? Activator.CreateInstance(part.ClrType) : null)]];
         List<IQueryable<object>> queries = [.. table.Queries(context, keys, QueryTrackingBehavior.NoTracking)];
@@ -48,9 +48,16 @@ internal sealed class EntityRegistration<TKey, TEntity>(
     });
 
     public ContextProblem? FindProblem(DbContext context, IEntityType type, IServiceProvider services) =>
-        new ContextSource(services, contextType, Keyspace).Inspect(other =>
-            new ContextCheck(new HostObjects(context, other, registrations), contextType, type, Options.Mode).FindProblem());
+        CheckContext(context, type, services).Problem;
 
     public IQueryable<object?[]> PreloadKeys(DbContext context, EntityTable<TKey, TEntity> table) =>
         (preload is null ? context.Set<TEntity>() : preload(context.Set<TEntity>())).ValuesOf(table.Key.Properties);
+
+    private ContextVerdict CheckContext(DbContext context, IEntityType type, IServiceProvider services)
+    {
+        if (services.GetServices<SafeContext>().Any(safe => safe.Context == contextType && (safe.Keyspace ?? Keyspace) == Keyspace))
+            return default;
+        return new ContextSource(services, contextType, Keyspace).Inspect(other =>
+            new ContextCheck(new HostObjects(context, other, registrations), contextType, type, Options.Mode).Run());
+    }
 }

@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Serialization;
+using Grid.EntityFrameworkCore.Admission;
 using Grid.EntityFrameworkCore.Caching.Invalidation;
 using Grid.EntityFrameworkCore.Mapping;
 using Grid.EntityFrameworkCore.Values;
@@ -17,7 +18,7 @@ public static class GridEntityFrameworkExtensions
     /// <remarks>
     /// Unless the mode is <see cref="BackingStoreMode.ReadOnly"/>, the model also needs <see cref="AddGridFences"/>. The host fails to
     /// start with an <see cref="InvalidOperationException"/> if the model is not supported. It starts even if the database is down.
-    /// Writes are refused if the context depends on its caller. For a table that the application also saves, prefer
+    /// Writes are refused if a column or the database depends on the caller. For a table that the application also saves, prefer
     /// <see cref="GridEntityCacheExtensions.AddGridEntityCache"/>.
     /// </remarks>
     /// <typeparam name="TContext">The context, which must be a service. Each load and each batch resolves it from a new scope.</typeparam>
@@ -44,6 +45,21 @@ public static class GridEntityFrameworkExtensions
         registration.AddTo(services).TryAddSingleton<EntityCatalog>();
         services.AddGridEntityClient<TContext, TKey, TEntity>(keyspace);
         return services.AddSingleton<IHostedService>(root => new ModelCheck(root, registration.Check));
+    }
+
+    /// <summary>Declares that entity stores can use a context as it is. Grid then neither refuses it nor warns about its hooks.</summary>
+    /// <remarks>
+    /// A silo loads and saves in its own scope, without the caller's user or tenant. Hooks run before the commit, and can run more than
+    /// once for a change. The checks of the model and of each value still apply. Call this method on every silo.
+    /// </remarks>
+    /// <typeparam name="TContext">The context, as it is passed to <see cref="AddGridEntityStore"/>.</typeparam>
+    /// <param name="services">The services of the silo's host, or of an in-process grid.</param>
+    /// <param name="keyspace">The only keyspace for which the context is safe, or null for all of its keyspaces.</param>
+    public static IServiceCollection DeclareSafeForGrid<TContext>(this IServiceCollection services, string? keyspace = null)
+        where TContext : DbContext
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        return services.AddSingleton(new SafeContext(typeof(TContext), keyspace));
     }
 
     /// <summary>Makes a client outside the silos read and write every mapped member of a keyspace's entities.</summary>

@@ -9,7 +9,8 @@ public static class GridHealthCheckExtensions
 {
     /// <summary>
     /// Adds a health check for this host's silo. It reports healthy when the silo is ready, unhealthy when it is hung, and
-    /// <paramref name="notReady"/> otherwise. The result's data lists the reasons.
+    /// <paramref name="notReady"/> otherwise. A ready silo is degraded while a backing store refuses all writes.
+    /// The result's data lists the reasons.
     /// </summary>
     /// <param name="builder">The health checks builder.</param>
     /// <param name="name">The name of the check.</param>
@@ -19,7 +20,8 @@ public static class GridHealthCheckExtensions
     public static IHealthChecksBuilder AddGrid(this IHealthChecksBuilder builder, string name = "grid", HealthStatus notReady = HealthStatus.Unhealthy, IEnumerable<string>? tags = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        return builder.Add(new HealthCheckRegistration(name, static services => new GridHealthCheck(services.GetRequiredService<GridHealth>()), notReady, tags));
+        return builder.Add(new HealthCheckRegistration(
+            name, static services => ActivatorUtilities.CreateInstance<GridHealthCheck>(services), notReady, tags));
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
+using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.EntityFrameworkCore.Admission;
@@ -51,6 +52,7 @@ internal sealed class CallGraph
     private IEnumerable<MethodInfo> ImplementationsOf(MethodBase method) =>
         from receiver in _receivers
         where receiver.IsAssignableTo(method.DeclaringType)
+        where !receiver.IsAssignableTo(typeof(DbContext)) || receiver.IsInstanceOfType(_objects.Roots[0])
         from own in receiver.ApplicationTypes().SelectMany(static type => type.GetMethods(CodeReader.Declared))
         where !own.IsAbstract && own.Name.Split('.')[^1] == method.Name
         select own;

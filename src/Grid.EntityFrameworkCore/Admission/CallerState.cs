@@ -19,7 +19,7 @@ internal sealed class CallerState(HostObjects objects, CallGraph setup)
 {
     private static readonly string[] Ambient =
     [
-        "System.Threading.AsyncLocal`1", "System.Threading.ThreadLocal`1", "System.Threading.Thread.get_CurrentPrincipal",
+        "System.Threading.AsyncLocal`1", "System.Threading.Thread.get_CurrentPrincipal",
         "System.Security.Claims", "System.Security.Principal", "Microsoft.AspNetCore.Http", "Microsoft.AspNetCore.Components",
         "Orleans.Runtime.RequestContext",
     ];
@@ -29,7 +29,10 @@ internal sealed class CallerState(HostObjects objects, CallGraph setup)
     /// <summary>The classes that scoped objects create for their own fields.</summary>
     private readonly HashSet<Type> _scopedParts = [];
 
-    public static bool IsAmbient(MemberInfo member) => member.IsDefined(typeof(ThreadStaticAttribute)) || member.IsIn(Ambient)
+    /// <summary>Whether to skip values that may be harmless: per-thread state, and scoped services whose code is unknown.</summary>
+    public bool IsStrict { get; init; }
+
+    private static bool IsAmbient(MemberInfo member) => member.IsIn(Ambient)
         || (member.DeclaringType == typeof(Activity) && member.Name is ['g' or 'G', 'e', 't', ..] and not "get_Current");
 
     /// <summary>Returns the first such value that some code reads, or null.</summary>
@@ -40,9 +43,6 @@ internal sealed class CallerState(HostObjects objects, CallGraph setup)
 
     /// <summary>Returns the first such value that can reach some calls of the setup, or null.</summary>
     public MemberInfo? FindInInputs(Func<MemberUse, bool> isTarget) => Find(InputsOf(isTarget, setup.Uses));
-
-    private static bool CanCall(MemberUse use, MethodBase method) => use.Operation != OpCodes.Nop && (use.Member.Id() == method.Id()
-        || (use.Operation == OpCodes.Callvirt && use.Member.Name == method.Name && use.Owner.IsAssignableFrom(method.DeclaringType)));
 
     /// <summary>Returns the types whose registrations decide the result of a use.</summary>
     private static IEnumerable<Type> ServicesOf(MemberUse use)
@@ -57,7 +57,7 @@ internal sealed class CallerState(HostObjects objects, CallGraph setup)
 
     private MemberInfo? Find(MemberUse use, CallGraph code)
     {
-        if (IsAmbient(use.Member) || (code.IsUnresolved(use.Member) && objects.IsScoped(use.Owner)))
+        if (IsAmbient(use.Member) || (!IsStrict && MayDiffer(use, code)))
             return use.Member;
         if (use.Member is not FieldInfo field)
             return Find(CallGraph.Of(objects, ServicesOf(use).SelectMany(FactoriesOf)));
@@ -75,6 +75,9 @@ internal sealed class CallerState(HostObjects objects, CallGraph setup)
             _scopedParts.Add(field.FieldType);
         return Find(inputs);
     }
+
+    private bool MayDiffer(MemberUse use, CallGraph code) => use.Member.IsDefined(typeof(ThreadStaticAttribute))
+        || use.Owner.HasSameMetadataDefinitionAs(typeof(ThreadLocal<>)) || (code.IsUnresolved(use.Member) && objects.IsScoped(use.Owner));
 
     private IEnumerable<MethodBase> FactoriesOf(Type type) => objects.RegistrationsOf(type)
         .Where(static service => service.Lifetime != ServiceLifetime.Singleton).SelectMany(HostObjects.CodeOf);
@@ -103,7 +106,7 @@ internal sealed class CallerState(HostObjects objects, CallGraph setup)
         for (Queue<MemberUse> open = new(targets); open.TryDequeue(out MemberUse target);)
         {
             inputs.UnionWith(code.Where(target.CanDependOn));
-            foreach (MemberUse call in entered.Add(target.Caller.Id()) ? code.Where(use => CanCall(use, target.Caller)) : [])
+            foreach (MemberUse call in entered.Add(target.Caller.Id()) ? code.Where(use => use.CanCall(target.Caller)) : [])
                 open.Enqueue(call);
         }
 

@@ -22,8 +22,23 @@ internal readonly record struct MemberUse(MethodBase Caller, OpCode Operation, M
 
     public Type[] TypeArguments => (Member as MethodInfo)?.GetGenericArguments() ?? [];
 
+    public bool CanCall(MethodBase method) => Operation != OpCodes.Nop && (Member.Id() == method.Id()
+        || (Operation == OpCodes.Callvirt && Member.Name == method.Name && Owner.IsAssignableFrom(method.DeclaringType)));
+
     public bool CanDependOn(MemberUse other) =>
         other.Position >= InputsFrom && other.Position < Position && other.Caller.Id() == Caller.Id();
+}
+
+/// <summary>An instruction, with the offset after it and the member or type that it refers to.</summary>
+internal readonly record struct Instruction(OpCode Operation, int Operand, int End, MemberInfo? Member)
+{
+    /// <summary>The name that all forms of the operation share.</summary>
+    public string Name => Operation.Name!.Split('.')[0];
+
+    /// <summary>The index of the local variable or argument. The shortest forms have it in their names.</summary>
+    public int Variable => Operation.OperandType == OperandType.InlineNone ? Operation.Name![^1] - '0' : Operand;
+
+    public bool IsSetBy(Instruction other) => other.Name == "stloc" && other.Variable == Variable;
 }
 
 /// <summary>Identifies a member, whatever its type arguments.</summary>
@@ -79,16 +94,13 @@ internal static class CodeReader
     /// <summary>Returns the uses in one method. A constructor's assignments are independent until it has a variable or a branch.</summary>
     public static IEnumerable<MemberUse> Read(MethodBase method)
     {
-        Type[]? typeArguments = method.DeclaringType?.GetGenericArguments();
-        Type[] methodArguments = method.IsGenericMethod ? method.GetGenericArguments() : [];
         int inputsFrom = 0;
         int dependentUntil = method.IsConstructor ? 0 : int.MaxValue;
-        foreach ((OpCode operation, int operand, int end) in Decode(method))
+        foreach ((OpCode operation, int operand, int end, MemberInfo? member) in Decode(method))
         {
             if (operation.OperandType is OperandType.InlineField or OperandType.InlineMethod)
             {
-                MemberInfo member = method.Module.ResolveMember(operand, typeArguments, methodArguments)!;
-                yield return new MemberUse(method, operation, member) { Position = end, InputsFrom = inputsFrom };
+                yield return new MemberUse(method, operation, member!) { Position = end, InputsFrom = inputsFrom };
                 if (end >= dependentUntil && (operation == OpCodes.Stfld || (operation == OpCodes.Call && member is ConstructorInfo)))
                     inputsFrom = end + 1;
             }
@@ -105,8 +117,10 @@ internal static class CodeReader
 
     private static bool IsWithin(string? name, string outer) => $"{name}.".StartsWith($"{outer}.", StringComparison.Ordinal);
 
-    private static IEnumerable<(OpCode Operation, int Operand, int End)> Decode(MethodBase method)
+    public static IEnumerable<Instruction> Decode(MethodBase method)
     {
+        Type[]? typeArguments = method.DeclaringType?.GetGenericArguments();
+        Type[] methodArguments = method.IsGenericMethod ? method.GetGenericArguments() : [];
         byte[] code = method.GetMethodBody()?.GetILAsByteArray() ?? [];
         for (int position = 0; position < code.Length;)
         {
@@ -117,13 +131,16 @@ internal static class CodeReader
             {
                 OperandType.InlineNone => (0, 0),
                 OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => ((sbyte)code[position], 1),
-                OperandType.InlineVar => (0, 2),
+                OperandType.InlineVar => (BinaryPrimitives.ReadUInt16LittleEndian(code.AsSpan(position)), 2),
                 OperandType.InlineI8 or OperandType.InlineR => (0, 8),
                 OperandType.InlineSwitch => (0, 4 + (4 * IntAt(position))),
                 _ => (IntAt(position), 4),
             };
             position += size;
-            yield return (operation, operand, position);
+            bool hasToken = operation.OperandType
+                is OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineType or OperandType.InlineTok;
+            yield return new(
+                operation, operand, position, hasToken ? method.Module.ResolveMember(operand, typeArguments, methodArguments) : null);
         }
 
         int IntAt(int position) => BinaryPrimitives.ReadInt32LittleEndian(code.AsSpan(position));

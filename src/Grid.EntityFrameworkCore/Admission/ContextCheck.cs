@@ -18,11 +18,20 @@ internal sealed record ContextProblem(string Reason, bool AffectsLoads = false)
 {
     /// <summary>Returns the error for the refused calls, with its remedy.</summary>
     public string Describe(IEntityType type) => $"Grid cannot {(AffectsLoads ? "load or write" : "write")} {type.ClrType.Name}, "
-        + $"because {Reason}. {ContextCheck.Remedy}, or give the store a plain context";
+        + $"because {Reason}. {ContextCheck.Remedy}, or give the store a plain context. "
+        + $"If that code is harmless, call {nameof(GridEntityFrameworkExtensions.DeclareSafeForGrid)}";
 }
 
+/// <summary>The result of a <see cref="ContextCheck"/>. The default accepts the context without a warning.</summary>
+/// <param name="Problem">The reason for refusing calls, or null.</param>
+/// <param name="Unverified">The accepted code whose effects are unknown, or null.</param>
+internal readonly record struct ContextVerdict(ContextProblem? Problem = null, string? Unverified = null);
+
+/// <summary>The application's statement that silos can use a context, for one keyspace or for all.</summary>
+internal sealed record SafeContext(Type Context, string? Keyspace);
+
 /// <summary>
-/// Finds the contexts whose saves depend on their caller. A silo saves later, for many callers at once, and can roll back.
+/// Finds the contexts that would store a wrong row without their caller. It cannot prove any other code safe, so that gets a warning.
 /// </summary>
 /// <param name="objects">The host's objects.</param>
 /// <param name="contextType">The type under which the context is registered.</param>
@@ -40,28 +49,32 @@ internal sealed partial class ContextCheck(HostObjects objects, Type contextType
     [GeneratedRegex(@"\bsearch_path\b|\bSET\s+(?:ROLE|SCHEMA)\b|\A\s*USE\s", RegexOptions.IgnoreCase)]
     private static partial Regex SwitchesSchema { get; }
 
+    [GeneratedRegex(@"\A\s*SET\s|\bset_config\b|\bsp_set_session_context\b", RegexOptions.IgnoreCase)]
+    private static partial Regex SetsSessionState { get; }
+
     private DbContext Context => (DbContext)objects.Roots[0];
 
     private CallGraph Creation => field ??= CallGraph.Of(objects, CreationMethods());
 
     private CallGraph Setup => field ??= CallGraph.Of(objects, [.. CreationMethods(), .. InterceptorMethods()]);
 
-    /// <summary>Returns the reason why a silo cannot use the context in the store's mode, or null.</summary>
-    public ContextProblem? FindProblem()
+    /// <summary>Decides whether a silo can use the context in the store's mode.</summary>
+    public ContextVerdict Run()
     {
-        bool writes = mode != BackingStoreMode.ReadOnly;
         try
         {
             if (new CallerState(objects, Setup).FindInInputs(SelectsDatabase) is { } tenant)
-                return new($"the code that selects the database of {contextType.Name} uses {NameOf(tenant)}", AffectsLoads: true);
-            return writes ? FindInSave() : null;
+                return Refuse($"the code that selects the database of {contextType.Name} uses {NameOf(tenant)}", affectsLoads: true);
+            return mode == BackingStoreMode.ReadOnly ? default : CheckSave();
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             // Code can refer to a missing assembly, and reading a static field runs its initializer.
-            return writes ? new($"the code of {contextType.Name} cannot be checked: {failure.Message.TrimEnd('.')}") : null;
+            return new(Unverified: $"{contextType.Name}, whose code cannot be read ({failure.Message.TrimEnd('.')})");
         }
     }
+
+    private static ContextVerdict Refuse(string reason, bool affectsLoads = false) => new(new ContextProblem(reason, affectsLoads));
 
     private static string NameOf(MemberInfo member) =>
         $"{member.DeclaringType!.Name.Split('`')[0]}.{member.Name.TrimStart('<').Split('>')[0]}"
@@ -75,7 +88,8 @@ internal sealed partial class ContextCheck(HostObjects objects, Type contextType
         where use.Operation == OpCodes.Ldftn || use.Operation == OpCodes.Ldvirtftn
         select (MethodBase)use.Member;
 
-    private static bool ChangesSql(MemberUse use) => use.Member.Name == "set_CommandText";
+    private static bool WritesSql(MemberUse use, Regex statement) =>
+        use.Member.Name == "set_CommandText" && CodeReader.LiteralsOf(use.Caller).Any(statement.IsMatch);
 
     /// <summary>Returns whether a call passes a connection to a provider, as <c>UseNpgsql</c> does.</summary>
     private static bool PassesConnection(MemberUse use) =>
@@ -86,24 +100,23 @@ internal sealed partial class ContextCheck(HostObjects objects, Type contextType
     /// <summary>Options that an interceptor builds belong to another context.</summary>
     private bool SelectsDatabase(MemberUse use) => (PassesConnection(use) && Creation.Contains(use.Caller))
         || (Redirections.Any(use.Member.Name.StartsWith) && !use.Member.IsApplicationCode())
-        || (ChangesSql(use) && CodeReader.LiteralsOf(use.Caller).Any(SwitchesSchema.IsMatch));
+        || WritesSql(use, SwitchesSchema);
 
-    private ContextProblem? FindInSave()
+    private ContextVerdict CheckSave()
     {
-        if (new CallerState(objects, Setup).FindInInputs(ChangesSql) is { } session)
-            return new($"an interceptor of {contextType.Name} builds SQL from {NameOf(session)}, which a silo lacks");
-        MethodBase[] hooks = [.. SaveHooks.MethodsOf(Context), .. OptionalHooks(), .. EventHandlers(Setup.Uses), .. ValueGenerators()];
-        HookCheck[] classes = [.. hooks.GroupBy(static method => method.ReflectedType, (_, own) => new HookCheck(objects, stored, own))];
-        bool savesOtherTypes = Array.Exists(classes, static hook => hook.CanTrackMore);
-        foreach (HookCheck hook in classes.Where(hook => savesOtherTypes || !hook.HandlesOnlyOtherTypes))
-        {
-            if ((new CallerState(objects, Setup).Find(hook.Code) ?? hook.FindUnmapped()) is { } state)
-                return new($"a save hook of {contextType.Name} uses {NameOf(state)}, but would run without the caller");
-            if (hook.FindEffect(mayEvict: mode == BackingStoreMode.WriteBehind) is { } effect)
-                return new($"a save hook of {contextType.Name} uses {NameOf(effect)}, but would run before the commit");
-        }
+        if (new CallerState(objects, Setup).FindInInputs(static use => WritesSql(use, SetsSessionState)) is { } session)
+            return Refuse($"an interceptor of {contextType.Name} sets up its database session from {NameOf(session)}, which a silo lacks");
+        MethodBase[] hooks = [.. SaveHooks.MethodsOf(Context), .. OptionalHooks(), .. EventHandlers(Setup.Uses)];
+        HookCheck check = new(objects, Setup, stored, hooks);
+        if (check.FindWrongColumn() is (var column, var source))
+            return Refuse($"a save hook of {contextType.Name} sets {column.FullName()} from {NameOf(source)}, which a silo lacks");
+        if (mode == BackingStoreMode.WriteThrough && check.EvictsStoredType)
+            return Refuse($"a save hook of {contextType.Name} calls EvictAsync, which would wait for its own write");
+        string[] classes = [.. hooks.Concat(InterceptorMethods()).Where(CodeReader.IsApplicationCode).Select(ClassOf).Distinct()];
+        return classes.Length == 0 ? default : new(Unverified: $"the hooks of {string.Join(", ", classes)}");
 
-        return null;
+        static string ClassOf(MemberInfo member) =>
+            member.DeclaringType is { IsNested: true } type && type.IsGenerated() ? ClassOf(type) : member.DeclaringType!.Name;
     }
 
     /// <summary>Returns the hooks of the interceptors that the setup can add, if that can depend on the caller.</summary>
@@ -111,12 +124,6 @@ internal sealed partial class ContextCheck(HostObjects objects, Type contextType
         new CallerState(objects, Setup).FindInInputs(static use => use.Member.Name == "AddInterceptors") is null
             ? []
             : Setup.Uses.SelectMany(static use => use.TypeArguments.Append(use.Owner)).Distinct().SelectMany(SaveHooks.MethodsOf);
-
-    private IEnumerable<MethodBase> ValueGenerators() =>
-        from column in stored.WithNested().SelectMany(static type => type.GetProperties())
-        from method in column.GetValueGeneratorFactory()?.Invoke(column, column.DeclaringType).GetType().GetRuntimeMethods() ?? []
-        where method.Name.StartsWith("Next", StringComparison.Ordinal)
-        select method;
 
     private IEnumerable<MethodBase> InterceptorMethods() => objects.Roots.Skip(1)
         .SelectMany(static interceptor => interceptor.GetType().GetRuntimeMethods())

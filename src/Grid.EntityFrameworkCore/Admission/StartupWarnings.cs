@@ -8,11 +8,13 @@ namespace Grid.EntityFrameworkCore.Admission;
 /// <summary>Reports the problems of an entity store that do not keep its host from starting.</summary>
 internal static partial class StartupWarnings
 {
-    public static void Log(ILoggerFactory loggers, string keyspace, IEntityType type, string? refusal)
+    public static void Log(ILoggerFactory loggers, string keyspace, IEntityType type, ContextVerdict context)
     {
         ILogger logger = loggers.CreateLogger("Grid.EntityFrameworkCore.Store");
-        if (refusal is not null)
-            LogRefusal(logger, keyspace, refusal);
+        if (context.Problem is { } problem)
+            LogRefusal(logger, keyspace, problem.Describe(type));
+        else if (context.Unverified is { } code)
+            LogUnverified(logger, keyspace, code);
         string[] columns =
             [.. type.WithNested().SelectMany(ModelMembers.StoredMembers).OfType<IProperty>()
                 .Where(MayEncrypt).Select(ModelMembers.FullName)];
@@ -28,6 +30,11 @@ internal static partial class StartupWarnings
     [LoggerMessage(EventId = 6601, Level = LogLevel.Warning, Message =
         "Keyspace '{Keyspace}' refuses calls: {Reason}.")]
     private static partial void LogRefusal(ILogger logger, string keyspace, string reason);
+
+    [LoggerMessage(EventId = 6608, Level = LogLevel.Warning, Message =
+        "Keyspace '{Keyspace}' uses {Code}. A silo runs that code without the caller's user, tenant and domain events, before the commit, "
+        + "and possibly more than once. If that is harmless, call DeclareSafeForGrid. Otherwise, use AddGridEntityCache instead.")]
+    private static partial void LogUnverified(ILogger logger, string keyspace, string code);
 
     [LoggerMessage(EventId = 6603, Level = LogLevel.Warning, Message =
         "Keyspace '{Keyspace}' holds {Columns} without their value converters. If those encrypt, the plain text is in Grid's memory, data "

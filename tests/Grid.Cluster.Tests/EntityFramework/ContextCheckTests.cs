@@ -52,9 +52,9 @@ public sealed class ContextCheckTests
     [InlineData(ServiceLifetime.Scoped, typeof(Located), "^write.*Caller.Name")]
     [InlineData(ServiceLifetime.Scoped, typeof(Formatted), "^write.*Caller.Name")]
     [InlineData(ServiceLifetime.Scoped, typeof(OfItems), "^write.*Caller.Items")]
-    [InlineData(ServiceLifetime.Singleton, typeof(Publishing), "^write.*TryWrite.*before the commit")]
-    [InlineData(ServiceLifetime.Singleton, typeof(Raising), "^write.*Signed.*before the commit")]
-    public void A_hook_can_use_any_service_without_the_caller_s_state_or_an_effect(ServiceLifetime lifetime, Type service, string verdict)
+    [InlineData(ServiceLifetime.Singleton, typeof(Publishing), Accepted)]
+    [InlineData(ServiceLifetime.Singleton, typeof(Raising), Accepted)]
+    public void A_hook_can_use_any_service_without_the_caller_s_state(ServiceLifetime lifetime, Type service, string verdict)
     {
         _services.Add(new(typeof(ISignature), service, lifetime));
         Check<Signing>(verdict);
@@ -72,8 +72,8 @@ public sealed class ContextCheckTests
         options.AddInterceptors(new OtherAuditor(services.GetRequiredService<Caller>())));
 
     [Fact]
-    public void A_hook_for_other_types_counts_if_another_hook_adds_entities() => Check<Journaling>(
-        "^write.*Caller.Name", static (services, options) =>
+    public void A_hook_for_other_types_is_accepted_even_if_another_hook_adds_entities() => Check<Journaling>(
+        Accepted, static (services, options) =>
             options.AddInterceptors(new OtherAuditor(services.GetRequiredService<Caller>())));
 
     [Fact]

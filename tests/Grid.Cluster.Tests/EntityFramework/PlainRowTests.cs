@@ -47,7 +47,14 @@ public sealed class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<P
             "IHttpContextAccessor.HttpContext", static (_, options) => options.AddInterceptors(new Auditor(new HttpContextAccessor())));
 
     [Fact]
-    public Task A_hook_with_an_effect_outside_the_transaction_is_refused() => RefuseContextAsync<NotifyingOffice>("NotifyingOffice.Sent");
+    public async Task A_hook_with_an_effect_outside_the_transaction_causes_a_warning()
+    {
+        IKeyspace<int, Note> notes = await StartAsync<NotifyingOffice, int, Note>();
+        await notes.SetAsync(11, new Note { Id = 11 });
+        await notes.FlushAsync();
+
+        Assert.Single(_log, static line => line.Contains("the hooks of NotifyingOffice", StringComparison.Ordinal));
+    }
 
     [Fact]
     public Task An_event_handler_that_needs_the_user_is_refused() => RefuseContextAsync<SubscribingOffice>("SubscribingOffice.User");
@@ -313,7 +320,7 @@ public sealed class PlainRowTests(PostgreSqlDatabase database) : IClassFixture<P
     private sealed class SubscribingOffice : Office
     {
         public SubscribingOffice(DbContextOptions options)
-            : base(options) => SavingChanges += (_, _) => Add(new Code(User ?? ""));
+            : base(options) => SavingChanges += (_, _) => Set<Note>().Local.First().Text = User;
 
         public string? User { get; set; }
     }
