@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Silo;
+using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -42,6 +43,9 @@ public static class GridProvidersExtensions
             (_, grid) => grid.Value.RecordStorage != name,
             $"Grain storage '{name}' holds the cluster metadata (Grid:RecordStorage), which cannot be stored in the grid. " +
             "Use another name for the storage of your grains.").ValidateOnStart();
+        services.AddOptions<GridOptions>().PostConfigure<IServiceProvider>((grid, silo) => ExemptFromEviction(grid, silo, name));
+
+        // The application can still change the profile or the keyspace in a later PostConfigure step.
         options.Validate<IOptions<GridOptions>>(
             (storage, grid) => storage.Keyspace is null || !grid.Value.EvictsByProfile(storage.Keyspace),
             $"Grid:Profile is Cache, which would evict the states of grain storage '{name}'. " +
@@ -119,5 +123,19 @@ public static class GridProvidersExtensions
             KeyspaceOf(options, name),
             new KeyspaceOptions { Durability = options.Durability, ReadMode = ReadMode.Linearizable });
         return new GridGrainStorage(grid, states, options.GrainStorageSerializer, services.GetRequiredService<IActivatorProvider>());
+    }
+
+    /// <summary>Keeps the cache profile from evicting grain state in a keyspace with a custom name.</summary>
+    private static void ExemptFromEviction(GridOptions grid, IServiceProvider silo, string name)
+    {
+        if (grid.Profile != GridProfile.Cache)
+            return;
+
+        // The validation and the serializer of the complete options depend on the options that are being built.
+        OptionsFactory<GridGrainStorageOptions> storages = new(silo.GetServices<IConfigureOptions<GridGrainStorageOptions>>(), []);
+        if (storages.Create(name).Keyspace is not { } keyspace || !grid.EvictsByProfile(keyspace))
+            return;
+        grid.Keyspaces.TryAdd(keyspace, new KeyspaceLimits());
+        grid.Keyspaces[keyspace] = grid.Keyspaces[keyspace] with { Eviction = EvictionPolicy.None };
     }
 }

@@ -1,10 +1,9 @@
 using Grid.Client;
+using Grid.Cluster.Tests.Server;
 using Grid.OrleansProviders;
 using Grid.Silo;
 using Grid.Testing;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Embedding;
@@ -63,18 +62,20 @@ public sealed class HostedProfileTests
     }
 
     [Fact]
-    public void A_cache_refuses_to_evict_grain_state_in_a_keyspace_with_another_name()
+    public async Task A_cache_does_not_evict_grain_state_in_a_keyspace_with_another_name()
     {
-        Assert.Throws<OptionsValidationException>(() => ReadStorageOptions("Grid:Profile=Cache"));
-        Assert.NotNull(ReadStorageOptions("Grid:Profile=Cache", "Grid:Keyspaces:carts:Eviction=None"));
+        int[] ports = Ports.Free(2);
+        using IHost host = EmbeddedHost.Build(
+            builder => builder.UseOrleans(silo => silo
+                .UseLocalhostClustering(ports[0], ports[1])
+                .AddGridGrainStorage("carts", static storage => storage.Keyspace = "carts")
+                .AddGrid(static grid => grid.ShardCount = 2)),
+            "Grid:Profile=Cache", "Grid:Keyspaces:carts:EntriesMax=100");
+        await host.StartAsync(Token);
+        IGrid grid = EmbeddedHost.GridOf(host);
 
-        static GridGrainStorageOptions ReadStorageOptions(params string[] settings)
-        {
-            using IHost host = EmbeddedHost.Build(
-                static builder => builder.AddGrid().UseOrleans(
-                    static silo => silo.AddGridGrainStorage("carts", static storage => storage.Keyspace = "carts")),
-                settings);
-            return host.Services.GetRequiredService<IOptionsMonitor<GridGrainStorageOptions>>().Get("carts");
-        }
+        Assert.True(await grid.GetKeyspaceSettingsAsync("carts", Token) is { Eviction: KeyspaceEviction.None, EntriesMax: 100 });
+        Assert.Equal(KeyspaceEviction.LeastRecentlyUsed, (await grid.GetKeyspaceSettingsAsync("pages", Token)).Eviction);
+        await host.StopAsync(Token);
     }
 }
