@@ -25,12 +25,14 @@ internal sealed class TopologyWatch(RespServer server, IRespDiscovery cluster, T
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         using CancellationTokenRegistration stop = stopping.Register(timer.Dispose);
         (RespNode primary, Task exchanging) = (cluster.Topology.Primary, Task.CompletedTask);
+        ReconfigureNotices notices = new(server);
         while (await timer.WaitForNextTickAsync(CancellationToken.None).ConfigureAwait(false))
         {
             Topology topology = cluster.Refresh();
             if (topology.Primary.Silo != primary.Silo)
                 SentinelCommands.AnnounceSwitch(server, primary, topology.Primary);
             primary = topology.Primary;
+            notices.Update(topology);
             if (exchanging.IsCompleted && topology != _exchanged)
                 exchanging = ExchangeAsync(topology);
         }

@@ -52,6 +52,9 @@ internal sealed class Subscriptions : IDisposable
 
     public bool IsEmpty => Array.TrueForAll(_groups, static group => group.Sources.Count == 0);
 
+    /// <summary>Whether the client has asked for <see cref="ReconfigureNotices"/>, which need no permission.</summary>
+    public bool WantsReconfigureNotices { get; private set; }
+
     /// <summary>A Sentinel's channels carry only its own events, and aren't topics.</summary>
     private bool IsOnSentinel => _session.State.Role == PortRole.Sentinel;
 
@@ -73,6 +76,7 @@ internal sealed class Subscriptions : IDisposable
         {
             if (name.Length > TopicLimits.MaxNameBytes)
                 throw CommandException.Limit($"a channel name can have at most {TopicLimits.MaxNameBytes} bytes");
+            WantsReconfigureNotices |= IsReconfigureChannel(kind, name);
             Sources allowed = Permit(FilterOf(kind, name));
             if (!IsOnSentinel && !allowed.HasTopic && (allowed.Databases.Length == 0 || !name.AsSpan().StartsWith("__key"u8)))
                 throw _session.Server.Deny(_session.State, "SUBSCRIBE", GridPermissions.Read, $"topic '{CommandException.Quote(name)}'");
@@ -105,6 +109,7 @@ internal sealed class Subscriptions : IDisposable
             if (!group.Sources.Remove(filter, out sources))
                 return;
             _nameBytes -= name.Length;
+            WantsReconfigureNotices &= !IsReconfigureChannel(kind, name);
         }
 
         _ = _session.Server.Topics.UnsubscribeAsync(filter, group);
@@ -136,6 +141,9 @@ internal sealed class Subscriptions : IDisposable
         foreach (Group group in _groups)
             Array.ForEach(Names(group.Kind), name => Remove(group.Kind, name));
     }
+
+    private static bool IsReconfigureChannel(SubscriptionKind kind, byte[] name) =>
+        kind == SubscriptionKind.Channel && name.AsSpan().EndsWith(ReconfigureNotices.Channel);
 
     private static TopicFilter FilterOf(SubscriptionKind kind, byte[] name) =>
         new(name, IsPattern: kind == SubscriptionKind.Pattern, IsSharded: kind == SubscriptionKind.Shard);
