@@ -50,7 +50,7 @@ internal static class ApplicationSettings
         warnings = [.. unknown.Select(static text => new SettingWarning(SettingWarningKind.General, text))];
 
         ClusteringSettings clustering = new() { Provider = ProviderOf(configuration.Root), Silos = string.Join(',', host.Seeds) };
-        if (startsSilo && ServerSettings.CheckProfile(host, security, clustering) is { } missing)
+        if (startsSilo && ServerSettings.CheckRequirements(host, security, clustering) is { } missing)
             errors.Add(missing);
         if (errors.Count > 0)
             return null;

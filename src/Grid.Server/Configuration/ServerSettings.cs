@@ -187,7 +187,7 @@ internal sealed class ServerSettings
         CheckSecurity(errors, reader.Warnings, security, configuration);
         warnings = [.. reader.Warnings.Select(static text => new SettingWarning(SettingWarningKind.General, text))];
         warnings.AddRange(CheckStopGrace(silo, grid));
-        if (startsSilo && CheckProfile(host, security, clustering) is { } missing)
+        if (startsSilo && CheckRequirements(host, security, clustering) is { } missing)
             errors.Add(missing);
         if (errors.Count > 0)
             return null;
@@ -225,11 +225,16 @@ internal sealed class ServerSettings
         _ => PostgreSqlStore.CanParse(connection) ? ClusteringProvider.PostgreSql : ClusteringProvider.Redis,
     };
 
-    /// <summary>Returns a message that lists the settings that the profile requires in addition, or null.</summary>
-    internal static string? CheckProfile(HostSettings host, GridSecurityOptions security, ClusteringSettings clustering)
+    /// <summary>Returns a message that lists the settings that the profile lacks and the safeguards that have no effect, or null.</summary>
+    internal static string? CheckRequirements(HostSettings host, GridSecurityOptions security, ClusteringSettings clustering)
     {
         bool usesEmbeddedStore = clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Embedded);
-        return host.RequirementsWith(security, usesEmbeddedStore, clustering.Provider == ClusteringProvider.Development).Check();
+        string?[] problems =
+        [
+            host.RequirementsWith(security, usesEmbeddedStore, clustering.Provider == ClusteringProvider.Development).Check(),
+            host.Safeguards.Check(new AppliedSettings(host.Grid) { Security = security, Zone = host.Silo.Zone, Address = host.Address }),
+        ];
+        return string.Join(Environment.NewLine, problems.OfType<string>()) is { Length: > 0 } message ? message : null;
     }
 
     /// <summary>Returns a warning if the silo may be killed before it has stopped.</summary>

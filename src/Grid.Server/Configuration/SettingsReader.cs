@@ -11,7 +11,27 @@ internal sealed class SettingsReader(ServerConfiguration configuration) : Sectio
     /// <summary>The top-level key that points editors to the JSON schema.</summary>
     private const string SchemaKey = "$schema";
 
+    /// <summary>Without these keys, a silo would run alone or keep the cluster metadata elsewhere.</summary>
+    private static readonly string[] ClusteringSafeguards =
+    [
+        nameof(ClusteringSettings.Provider), nameof(ClusteringSettings.Silos), nameof(ClusteringSettings.FirstSilo),
+        nameof(ClusteringSettings.Voters), nameof(ClusteringSettings.ConnectionString),
+    ];
+
     private readonly HashSet<string> _sections = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <inheritdoc/>
+    public override SafeguardCheck Safeguards => configuration.IsApplication ? base.Safeguards : new(configuration.Root)
+    {
+        OwnsAllKeys = true,
+        Safeguards = [.. Safeguard.Common, .. ClusteringSafeguards.Select(OfClustering)],
+
+        // The zone and the address in such a variable can be those of an application's silo.
+        Unread =
+            from one in ForgottenPrefixes()
+            where ConfigurationPath.GetParentPath(one.Key) != SiloSection.Section
+            select ($"Environment variable {one.Variable}", one.Key, Environment.GetEnvironmentVariable(one.Variable) ?? ""),
+    };
 
     /// <summary>Marks a section as known so that it causes no warning.</summary>
     public void Know(string section) => _sections.Add(section);
@@ -36,7 +56,8 @@ internal sealed class SettingsReader(ServerConfiguration configuration) : Sectio
             Warnings.Add($"{section.Key} is not a known section and has no effect{From(section)}.{hint}");
         }
 
-        Warnings.AddRange(ForgottenPrefixes());
+        foreach ((string variable, string key) in ForgottenPrefixes())
+            Warnings.Add($"Environment variable {variable} has no effect. Did you mean {configuration.VariableOf(key)}?");
     }
 
     /// <summary>Describes the source of a value, unless it is the configuration file.</summary>
@@ -48,15 +69,18 @@ internal sealed class SettingsReader(ServerConfiguration configuration) : Sectio
 
     private static IConfigurationSection Leaf(IConfigurationSection section) => section.Value is null && section.GetChildren().FirstOrDefault() is { } child ? Leaf(child) : section;
 
-    /// <summary>Returns a warning for each environment variable that would be a setting if it had the correct prefix.</summary>
-    private IEnumerable<string> ForgottenPrefixes()
+    private Safeguard OfClustering(string name) => new(ClusteringSettings.Section, name, (value, _) =>
+        !value.Equals(configuration.Root[$"{ClusteringSettings.Section}:{name}"], StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Returns each environment variable that would be a setting if it had the correct prefix.</summary>
+    private static IEnumerable<(string Variable, string Key)> ForgottenPrefixes()
     {
         IEnumerable<string> variables = Environment.GetEnvironmentVariables().Keys.Cast<string>().Where(name => !name.StartsWith(ServerConfiguration.EnvironmentPrefix, StringComparison.OrdinalIgnoreCase));
         foreach (string variable in variables.Order(StringComparer.Ordinal))
         {
             string name = variable.StartsWith("GRID_", StringComparison.OrdinalIgnoreCase) ? variable["GRID_".Length..] : variable;
             if (SettingsCatalog.Find(name.Replace("__", ":", StringComparison.Ordinal)) is { } setting)
-                yield return $"Environment variable {variable} has no effect. Did you mean {configuration.VariableOf(setting.Key)}?";
+                yield return (variable, setting.Key);
         }
     }
 

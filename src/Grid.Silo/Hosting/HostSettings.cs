@@ -52,6 +52,9 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// <summary>A message for each setting that has no effect.</summary>
     public IReadOnlyList<string> Warnings => reader.Warnings;
 
+    /// <summary>The check of the keys that have no effect.</summary>
+    public SafeguardCheck Safeguards => reader.Safeguards;
+
     /// <summary>Returns the maximum time from SIGTERM to exit.</summary>
     public static TimeSpan StopTime(GridOptions grid) => ShutdownTimeAfterDrain + TimeSpan.FromMilliseconds(grid.DrainMs);
 

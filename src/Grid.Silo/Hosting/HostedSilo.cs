@@ -45,6 +45,7 @@ internal static class HostedSilo
             services.AddHostedService<HostedStop>();
             services.AddHostedService<HostedSettings>();
             services.AddHostedService<PersistenceHint>();
+            services.AddSingleton<IConfigurationValidator, SafeguardValidator>();
             services.AddSingleton<SetupWarnings>();
             services.AddSingleton<CallReadiness>();
             services.AddSingleton<MetadataScope>();

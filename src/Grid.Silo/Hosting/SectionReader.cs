@@ -14,6 +14,9 @@ internal class SectionReader(IConfiguration configuration)
     /// <summary>One sentence for each unknown key.</summary>
     public List<string> Warnings { get; } = [];
 
+    /// <summary>The check of the keys that this reader does not apply.</summary>
+    public virtual SafeguardCheck Safeguards => new(configuration);
+
     /// <summary>Binds a section to <paramref name="target"/> and validates the ranges. Does nothing if the section is empty.</summary>
     public virtual T Read<T>(string section, T target)
         where T : class =>

@@ -20,6 +20,12 @@ internal sealed class SettingsReload(GridSettings settings, IOptionsFactory<Grid
     {
         if (Read(reader) is not { } next)
             return [];
+        if (reader.Safeguards.Check(new AppliedSettings(next)) is { } weaker)
+        {
+            reader.Errors.Add(weaker);
+            return [];
+        }
+
         string[] changed = [.. Properties.Where(HasChanged).Select(static property => property.Name)];
 
         // An application reloads for its other sections too, which must not undo its calls of GridSettings.Change.

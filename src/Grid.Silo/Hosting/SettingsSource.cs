@@ -18,12 +18,12 @@ internal static class SettingsSource
         if (!setup.IsManual || FindProblem(services, setup, settings, reader) is not { } problem)
             return settings;
 
-        // Up to version 0.5.0, such a silo never read the sections. They may belong to the application, which must still start.
+        // Up to version 0.5.0, such a silo never read the sections. They may belong to the application, which must still start
+        // unless they ask for a safeguard that its code does not provide.
         IConfiguration empty = new ConfigurationBuilder().Build();
-        SectionReader ignored = new(empty);
+        IgnoredSections ignored = new(empty, new SafeguardCheck(configuration) { SectionsProblem = problem });
         ignored.Warnings.Add(
-            "The Grid section and the Silo section are ignored, including Grid:Profile and Grid:DataDirectory, so only the options in " +
-            $"code apply. Correct the configuration: {problem}");
+            $"The Grid and Silo sections are ignored, so only the options in code apply. Correct the configuration: {problem}");
         return new EmbeddedSettings(empty, ignored) { IsManual = true }.Read();
     }
 
@@ -64,5 +64,10 @@ internal static class SettingsSource
         {
             return failure.Message;
         }
+    }
+
+    private sealed class IgnoredSections(IConfiguration empty, SafeguardCheck original) : SectionReader(empty)
+    {
+        public override SafeguardCheck Safeguards => original;
     }
 }

@@ -114,14 +114,14 @@ public sealed class ExistingApplicationTests
     }
 
     [Fact]
-    public void A_section_that_would_keep_an_earlier_application_from_starting_is_ignored()
+    public async Task A_safeguard_that_conflicts_with_the_code_or_the_disk_fails_the_startup()
     {
         string belowFile = Path.Combine(typeof(GridOptions).Assembly.Location, "data");
         foreach ((string key, string value) in new[] { ("Grid:MinInSync", "1"), ("Grid:DataDirectory", belowFile) })
         {
             using IHost host = Build(static silo => silo.AddGrid(static grid => grid.Replicas = 0), settings: $"{key}={value}");
-            Assert.True(Get<GridOptions>(host) is { MinInSync: 0, DataDirectory: "" });
-            Assert.Contains($"configuration: {key}", Assert.Single(host.Services.GetRequiredService<HostSettings>().Warnings));
+            Exception refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync(Token));
+            Assert.Contains($"sections: {key}", refusal.Message);
         }
     }
 

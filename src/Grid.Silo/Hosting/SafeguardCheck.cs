@@ -1,0 +1,120 @@
+using Grid.Client;
+using Microsoft.Extensions.Configuration;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Finds the keys that have no effect, although they ask for more durability or security than the silo would have.</summary>
+/// <remarks>
+/// Such a key is misspelled, is in the wrong section, or is in a section that the host ignores. The check never applies a value. It accepts
+/// any key whose request is met, so an application can copy its own keys to the options in code.
+/// </remarks>
+internal sealed class SafeguardCheck(IConfiguration configuration)
+{
+    private const int LongNameLength = 9;
+    private const int MinAbbreviationLength = 7;
+    private const string GridSection = GridConstants.ConfigurationSection;
+    private const string SecuritySection = GridSecurityOptions.Section;
+
+    private static readonly string[] Sections = [GridSection, SiloSection.Section, SecuritySection];
+
+    /// <summary>Whether all keys are meant for Grid. An application can have its own keys, even in Grid's sections.</summary>
+    public bool OwnsAllKeys { get; init; }
+
+    public IReadOnlyList<Safeguard> Safeguards { get; init; } = Safeguard.Common;
+
+    /// <summary>Further entries that are not part of the configuration, such as environment variables without the prefix.</summary>
+    public IEnumerable<(string Source, string Key, string Value)> Unread { get; init; } = [];
+
+    /// <summary>The reason why the host ignores the <c>Grid</c> and <c>Silo</c> sections, or null if it applies them.</summary>
+    public string? SectionsProblem { get; init; }
+
+    /// <summary>Returns one message that lists those keys, or null if the silo may run. It omits their values.</summary>
+    public string? Check(AppliedSettings applied)
+    {
+        IEnumerable<string?> configured =
+            from section in configuration.GetChildren()
+            where OwnsAllKeys || section.Value is not null || Array.Exists(Sections, name => EditDistance.IsNear(section.Key, name))
+            from entry in section.AsEnumerable()
+            where !string.IsNullOrWhiteSpace(entry.Value) && !IsCommentedOut(entry.Key)
+            select FindProblem(entry.Key, entry.Value!.Trim(), applied);
+        IEnumerable<string> unread =
+            from entry in Unread
+            from safeguard in Safeguards
+            where entry.Value.Length > 0 && IsSame(entry.Key, safeguard.Key) && safeguard.AsksForMore(entry.Value, applied) is true
+            select $"{entry.Source} has no effect. Set {safeguard.Key} instead.";
+        string list = string.Concat(configured.Concat(unread).OfType<string>().Select(static one => $"{Environment.NewLine}    - {one}"));
+        string cause = SectionsProblem is null ? "" : $"{Environment.NewLine}Correct the Grid and Silo sections: {SectionsProblem}";
+        return list.Length == 0 ? null : $"The silo would run with less durability or security than its settings ask for:{list}{cause}";
+    }
+
+    private static bool IsSame(string first, string second) => first.Equals(second, StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsCommentedOut(string path) => path.Split(':') is var parts
+        && (parts[0] is ['/' or '#' or '_', ..] || parts[^1] is ['/' or '#' or '_', ..]);
+
+    private static string LettersOf(string text) => string.Concat(text.Where(char.IsLetterOrDigit));
+
+    private static bool IsSecuritySetting(string name) =>
+        Array.Exists(typeof(GridSecurityOptions).GetProperties(), property => IsSame(property.Name, name));
+
+    private string? FindProblem(string path, string value, AppliedSettings applied)
+    {
+        IEnumerable<Safeguard> candidates = path.Split(':') is [_, _, .. { Length: > 0 } keyspace, _]
+            ? Safeguards.Append(Safeguard.OfKeyspace(string.Join(':', keyspace)))
+            : Safeguards;
+        foreach (Safeguard safeguard in candidates)
+        {
+            if (IsSame(path, safeguard.Key))
+            {
+                if (IsIgnored(safeguard) && safeguard.AsksForMore(value, applied) is not false)
+                    return $"{path} has no effect{(SectionsProblem is null ? " by itself. Set it in code, or remove it" : "")}.";
+            }
+            else if (Resembles(path, safeguard) && safeguard.AsksForMore(value, applied) is true)
+            {
+                return $"{path} is not a Grid setting. Change it to {safeguard.Key}, or rename it if it has another purpose.";
+            }
+        }
+
+        return applied.LacksEncryption && AsksForEncryption(path, value)
+            ? $"{path} is set, but nothing is encrypted. Set Security:Certificate, or set Security:AllowInsecure to true."
+            : null;
+    }
+
+    private bool IsIgnored(Safeguard safeguard) =>
+        safeguard.CanBeInactive || (SectionsProblem is not null && safeguard.Section != SecuritySection);
+
+    private bool AsksForEncryption(string path, string value)
+    {
+        if (path.Split(':') is not [var section, var name, ..] || !IsSame(section, SecuritySection))
+            return false;
+        return Safeguard.NeedsCertificate(name, value)
+            || (OwnsAllKeys && (IsSame(name, nameof(GridSecurityOptions.Key)) || !IsSecuritySetting(name)));
+    }
+
+    private bool Resembles(string path, Safeguard safeguard)
+    {
+        string section = ConfigurationPath.GetParentPath(path) ?? "";
+        bool hasOtherSeparators = IsSame(LettersOf(path), LettersOf(safeguard.Key));
+        bool isNested = safeguard.Section == GridSection && IsSame(section, safeguard.Key);
+        return hasOtherSeparators || isNested
+            || (CanBeSection(section, safeguard) && CanBeName(LettersOf(ConfigurationPath.GetSectionKey(path)), safeguard));
+    }
+
+    /// <summary>In an application, the environment variables of <c>grid serve</c> appear below the <c>Grid</c> section.</summary>
+    private bool CanBeSection(string section, Safeguard safeguard) =>
+        EditDistance.IsNear(section, safeguard.Section)
+        || IsSame(section, $"{GridSection}:{safeguard.Section}")
+        || (safeguard.IsDistinctive && (OwnsAllKeys || IsSame(section, GridSection) || IsSame(section, SiloSection.Section)));
+
+    private bool CanBeName(string name, Safeguard safeguard)
+    {
+        string correct = safeguard.Name;
+
+        // Many applications have a Security section with keys such as CertificatePath and Administrators.
+        if (safeguard.Section == SecuritySection && (!OwnsAllKeys || IsSecuritySetting(name)))
+            return EditDistance.IsNear(name, correct) && !IsSame(name, "Administrators");
+        bool isAbbreviated = name.Length >= MinAbbreviationLength && correct.StartsWith(name, StringComparison.OrdinalIgnoreCase);
+        bool isVariant = name.StartsWith(correct, StringComparison.OrdinalIgnoreCase) || EditDistance.Between(name, correct) <= 2;
+        return EditDistance.IsNear(name, correct) || isAbbreviated || (isVariant && correct.Length >= LongNameLength);
+    }
+}
