@@ -13,7 +13,7 @@ public sealed class RowExportTests
 {
     private static readonly Gen<string> Texts = Gen.OneOf(
             "a", "A", "0", "1", "00123", ".", ",", ";", "\"", "'", "=", "-", " ", "\t", "\r", "\n", "true", "[", "]", "{",
-            "é", "🙂", "1/2/2024", "E", "_key", "_value", "\u00A0", "|")
+            "é", "🙂", "1/2/2024", "E", "_key", "_value", "\u00A0", "|", "NULL", @"\N")
         .Array[0, 3].Select(static parts => string.Concat(parts));
 
     private static readonly Gen<string> Members = Gen.OneOf(
@@ -46,6 +46,7 @@ public sealed class RowExportTests
 
     [Theory]
     [InlineData("=1+1", "'=1+1")]
+    [InlineData("NULL", "\"NULL\"")]
     [InlineData("@SUM(A1)", "'@SUM(A1)")]
     [InlineData("-x", "'-x")]
     [InlineData("00123", "'00123")]

@@ -59,6 +59,25 @@ public sealed class RowImportTests
     public void Another_column_can_show_that_NULL_is_missing() => Assert.Equal(
         ["""1={"id":1,"a":5,"b":1}""", """2={"id":2,"b":2}""", """3={"id":3}"""], Import("id,a,b\n1,5,1\n2,NULL,2\n3,NULL,NULL\n"));
 
+    [Theory]
+    [InlineData("NULL", "NULL", "")]
+    [InlineData(@"\N", @"\\N", "")]
+    [InlineData("NULL", "NULL", "--null NULL")]
+    [InlineData("NULL", "NULL", "--type name=text")]
+    public void A_quoted_marker_is_text(string marker, string json, string options) => Assert.Equal(
+        [$$"""1={"id":1,"name":"{{json}}","a":5}""", """2={"id":2}"""],
+        Import($"id,name,a\n1,\"{marker}\",5\n2,{marker},{marker}\n", options));
+
+    [Fact]
+    public void A_quoted_marker_among_plain_numbers_is_refused() =>
+        Assert.Contains("--null NULL", Assert.ThrowsAny<Exception>(() => Import("id,a\n1,5\n2,6\n3,\"NULL\"\n")).Message);
+
+    [Theory]
+    [InlineData("", """1={"id":1,"name":"NULL"}""")]
+    [InlineData("--null NULL", """1={"id":1}""")]
+    public void A_file_that_quotes_every_cell_can_lack_a_number(string options, string first) => Assert.Equal(
+        [first, """2={"id":2,"name":"b","a":5}"""], Import("id,name,a\n\"1\",\"NULL\",\"NULL\"\n\"2\",\"b\",\"5\"\n", options));
+
     [Fact]
     public void NULL_in_text_alone_is_a_value() => Assert.Equal(["""1={"id":1,"name":"NULL"}"""], Import("id,name\n1,NULL\n"));
 

@@ -20,12 +20,13 @@ internal static class CsvExport
         }
 
         // Excel needs the byte order mark. It splits at the separator of the user's region, so any of those needs quotes.
+        // Databases read NULL without quotes as a missing value.
         CsvWriterOptions options = new()
         {
             Separator = separator,
             WriteByteOrderMark = true,
             Quoting = CsvQuoting.WhenNeededOrWhitespace,
-            ShouldQuote = static (cell, _, _, _) => cell.ContainsAny(",;\t|"),
+            ShouldQuote = static (cell, _, _, _) => cell.ContainsAny(",;\t|") || cell is "NULL",
         };
         using CsvWriter csv = CsvWriter.Create(output, options, leaveOpen: true);
         foreach (string name in cells.Keys)

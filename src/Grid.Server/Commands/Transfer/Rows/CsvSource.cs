@@ -16,14 +16,16 @@ internal sealed class CsvSource : IRowSource
     private readonly Column[] _members;
     private readonly Column _key;
 
-    /// <summary>The texts that stand for a missing value in every column.</summary>
-    private readonly HashSet<string> _nulls;
+    /// <summary>The inferred markers that stand for a missing value in every column.</summary>
+    private readonly HashSet<string> _nulls = [];
+
+    /// <summary>Whether the stated marker occurs without quotes, so that quotes distinguish a text from it.</summary>
+    private bool _hasUnquotedNull;
 
     /// <exception cref="RowException">The header is missing, or does not match the settings.</exception>
     public CsvSource(Stream file, RowSettings settings)
     {
         _settings = settings;
-        _nulls = settings.Null is { } stated ? [stated] : [];
         _table = new CsvTable(file, settings);
         Column[] columns = [.. _table.Header.Index().Where(static cell => !string.IsNullOrWhiteSpace(cell.Item)).Select(CreateColumn)];
         string[] names = [.. columns.Select(static column => column.Name)];
@@ -50,7 +52,7 @@ internal sealed class CsvSource : IRowSource
 
     public IEnumerable<Row> Examine() => _settings.IsExport ? Read() : ExamineColumns();
 
-    public IEnumerable<Row> Read() => _table.Rows().Select(row => ToRow(row.Line, row.Cells));
+    public IEnumerable<Row> Read() => _table.Rows().Select(ToRow);
 
     private Column CreateColumn((int Index, string Cell) header)
     {
@@ -64,11 +66,12 @@ internal sealed class CsvSource : IRowSource
             .Where(static column => column.Type is null)
             .Select(column => (column, new ColumnProfile(column.Name, _settings.Decimal, _table.Separator == ',')))];
         (long Line, string[] Cells) last = (0, []);
-        foreach ((long line, string[] cells) in _table.Rows())
+        foreach (CsvRow row in _table.Rows())
         {
+            (long line, string[] cells, _) = row;
             foreach ((Column column, ColumnProfile profile) in untyped)
             {
-                if (IsNull(column, cells[column.Index]))
+                if (IsNull(column, row))
                     column.NullCells++;
                 else if (!string.IsNullOrWhiteSpace(cells[column.Index]))
                     profile.Add(line, cells[column.Index]);
@@ -79,7 +82,7 @@ internal sealed class CsvSource : IRowSource
             if (_key.Type is null && !CellText.IsInteger(key) && CellText.KindOf(key, _settings.Decimal) == CellKind.Number)
                 throw ColumnProfile.Ambiguous(line, _key.Name, key, CellKind.Number, "is a number, but not an integer as a key must be");
             last = (line, cells);
-            yield return ToRow(line, cells);
+            yield return ToRow(row);
         }
 
         if (_key.Type is null && last.Line > 0 && last.Cells[_key.Index].TrimEnd(':').ToUpperInvariant() is "TOTAL" or "GRAND TOTAL" or "SUM")
@@ -107,21 +110,34 @@ internal sealed class CsvSource : IRowSource
         foreach (string marker in _members.SelectMany(static column => column.Markers).Distinct())
         {
             _notes.Add(_nulls.Contains(marker)
-                ? $"{marker} stands for a missing value in all columns."
+                ? $"{marker} stands for a missing value in all columns, except as quoted text."
                 : $"{marker} is imported as text. If it stands for a missing value, add --null {ToolName.Quote(marker)}.");
         }
     }
 
     /// <summary>Returns whether a cell stands for a missing value, and records the markers of databases in its column.</summary>
-    private bool IsNull(Column column, string cell)
+    private bool IsNull(Column column, CsvRow row)
     {
         if (column.Index == _key.Index)
             return false;
+        string cell = row.Cells[column.Index];
+        if (cell == _settings.Null)
+        {
+            _hasUnquotedNull |= !row.IsQuoted[column.Index];
+            return !(_hasUnquotedNull && row.IsQuoted[column.Index] && column.Type == ColumnType.Text);
+        }
+
         bool isMarker = cell is "NULL" or @"\N" && _settings is { Null: null, IsExport: false };
+        if (isMarker && row.IsQuoted[column.Index] && IsQuotedText(column, row))
+            return false;
         if (isMarker)
             column.Markers.Add(cell);
         return _nulls.Contains(cell) || (isMarker && column.Type != ColumnType.Text);
     }
+
+    /// <summary>Returns whether a quoted marker is a value. Among numbers or dates, it is not if the file quotes every cell.</summary>
+    private static bool IsQuotedText(Column column, CsvRow row) =>
+        column.Type == ColumnType.Text || row.Cells.Where((cell, index) => cell.Length > 0 && !row.IsQuoted[index]).Any();
 
     /// <summary>Reports all doubtful columns at once, because each attempt reads the whole file.</summary>
     private void InferTypes((Column Column, ColumnProfile Profile)[] untyped)
@@ -145,14 +161,15 @@ internal sealed class CsvSource : IRowSource
         _notes.Add($"Columns: {string.Join(", ", types)}.");
     }
 
-    private Row ToRow(long line, string[] cells)
+    private Row ToRow(CsvRow row)
     {
+        (long line, string[] cells, _) = row;
         _value.ResetWrittenCount();
         using (Utf8JsonWriter writer = new(_value, JsonSettings.Writer))
         {
             writer.WriteStartObject();
             foreach (Column column in _members)
-                Write(writer, line, column, cells[column.Index]);
+                Write(writer, column, row);
             writer.WriteEndObject();
         }
 
@@ -166,10 +183,12 @@ internal sealed class CsvSource : IRowSource
     }
 
     /// <summary>Skips a column whose type is still being inferred.</summary>
-    private void Write(Utf8JsonWriter writer, long line, Column column, string cell)
+    private void Write(Utf8JsonWriter writer, Column column, CsvRow row)
     {
+        long line = row.Line;
+        string cell = row.Cells[column.Index];
         bool isEmpty = column.Type == ColumnType.Text ? cell.Length == 0 : string.IsNullOrWhiteSpace(cell);
-        if (isEmpty || IsNull(column, cell) || (column.Type is null && !_settings.IsExport))
+        if (isEmpty || IsNull(column, row) || (column.Type is null && !_settings.IsExport))
             return;
         ColumnType type = column.Type ?? TypeOfExported(line, column, cell);
         writer.WritePropertyName(column.Member);

@@ -2,6 +2,9 @@ using CsvHelper;
 
 namespace Grid.Server.Commands.Transfer.Rows;
 
+/// <summary>A row of a CSV file: its first line, its cells, and whether each cell is in quotes.</summary>
+internal readonly record struct CsvRow(long Line, string[] Cells, bool[] IsQuoted);
+
 /// <summary>The table in a CSV file. Its header is the first row that names the key column, which also reveals the separator.</summary>
 internal sealed class CsvTable
 {
@@ -29,12 +32,13 @@ internal sealed class CsvTable
     public string[] Header { get; }
 
     /// <summary>Returns the rows below the header that are not empty. Each has a cell for every named column.</summary>
-    public IEnumerable<(long Line, string[] Cells)> Rows()
+    public IEnumerable<CsvRow> Rows()
     {
         int width = Array.FindLastIndex(Header, static name => !string.IsNullOrWhiteSpace(name)) + 1;
         int? firstLength = null;
-        foreach ((long line, string[] cells) in Records().Skip(1).Where(static record => !record.Cells.All(string.IsNullOrWhiteSpace)))
+        foreach (CsvRow row in Records().Skip(1).Where(static record => !record.Cells.All(string.IsNullOrWhiteSpace)))
         {
+            (long line, string[] cells, _) = row;
             if (cells.Length < width)
             {
                 throw new RowException(line, $"the row that begins with {RowException.Show(cells[0])} has {cells.Length} cells, but the " +
@@ -48,7 +52,7 @@ internal sealed class CsvTable
             ExpectNamed(line, cells);
             if (RepeatsHeader(cells))
                 throw new RowException(line, "the row repeats the header. Remove it.");
-            yield return (line, cells);
+            yield return row;
         }
     }
 
@@ -66,6 +70,9 @@ internal sealed class CsvTable
     }
 
     private static string[] CellsOf(CsvReader reader) => [.. Enumerable.Range(0, reader.FieldCount).Select(index => reader.GetString(index))];
+
+    private static bool[] QuotesOf(CsvReader reader) =>
+        [.. Enumerable.Range(0, reader.FieldCount).Select(index => reader.GetRawSpan(index).Contains((byte)'"'))];
 
     private static int LinesOf(ReadOnlySpan<byte> record) => 1 + record.Count("\n"u8) + record.Count("\r"u8) - record.Count("\r\n"u8);
 
@@ -86,7 +93,7 @@ internal sealed class CsvTable
         }
     }
 
-    private IEnumerable<(long Line, string[] Cells)> Records()
+    private IEnumerable<CsvRow> Records()
     {
         using RowText text = OpenAt(HeaderLine);
         using CsvReader reader = CreateReader(text, Separator, _ => throw new RowException(
@@ -95,7 +102,7 @@ internal sealed class CsvTable
         {
             string[] cells = CellsOf(reader);
             Array.ForEach(cells, text.ExpectDecoded);
-            yield return (text.Line, cells);
+            yield return new CsvRow(text.Line, cells, QuotesOf(reader));
             text.BeginRow(text.Line + LinesOf(reader.RawRecord));
         }
     }
