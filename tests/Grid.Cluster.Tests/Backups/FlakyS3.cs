@@ -30,6 +30,9 @@ internal sealed class FlakyS3 : IAsyncDisposable
     /// <summary>Whether two of every nine downloads fail: one is throttled, and one breaks off.</summary>
     public bool IsFailing { get; set; }
 
+    /// <summary>The responses to the next uploads.</summary>
+    public ConcurrentQueue<StoreError> UploadErrors { get; } = new();
+
     public Dictionary<string, string> Variables => new()
     {
         ["AWS_ENDPOINT_URL_S3"] = $"http://127.0.0.1:{_port}",
@@ -78,7 +81,9 @@ internal sealed class FlakyS3 : IAsyncDisposable
     {
         byte[] content = new byte[http.Request.ContentLength ?? 0];
         await http.Request.Body.ReadExactlyAsync(content);
-        if (http.Request.Headers.IfNoneMatch.Count == 0)
+        if (UploadErrors.TryDequeue(out StoreError error))
+            await FailAsync(http, error.Status, error.Code!);
+        else if (http.Request.Headers.IfNoneMatch.Count == 0)
             _files[name] = content;
         else if (!_files.TryAdd(name, content))
             await FailAsync(http, HttpStatusCode.PreconditionFailed, "PreconditionFailed");

@@ -102,7 +102,8 @@ internal sealed class AzureBlobStore(BlobContainerClient client, string root) : 
     protected override Task DeleteAsync(string name, CancellationToken cancellation) =>
         SendAsync(token => BlobOf(name).DeleteIfExistsAsync(cancellationToken: token), cancellation);
 
-    protected override HttpStatusCode StatusOf(Exception failure) => (HttpStatusCode)((failure as RequestFailedException)?.Status ?? 0);
+    protected override StoreError ErrorOf(Exception failure) =>
+        failure is RequestFailedException response ? new StoreError((HttpStatusCode)response.Status, response.ErrorCode) : default;
 
     private BlockBlobClient BlobOf(string name) => client.GetBlockBlobClient(root + name);
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using Grid.Formats;
 
 namespace Grid.Server.Commands.Backups.Stores;
@@ -53,14 +52,10 @@ internal abstract class ObjectStore : IBackupStore
         return result;
     }
 
-    /// <summary>Returns the status of the response that an exception of the SDK reports, or 0 if there was none.</summary>
-    protected abstract HttpStatusCode StatusOf(Exception failure);
+    /// <summary>Returns the response that an exception of the SDK reports.</summary>
+    protected abstract StoreError ErrorOf(Exception failure);
 
     protected abstract Task DeleteAsync(string name, CancellationToken cancellation);
-
-    private static bool IsRefusal(HttpStatusCode status) => status is HttpStatusCode.NotImplemented
-        or (>= HttpStatusCode.MultipleChoices and < HttpStatusCode.InternalServerError
-            and not (HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests));
 
     private async Task<T> SendOnceAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
     {
@@ -78,8 +73,9 @@ internal abstract class ObjectStore : IBackupStore
             string reason = deadline.IsCancellationRequested
                 ? $"the store did not respond within {RequestTimeout.TotalSeconds} s"
                 : (failure is AggregateException { InnerException: { } first } ? first : failure).Message.Split('\n')[0].TrimEnd();
-            _hasResponded |= StatusOf(failure) != 0;
-            throw new StoreRequestException(reason, failure) { IsRefusal = IsRefusal(StatusOf(failure)) };
+            StoreError error = ErrorOf(failure);
+            _hasResponded |= error.Status != 0;
+            throw new StoreRequestException(reason, failure) { IsRefusal = error.IsRefusal };
         }
     }
 }

@@ -111,7 +111,8 @@ internal sealed class S3Store(IAmazonS3 client, string bucket, string root) : Ob
     protected override Task DeleteAsync(string name, CancellationToken cancellation) =>
         SendAsync(token => client.DeleteObjectAsync(bucket, root + name, token), cancellation);
 
-    protected override HttpStatusCode StatusOf(Exception failure) => (failure as AmazonServiceException)?.StatusCode ?? 0;
+    protected override StoreError ErrorOf(Exception failure) =>
+        failure is AmazonServiceException response ? new StoreError(response.StatusCode, response.ErrorCode) : default;
 
     /// <summary>A bucket with Object Lock requires a checksum of each upload, and this is the one that all servers accept.</summary>
     private static string DigestOf(ArraySegment<byte> content) =>
