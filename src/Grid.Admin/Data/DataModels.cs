@@ -35,6 +35,9 @@ internal sealed record DataRequest
     /// <summary>The ID of a dead letter, a subscription or a job, or the name of a grain type or a recurring job.</summary>
     public string? Id { get; init; }
 
+    /// <summary>Whether to cancel a job only if it is not running.</summary>
+    public bool IfWaiting { get; init; }
+
     /// <summary>For subscriptions, their stream as <c>NAMESPACE/KEY</c>.</summary>
     public string? Stream { get; init; }
 

@@ -33,7 +33,7 @@ internal sealed class QueueEditor(IGrid grid, DataRequest request, CancellationT
 
     public Task<QueueChange> TriggerAsync() => Jobs.TriggerAsync(Id);
 
-    public Task<QueueChange> CancelAsync() => Jobs.CancelAsync(Id);
+    public Task<QueueChange> CancelAsync() => request.IfWaiting ? Jobs.CancelWaitingAsync(Id) : Jobs.CancelAsync(Id);
 
     public Task<QueueChange> UnscheduleAsync() => Jobs.UnscheduleAsync(Id);
 

@@ -40,6 +40,10 @@ internal sealed class InspectedJobs(IGrid grid, string name, CancellationToken t
         _ => new(),
     };
 
+    public async Task<QueueChange> CancelWaitingAsync(string id) => await Queue.CancelJobAsync((await FindAsync(id)).Id, token)
+        ? new QueueChange()
+        : throw new GridConflictException("the job is running, has finished or is a dead letter");
+
     public async Task<ShownSchedule[]> ListSchedulesAsync() => [.. (await Queue.GetRecurringJobsAsync(token)).Select(Show)];
 
     public async Task<ShownRun[]> ListRunsAsync(string schedule) =>

@@ -33,10 +33,13 @@ internal static class JobCommands
     public static Command Cancel()
     {
         Argument<string> id = new("ID") { Description = "The job's ID or key." };
+        Option<bool> ifWaiting = new("--if-waiting") { Description = "Refuse a job that is running, and let it finish." };
         return CreateOptions().SetChange(
-            new("cancel", "Delete a waiting or running job. A running handler's token is canceled.") { id },
+            new("cancel", "Delete a waiting or running job. A running handler's token is canceled.") { id, ifWaiting },
             "Canceled the job.",
-            call => Open(call).CancelAsync(call.Parsed.GetRequiredValue(id)));
+            call => call.Parsed.GetValue(ifWaiting)
+                ? Open(call).CancelWaitingAsync(call.Parsed.GetRequiredValue(id))
+                : Open(call).CancelAsync(call.Parsed.GetRequiredValue(id)));
     }
 
     public static Command Schedules() => CreateOptions().SetListing(
