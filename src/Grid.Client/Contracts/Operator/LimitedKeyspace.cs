@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Globalization;
 
 namespace Grid.Client.Contracts.Operator;
 
@@ -39,4 +40,7 @@ public sealed record LimitedKeyspace
 
     /// <summary>The version of the stored settings, or 0 if they come from the silos' configuration.</summary>
     [Id(8)] public ulong SettingsVersion { get; init; }
+
+    /// <summary><see cref="SettingsVersion"/> in decimal digits, for JSON parsers that round large numbers.</summary>
+    public string SettingsVersionText => SettingsVersion.ToString(CultureInfo.InvariantCulture);
 }

@@ -74,6 +74,9 @@ internal static class EntryText
 /// <summary>An entry in <c>--json</c> output. Valid UTF-8 is written as text and other bytes as Base64.</summary>
 internal sealed record EntryJson(string? Key, string? KeyBase64, string? Value, string? ValueBase64, ulong Version, DateTimeOffset? ExpiresAt)
 {
+    /// <summary>The version in decimal digits, because JavaScript and jq round numbers above 2^53.</summary>
+    public string VersionText => Version.ToString(CultureInfo.InvariantCulture);
+
     /// <summary>The type of a collection, or null for a string.</summary>
     public string? Type { get; init; }
 

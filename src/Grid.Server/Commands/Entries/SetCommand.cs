@@ -22,7 +22,11 @@ internal static class SetCommand
         Option<bool> keepTtl = new("--keep-ttl") { Description = "Keep the entry's current expiry time." };
         Option<bool> ifAbsent = new("--if-absent") { Description = "Write only if the key does not exist." };
         Option<bool> ifPresent = new("--if-present") { Description = "Write only if the key exists." };
-        Option<ulong?> ifVersion = new("--if-version") { Description = "Write only if the entry has this version.", HelpName = "VERSION" };
+        Option<ulong?> ifVersion = new("--if-version")
+        {
+            Description = "Write only if the entry has this version. From JSON, use versionText, because parsers can round the number.",
+            HelpName = "VERSION",
+        };
         EntryOptions entry = new();
         Command set = new("set",
             "Write a value. Exits with code 4 if the condition is not met.")
@@ -50,7 +54,7 @@ internal static class SetCommand
                 };
                 SetResult done = await keyspace.SetAsync(keyBytes, valueBytes, options, cancellationToken: cancellation);
                 if (parsed.GetValue(entry.Json))
-                    Terminal.WriteJson(done);
+                    Terminal.WriteJson(new { done.Applied, done.Version, VersionText = $"{done.Version}" });
                 else if (done.Applied)
                     await Console.Out.WriteLineAsync($"OK, version {done.Version}");
                 else
