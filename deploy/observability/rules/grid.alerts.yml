@@ -97,7 +97,7 @@ groups:
           runbook_url: deploy/README.md#gridcertificateexpiryimminent
 
       - alert: GridConnectionsNearLimit
-        expr: grid_silo_utilization > 0.8
+        expr: grid_silo_utilization{grid_resource!="epochs"} > 0.8
         for: 5m
         labels:
           severity: warning
@@ -105,6 +105,16 @@ groups:
           summary: "Silo {{ $labels.instance }} uses over 80% of its {{ $labels.grid_resource }}"
           description: "At the limit, the silo refuses new connections."
           runbook_url: deploy/README.md#gridconnectionsnearlimit
+
+      - alert: GridEpochsNearLimit
+        expr: grid_silo_utilization{grid_resource="epochs"} > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A shard on silo {{ $labels.instance }} has used over 80% of its epochs"
+          description: "At the limit, the shard cannot fail over."
+          runbook_url: deploy/README.md#gridepochsnearlimit
 
       - alert: GridKeyspaceNearlyFull
         expr: sum by (job, grid_keyspace, grid_resource) (grid_keyspace_utilization) > 0.8

@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Mutations;
 
 namespace Grid.Silo.Resources;
 
@@ -20,6 +21,9 @@ internal sealed record Resource(string Name, string Unit, string Remedy)
 
     public static Resource Disk { get; } = new("disk", "bytes of disk space", "Enlarge the volume, or check what else uses it.");
 
+    public static Resource Epochs { get; } = new("epochs", "epochs of a shard",
+        "Each failover needs one. Move to a new cluster with 'grid backup' and 'grid restore --online', which starts with low versions.");
+
     public static Resource KeyspaceEntries { get; } =
         new("keyspace_entries", "entries", "Delete entries, or change the limit or the eviction policy with 'grid keyspace set'.");
 
@@ -30,6 +34,11 @@ internal sealed record Resource(string Name, string Unit, string Remedy)
 internal readonly record struct Capacity(Resource Resource, long Used, long Limit)
 {
     public double Utilization => Limit > 0 ? (double)Used / Limit : 0;
+
+    /// <summary>Whether the use is above the threshold of the warnings and alerts.</summary>
+    public bool IsNearlyFull => Utilization > 0.8;
+
+    public static Capacity OfEpochs(long epoch) => new(Resource.Epochs, epoch, EntryVersion.EpochMax);
 
     /// <summary>Returns nothing for a keyspace that evicts, because that is meant to be full.</summary>
     public static Capacity[] Of(LimitedKeyspace keyspace) => keyspace.Eviction != nameof(KeyspaceEviction.None) ? [] :

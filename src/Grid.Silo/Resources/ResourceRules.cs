@@ -6,8 +6,6 @@ namespace Grid.Silo.Resources;
 /// <summary>Pure functions that derive the warnings about resources, with the thresholds of the alerts.</summary>
 internal static class ResourceRules
 {
-    private const double NearlyFull = 0.8;
-
     public static IEnumerable<ResourceWarning> Check(string silo, IEnumerable<UsedCertificate> certificates, DateTime now) =>
         from certificate in certificates
         let lifetime = certificate.Lifetime
@@ -24,7 +22,7 @@ internal static class ResourceRules
     /// <param name="capacities">The owner's resources.</param>
     public static IEnumerable<ResourceWarning> Check(string owner, IEnumerable<Capacity> capacities) =>
         from capacity in capacities
-        where capacity.Utilization > NearlyFull
+        where capacity.IsNearlyFull
         select new ResourceWarning(
             $"{capacity.Resource.Name}.full",
             IsError: false,

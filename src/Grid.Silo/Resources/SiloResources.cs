@@ -1,5 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
+using Grid.Node.Copies;
 using Grid.Node.Telemetry;
 using Grid.Security;
 using Grid.Security.OrleansInternals;
@@ -13,6 +14,7 @@ internal sealed class SiloResources(
     Callers callers,
     OrleansCheck orleans,
     IFeatureResources features,
+    CopyHost copies,
     GridSettings settings,
     ILocalSiloDetails silo,
     TimeProvider time)
@@ -36,6 +38,7 @@ internal sealed class SiloResources(
     {
         GridOptions options = settings.Current;
         yield return ReadFiles().Descriptors;
+        yield return Capacity.OfEpochs(copies.All.Max(static hosted => hosted.Primary?.Epoch) ?? 0);
         if (options.RespPort != 0)
             yield return new Capacity(Resource.RespConnections, features.RespConnections, options.MaxRespConnections);
         if (options.ClientConnectionsMax > 0)

@@ -7,6 +7,7 @@ using Grid.Replication.Takeover;
 using Grid.Silo.Events;
 using Grid.Silo.Grains;
 using Grid.Silo.Membership;
+using Grid.Silo.Resources;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Shards;
@@ -27,6 +28,8 @@ internal sealed partial class PrimaryReports(
         long epoch = primary?.Epoch ?? 0;
         ImmutableArray<CopyName> inSync = primary?.Record.InSync ?? [];
         instruments.Count(what);
+        if (what == PrimaryEvent.ReignBegan && Capacity.OfEpochs(epoch) is { IsNearlyFull: true } epochs)
+            LogFewEpochs(shard, epoch, epochs.Limit, epochs.Resource.Remedy);
         if (what == PrimaryEvent.ReignBegan)
             LogBecamePrimary(shard, epoch, details);
         else if (what is PrimaryEvent.SnapshotGivenUp)
@@ -138,6 +141,9 @@ internal sealed partial class PrimaryReports(
 
     [LoggerMessage(EventId = 2832, Level = LogLevel.Warning, Message = "Shard {Shard}: failed to sync the replica on {Silo}: {Cause}")]
     private partial void LogSyncFailed(int shard, string silo, string cause);
+
+    [LoggerMessage(EventId = 2870, Level = LogLevel.Warning, Message = "Shard {Shard} has used {Epoch} of {Limit} epochs. {Remedy}")]
+    private partial void LogFewEpochs(int shard, long epoch, long limit, string remedy);
 
     [LoggerMessage(EventId = 2811, Level = LogLevel.Debug, Message = "Became primary of shard {Shard} in epoch {Epoch}: {Details}")]
     private partial void LogBecamePrimary(int shard, long epoch, string details);

@@ -156,6 +156,35 @@ tests:
         alertname: GridConnectionsNearLimit
         exp_alerts: []
 
+  - name: GridEpochsNearLimit fires
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_utilization{job="grid", instance="a:8080", grid_resource="epochs"}'
+        values: '0.9+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridEpochsNearLimit
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              instance: "a:8080"
+              grid_resource: "epochs"
+            exp_annotations:
+              summary: "A shard on silo a:8080 has used over 80% of its epochs"
+              description: "At the limit, the shard cannot fail over."
+              runbook_url: "deploy/README.md#gridepochsnearlimit"
+
+  - name: GridEpochsNearLimit is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_utilization{job="grid", instance="a:8080", grid_resource="epochs"}'
+        values: '0.7+0x10'
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: GridEpochsNearLimit
+        exp_alerts: []
+
   - name: GridKeyspaceNearlyFull fires
     interval: 1m
     input_series:
