@@ -89,6 +89,8 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
                 CallSequence(command, reply);
             else
                 Call(call.Keyspace, command, reply);
+            if (transaction.Fence.HasFollowedKeyspaces)
+                transaction.DemandUnchanged();
             if (transaction is { UniqueIndexes: { } unique, WrittenBytes: > 0 } && !HasYielded)
                 UniqueCheck.Run(this, unique);
             if (transaction.Remote is not null)
@@ -270,7 +272,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
             throw new CommandException(BackedKeyspace.ScanError(keyspace));
         if (transaction.Fence.HasFollowedKeyspaces)
         {
-            bool reads = (access & (KeyAccess.Read | KeyAccess.Scan)) != 0;
+            bool reads = (access & KeyAccess.Scan) != 0 || ((access & KeyAccess.Read) != 0 && !transaction.Fence.AllowsKeyReads(keyspace));
             bool writes = (access & (KeyAccess.Write | KeyAccess.Delete)) != 0;
             transaction.Fence.DemandAccess(keyspace, reads, writes);
         }

@@ -24,7 +24,7 @@ internal sealed class PrimaryLogs(CopyHost host, SourceRules rules, TimeProvider
     public Task<ShardHead[]> GetHeadsAsync() => Task.FromResult<ShardHead[]>(
     [
         .. host.All.Select(hosted => hosted.Use(copy => LeaseHolderOf(hosted, time.Now) is { } primary
-            ? new ShardHead(hosted.Shard, host.Silo, copy.Lineage, primary.Record.Mark, primary.Epoch)
+            ? new ShardHead(hosted.Shard, host.Silo, copy.Lineage, primary.Record.Mark, primary.Epoch) { Committed = primary.Committed }
             : null)).OfType<ShardHead>(),
     ]);
 

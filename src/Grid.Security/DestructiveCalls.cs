@@ -23,6 +23,8 @@ internal static class DestructiveCalls
             nameof(IUserGrain.EditUserAsync) when Argument(0) is UserEdit edit => $"change user '{edit.Name}'",
             nameof(IUserGrain.RemoveUserAsync) => $"remove user '{Argument(0)}'",
             nameof(IUserGrain.RestoreUsersAsync) => "add the users of a backup",
+            nameof(IInitialRestoreGrain.CompleteInitialRestoreAsync) when Argument(0) is UserRecord[] { Length: > 0 } =>
+                "add the users of a backup",
             nameof(IKeyspaceSettingsGrain.SetKeyspaceSettingsAsync) =>
                 $"{(Argument(1) is null ? "reset" : "change")} the settings of keyspace '{Argument(0)}'",
             nameof(IKeyspaceRouteGrain.ChangeRulesAsync) => $"change the prefix rules of keyspace '{Argument(0)}'",

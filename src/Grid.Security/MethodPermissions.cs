@@ -52,6 +52,8 @@ internal static class MethodPermissions
         nameof(IRegionGrain.FreezeAsync) or nameof(IRegionGrain.ThawAsync) or nameof(IRegionGrain.FenceAsync) => GridPermissions.Administer,
         _ when call.Request.GetInterfaceType() == typeof(IRestoreGrain) =>
             GridPermissions.Administer | GridPermissions.Write | GridPermissions.Delete,
+        nameof(IInitialRestoreGrain.GetInitialRestoreAsync) => GridPermissions.View,
+        _ when call.Request.GetInterfaceType() == typeof(IInitialRestoreGrain) => GridPermissions.Administer,
         nameof(IFollowGrain.GetLinksAsync) => GridPermissions.View,
         nameof(IFollowGrain.FollowAsync) or nameof(IFollowGrain.VerifyLinkAsync) or nameof(IFollowGrain.PromoteLinkAsync)
             or nameof(IFollowGrain.StopLinkAsync) => GridPermissions.Administer,

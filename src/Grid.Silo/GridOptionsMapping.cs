@@ -118,23 +118,29 @@ internal static class GridOptionsMapping
         new(options.MaxCallKeys, options.MaxCallCommands, options.MaxCallSteps);
 
     /// <summary>A keyspace has no bounds while it follows a source, or while some of its keys are in two shards.</summary>
-    private static Dictionary<string, KeyspaceBounds> BoundsOfShard(this GridOptions options) =>
-        options.LimitsInForce.Where(pair => !options.Routing.SuspendsRemovals(pair.Key)).ToDictionary(
-            static pair => pair.Key,
-            pair => new KeyspaceBounds
-            {
-                EntriesMax = LimitOf(pair.Value.EntriesMax),
-                BytesMax = LimitOf(pair.Value.BytesMax),
-                Eviction = pair.Value.Eviction,
-                TimeToLiveMs = pair.Value.TimeToLiveMs,
-                IdleMs = pair.Value.IdleMs,
-                IsSingleShard = options.Routing.IsSingleShard(pair.Key),
-            },
-            StringComparer.Ordinal);
+    private static Dictionary<string, KeyspaceBounds> BoundsOfShard(this GridOptions options) => options.LimitsInForce
+        .Where(pair => options.Routing.AllowsEviction(pair.Key))
+        .ToDictionary(static pair => pair.Key, pair => options.BoundsOf(pair.Key, pair.Value), StringComparer.Ordinal);
+
+    /// <summary>A restore evicts only for the silos' memory, because a single batch can exceed the keyspace's own limits.</summary>
+    private static KeyspaceBounds BoundsOf(this GridOptions options, string keyspace, KeyspaceLimits limits)
+    {
+        if (options.Routing.SuspendsRemovals(keyspace))
+            limits = new KeyspaceLimits { Eviction = limits.Eviction };
+        return new KeyspaceBounds
+        {
+            EntriesMax = LimitOf(limits.EntriesMax),
+            BytesMax = LimitOf(limits.BytesMax),
+            Eviction = limits.Eviction,
+            TimeToLiveMs = limits.TimeToLiveMs,
+            IdleMs = limits.IdleMs,
+            IsSingleShard = options.Routing.IsSingleShard(keyspace),
+        };
+    }
 
     /// <summary>Returns the bounds of a keyspace that is not among <see cref="GridOptions.LimitsInForce"/>, or null if it has none.</summary>
     private static KeyspaceBounds? DefaultBoundsOf(this GridOptions options, string keyspace) =>
-        options.EvictsByProfile(keyspace) && !options.Routing.SuspendsRemovals(keyspace)
+        options.EvictsByProfile(keyspace) && options.Routing.AllowsEviction(keyspace)
             ? new KeyspaceBounds { Eviction = EvictionPolicy.LeastRecentlyUsed, IsSingleShard = options.Routing.IsSingleShard(keyspace) }
             : null;
 

@@ -107,7 +107,11 @@ internal sealed record ShardHead(
     [property: Id(1)] string Silo,
     [property: Id(2)] Guid Lineage,
     [property: Id(3)] long Mark,
-    [property: Id(4)] long Epoch);
+    [property: Id(4)] long Epoch)
+{
+    /// <summary>The committed offset, or 0 from a silo before version 0.7.0.</summary>
+    [Id(5)] public long Committed { get; init; }
+}
 
 /// <summary>A cluster, as a follower needs to know it.</summary>
 /// <param name="Heads">The primary of each shard.</param>

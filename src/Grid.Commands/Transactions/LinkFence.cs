@@ -40,6 +40,17 @@ internal struct LinkFence(KeyspaceRouting routing)
         return relocation;
     }
 
+    /// <summary>Returns whether a client's reads by key are left to <see cref="DemandUnchanged"/>.</summary>
+    public readonly bool AllowsKeyReads(string keyspace) => !IsFollowing && routing.FindFollowed(keyspace)?.Readable is not null;
+
+    /// <summary>Checks that a client has read no entry that an unfinished restore has written.</summary>
+    /// <exception cref="CommandException">It has.</exception>
+    public readonly void DemandUnchanged(Entry entry, int shard)
+    {
+        if (!IsFollowing && routing.FindFollowed(entry.Keyspace)?.Readable?.Contains(shard, entry.Exists ? entry.Version : 0) is false)
+            DemandAccess(entry.Keyspace, reads: true, writes: false);
+    }
+
     /// <summary>Checks that clients stay out of followed keyspaces, and links out of all others.</summary>
     /// <exception cref="CommandException">The access is not allowed.</exception>
     public readonly void DemandAccess(string keyspace, bool reads, bool writes)

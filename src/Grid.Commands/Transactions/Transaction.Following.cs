@@ -36,6 +36,15 @@ internal sealed partial class Transaction
             _fence.DemandAccess(entry.Keyspace, reads: false, entry.IsChanged);
     }
 
+    /// <inheritdoc cref="LinkFence.DemandUnchanged"/>
+    internal void DemandUnchanged()
+    {
+        foreach (Entry entry in Entries)
+            _fence.DemandUnchanged(entry, Shard);
+        foreach (Entry entry in _remoteEntries)
+            _fence.DemandUnchanged(entry, entry.Shard);
+    }
+
     /// <summary>Adds the strings of a snapshot. Their keys must be missing, and must occur nowhere else in the call.</summary>
     /// <param name="keyspace">The keyspace.</param>
     /// <param name="changes">A <see cref="KeyChangeKind.Set"/> for each string, with its expiry in wall-clock time.</param>

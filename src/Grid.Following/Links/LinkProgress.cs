@@ -41,7 +41,7 @@ internal sealed class LinkProgress(TimeProvider time)
         Name = link.Name,
         Source = link.Source,
         Keyspaces = [.. link.Keyspaces],
-        Options = new Dictionary<string, string>(link.Options),
+        Options = RestoreLinkName.Matches(link.Name) ? [] : new Dictionary<string, string>(link.Options),
         IsReadable = link.IsComplete || link.Phase == FollowPhase.Promoted,
         SyncNumber = link.SyncNumber,
         RequestId = link.RequestId,

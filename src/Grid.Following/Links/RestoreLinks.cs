@@ -21,7 +21,7 @@ internal sealed class RestoreLinks(FollowLinks links, IShardCaller shards)
         await links.RefreshAsync().ConfigureAwait(false);
         FollowLink? unfinished = links.All.FirstOrDefault(
             link => RestoreLinkName.Matches(link.Name) && link.Keyspaces.Intersect(request.Keyspaces).Any());
-        FollowLink known = unfinished ?? await links.AddAsync(Describe(NewLink(), request)).ConfigureAwait(false);
+        FollowLink known = unfinished ?? await links.AddAsync(Describe(NewLink(request), request)).ConfigureAwait(false);
         FollowLink run = (await links.InterruptAsync(known, stored => TakeOver(stored, request)).ConfigureAwait(false))!;
         await links.ConfirmAsync(cancellation).ConfigureAwait(false);
 
@@ -45,6 +45,14 @@ internal sealed class RestoreLinks(FollowLinks links, IShardCaller shards)
         return (target, replaced);
     }
 
+    /// <summary>Makes every silo reject reads of the entries that are newer than the given version of their shard.</summary>
+    public async Task HideNewEntriesAsync(FollowLink run, ulong[] lastVersions, CancellationToken cancellation)
+    {
+        await links.ChangeInRunAsync(run, link => link with { Options = UnchangedEntries.WithVersions(link.Options, lastVersions) })
+            .ConfigureAwait(false);
+        await links.ConfirmAsync(cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>Returns the target of a run, or null if its link has ended.</summary>
     /// <exception cref="GridException">A later run has taken over the link.</exception>
     public async Task<FollowTarget?> FindAsync(RestoreRunInfo run)
@@ -55,9 +63,10 @@ internal sealed class RestoreLinks(FollowLinks links, IShardCaller shards)
         return link.Run == run.Run ? TargetOf(link) : throw new GridCommandException("FENCED", "The run has ended.");
     }
 
-    private static FollowLink NewLink() => new()
+    private static FollowLink NewLink(RestoreRequest request) => new()
     {
         Name = RestoreLinkName.Prefix + FollowLinks.NewToken()[..NameDigits],
+        Options = UnchangedEntries.CreateOptions(request.Readable ?? []),
         SourceState = JsonSerializer.Serialize(new RestoreState([])),
     };
 
@@ -76,7 +85,7 @@ internal sealed class RestoreLinks(FollowLinks links, IShardCaller shards)
         FollowLink additions = new() { Keyspaces = [.. request.Keyspaces.Except(stored.Keyspaces)] };
         if (additions.Keyspaces.Count > 0 && links.FindConflict(additions) is { } conflict)
             throw new GridException(conflict);
-        return Describe(stored, request);
+        return Describe(stored, request) with { Options = UnchangedEntries.Restrict(stored.Options, request.Readable ?? []) };
     }
 
     private FollowTarget TargetOf(FollowLink run) => new(run, links, shards, static _ => { });

@@ -9,11 +9,14 @@ internal sealed record FollowedKeyspace(string Link, string Token, bool IsComple
     /// <summary>The error code of a write.</summary>
     public const string ReadOnlyCode = "READONLY";
 
-    /// <summary>The error code of a read during a sync, and of any access during a restore.</summary>
+    /// <summary>The error code of a read during a sync, and of an access during a restore.</summary>
     public const string LoadingCode = "LOADING";
 
     /// <summary>Whether the link's source is a backup.</summary>
     public bool IsRestoring => RestoreLinkName.Matches(Link);
+
+    /// <summary>The entries that clients can read by key although <see cref="Reject"/> has an error, or null for none.</summary>
+    public UnchangedEntries? Readable { get; init; }
 
     /// <summary>Returns the error for a client's access, starting with its code, or null if the access is allowed.</summary>
     public string? Reject(string keyspace, bool reads, bool writes) =>

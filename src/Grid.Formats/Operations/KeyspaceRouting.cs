@@ -140,6 +140,9 @@ internal sealed class KeyspaceRouting
     /// <summary>Returns whether only another system or a move of keys decides what a keyspace contains, and no expiry or limit.</summary>
     public bool SuspendsRemovals(string keyspace) => FindFollowed(keyspace) is not null || IsRelocating(keyspace);
 
+    /// <summary>Returns whether a keyspace's eviction policy applies. Unlike other links, a restore has no source that evicts.</summary>
+    public bool AllowsEviction(string keyspace) => !SuspendsRemovals(keyspace) || FindFollowed(keyspace) is { IsRestoring: true };
+
     public bool IsRelocating(string keyspace) => Relocation?.Keyspace == keyspace;
 
     public KeyspaceRouting With(FrozenDictionary<string, FollowedKeyspace> followed) => With(followed, Unique, Backed);

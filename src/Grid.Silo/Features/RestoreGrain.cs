@@ -2,10 +2,12 @@ using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Following.Links;
+using Grid.Formats.Mutations;
 using Grid.Regions;
 using Grid.Security;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
+using Grid.Silo.Metadata;
 using Orleans.Concurrency;
 
 namespace Grid.Silo.Features;
@@ -13,7 +15,13 @@ namespace Grid.Silo.Features;
 /// <inheritdoc cref="IRestoreGrain"/>
 [StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType(Type)]
 internal sealed class RestoreGrain(
-    IServiceProvider silo, SiloMembership membership, GridSettings settings, IGrainFactory grains, CallGate gate, TimeProvider time)
+    IServiceProvider silo,
+    SiloMembership membership,
+    ClusterBootstrap bootstrap,
+    GridSettings settings,
+    IGrainFactory grains,
+    CallGate gate,
+    TimeProvider time)
     : Grain, IRestoreGrain, IIncomingGrainCallFilter
 {
     /// <summary>The grain type in the silo manifest.</summary>
@@ -32,7 +40,7 @@ internal sealed class RestoreGrain(
         (FollowTarget target, string[] empty) = await OptionalFeatures.Links(silo).Restores.BeginAsync(request, CancellationToken.None);
         if (await DeactivateGrainsAsync(request.Keyspaces))
             await Task.Delay(SettleTime);
-        await SkipEpochsAsync(target, request);
+        await SeparateVersionsAsync(target, request);
         return new RestoreRunInfo(target.Link.Name, target.Link.Token, target.Link.Run, empty);
     });
 
@@ -41,18 +49,27 @@ internal sealed class RestoreGrain(
         if (await OptionalFeatures.Links(silo).Restores.FindAsync(run) is not { } target)
             return false;
 
+        await new InitialRestoreStore(bootstrap.Store).NoteRestoredAsync();
+
         // The calls and events that were in flight at the start can have activated grains again.
         await DeactivateGrainsAsync([.. target.Link.Keyspaces]);
         await target.CompleteRestoreAsync(positions, CancellationToken.None);
         return true;
     });
 
-    private async Task SkipEpochsAsync(FollowTarget target, RestoreRequest request)
+    /// <summary>Separates the versions of the restored entries from those of the present entries and of the backup's cluster.</summary>
+    private async Task SeparateVersionsAsync(FollowTarget target, RestoreRequest request)
     {
         await using RegionCluster local = new(grains, settings, time);
         try
         {
             RegionDescription own = await local.DescribeAsync(target.Link, CancellationToken.None);
+            if (request.Readable is { Length: > 0 })
+            {
+                ulong[] versions = [.. own.Heads.Select(static head => EntryVersion.Pack(head.Epoch, head.Committed))];
+                await OptionalFeatures.Links(silo).Restores.HideNewEntriesAsync(target.Link, versions, CancellationToken.None);
+            }
+
             if (!own.Heads.Select(static head => head.Lineage).SequenceEqual(request.Lineages))
                 await EpochSkip.RaiseAsync(target, local, request.MinEpoch, CancellationToken.None);
         }

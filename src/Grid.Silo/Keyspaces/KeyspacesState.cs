@@ -44,7 +44,13 @@ internal sealed class KeyspacesState : IVersioned
             routing = (routing ?? KeyspaceRouting.Initial).With(unique);
         Dictionary<string, FollowedKeyspace> followed = [];
         foreach (FollowLink link in Links?.Where(static link => link.Phase != FollowPhase.Promoted) ?? [])
-            link.Keyspaces.ForEach(keyspace => followed[keyspace] = new FollowedKeyspace(link.Name, link.Token, link.IsComplete));
+        {
+            link.Keyspaces.ForEach(keyspace => followed[keyspace] = new FollowedKeyspace(link.Name, link.Token, link.IsComplete)
+            {
+                Readable = RestoreLinkName.Matches(link.Name) ? UnchangedEntries.Of(link.Options, keyspace) : null,
+            });
+        }
+
         return followed.Count == 0 ? routing : (routing ?? KeyspaceRouting.Initial).With(followed.ToFrozenDictionary(StringComparer.Ordinal));
     }
 

@@ -240,6 +240,7 @@ internal sealed partial class ClusterBootstrap(
             return false;
         await CreateRecordsAsync();
         ClusterState made = _owner.Sign(new ClusterState { ShardCount = state.State.ShardCount, Bootstrapped = true, Founding = Guid.NewGuid().ToString("N") });
+        made.InitialRestore = InitialRestoreStates.Pending;
         await _store.WriteAsync(state, made);
         Known = made;
         LogBootstrapped(settings.Current.ShardCount);

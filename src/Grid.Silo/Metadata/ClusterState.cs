@@ -47,6 +47,11 @@ public sealed class ClusterState : IMovable
     /// <summary>In the claim of a new cluster, the keyspaces that get the prefix rule for BullMQ. Otherwise null.</summary>
     [Id(8)] internal List<string>? BullMqKeyspaces { get; set; }
 
+    /// <summary>
+    /// The state of the cluster's first restore. Null if it is unknown, because an earlier version wrote this value or the store lost it.
+    /// </summary>
+    [Id(9)] public string? InitialRestore { get; set; }
+
     /// <summary>The level that a silo must support in order to start.</summary>
     internal int RequiredFormatLevel => Math.Max(FormatLevel, PendingFormatLevel);
 
@@ -64,6 +69,7 @@ public sealed class ClusterState : IMovable
     /// <inheritdoc/>
     bool IMovable.IsSameAs(IMovable other) => other is ClusterState state
         && (state.FormatLevel, state.PendingFormatLevel) == (FormatLevel, PendingFormatLevel)
+        && state.InitialRestore == InitialRestore
         && (state.ShardCount, state.Bootstrapped, state.ServiceId, state.ClusterId, state.LostUnixMs, state.Founding) == (ShardCount, Bootstrapped, ServiceId, ClusterId, LostUnixMs, Founding);
 
     /// <inheritdoc/>

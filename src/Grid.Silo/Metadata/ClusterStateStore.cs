@@ -47,6 +47,7 @@ internal sealed class ClusterStateStore(IServiceProvider services, string storag
         int level = Math.Max(format.Level, Math.Max(read.State.FormatLevel, next.FormatLevel));
         if (next.Bootstrapped && level > FormatLevels.Initial)
             next.FormatLevel = level;
+        next.InitialRestore ??= read.State.InitialRestore;
         ClusterState stored = next.Copy();
         if (next.RequiredFormatLevel > FormatLevels.Initial)
         {

@@ -40,6 +40,15 @@ public sealed class ValuesTests
         Assert.Empty(chart.OfKind("CronJob"));
     }
 
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("0.6.0", false)]
+    public async Task The_restore_runs_once_if_its_image_supports_that(string tag, bool isOnce)
+    {
+        Manifests chart = await Manifests.RenderAsync("--set", $"restore.enabled=true,restore.existingClaim=old,image.tag={tag}");
+        Assert.Equal(isOnce, chart.Objects["Job/grid-restore"].ToJsonString().Contains("--once", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Dependent_values_are_derived()
     {

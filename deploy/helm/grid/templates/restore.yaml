@@ -1,6 +1,10 @@
 {{- with .Values.restore }}
 {{- if .enabled }}
 {{- $args := list "restore" (.location | default "/var/backups/grid") "--timeout" "120" }}
+{{- /* Argo CD runs this hook after every sync. Images before 0.7.0 lack the option. */}}
+{{- if or $.Values.image.digest (not (regexMatch `^0\.[1-6]\.0$` (toString $.Values.image.tag))) }}
+{{- $args = append $args "--once" }}
+{{- end }}
 {{- if .backup }}
 {{- $args = concat $args (list "--backup" (int .backup | toString)) }}
 {{- end }}
@@ -24,7 +28,7 @@ spec:
   backoffLimit: 6
   podFailurePolicy:
     rules:
-      # The backup is corrupt, the time is not restorable, or the cluster already has entries.
+      # The backup is corrupt, the time is not restorable, or the cluster already has entries or lacks the memory.
       - action: FailJob
         onExitCodes: {operator: In, values: [4]}
   template:

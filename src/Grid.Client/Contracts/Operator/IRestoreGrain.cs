@@ -48,7 +48,11 @@ internal sealed record RestoreRequest(
     [property: Id(2)] RestoreMode Mode,
     [property: Id(3)] long MinEpoch,
     [property: Id(4)] Guid[] Lineages,
-    [property: Id(5)] string Command);
+    [property: Id(5)] string Command)
+{
+    /// <summary>The keyspaces whose entries stay readable until they are replaced, or null for none.</summary>
+    [Id(6)] public string[]? Readable { get; init; }
+}
 
 /// <summary>Makes its holder the runner of a restore's link.</summary>
 /// <param name="Link">The link's name.</param>

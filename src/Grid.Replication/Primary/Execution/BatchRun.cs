@@ -6,6 +6,7 @@ using Grid.Formats.Queries;
 using Grid.Replication.Sessions;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
+using Grid.Storage;
 
 namespace Grid.Replication.Primary.Execution;
 
@@ -158,10 +159,23 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
             return false;
         string name = keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace);
         bool reads = operation.Kind is OperationKind.Get or OperationKind.Peek or OperationKind.Scan;
-        if (Following?.FindFollowed(name)?.Reject(name, reads, writes: !reads) is not { } error)
+        FollowedKeyspace? followed = Following?.FindFollowed(name);
+        if (followed?.Reject(name, reads, writes: !reads) is not { } error)
             return false;
+        if (followed.Readable is { } readable && operation.Kind is OperationKind.Get or OperationKind.Peek
+            && readable.Contains(Header.Shard, StoredVersion(keyspace, operation.Key)))
+        {
+            return false;
+        }
+
         new OperationResult { Status = OperationStatus.Invalid, HasValue = true, Value = Encoding.UTF8.GetBytes(error) }.Write(Reply);
         return true;
+
+        // At time 0, no entry has expired.
+        static ulong StoredVersion(PrimaryKeyspace? keyspace, ReadOnlySpan<byte> key) =>
+            keyspace is not null && keyspace.Data.Lookup(key, KeyHash.Compute(key), 0, out EntryView entry) == EntryState.Live
+                ? entry.Version
+                : 0;
     }
 
     /// <summary>Rejects a persisted write. Only the fault of a disk is reported as one; the caller can retry after any other.</summary>

@@ -1,11 +1,7 @@
 using System.CommandLine;
-using System.Diagnostics;
-using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Backups.Continuous;
 using Grid.Server.Commands.Backups.Stores;
-using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Backups;
@@ -16,17 +12,26 @@ internal static class RestoreCommand
     public static Command Create()
     {
         Command restore = new("restore",
-            "Restore a backup into a cluster with any number of shards and silos. Its keyspaces reject all callers until they are " +
+            "Restore a backup into a cluster with any number of shards and silos. Its keyspaces are closed until they are " +
             "complete. Absolute expiry times are preserved and expired entries are skipped. To resume a restore, run it again.");
         RestoreOptions options = new();
         options.AddTo(restore);
         restore.SetAction(async (parsed, cancellation) =>
         {
             BackupLocation location = BackupLocation.Parse(parsed.GetValue(options.Location)!);
+            await using ClusterConnection? cluster =
+                parsed.GetValue(options.Once) ? await options.Connect.OpenAsync(parsed, cancellation) : null;
+            InitialRestore? initial = cluster is null ? null : await InitialRestore.ReadAsync(cluster, location.ToString(), cancellation);
+            if (initial?.Remaining == RemainingRestore.Nothing)
+            {
+                RestoreReport.PrintNotRepeated(location.ToString(), initial.SkipReason, parsed.GetValue(options.Json));
+                return ExitCode.Done;
+            }
+
             try
             {
                 using IBackupStore store = location.OpenToRead();
-                await RunAsync(new BackupDirectory(store), location.ToString(), options, parsed, cancellation);
+                await RunAsync(new BackupDirectory(store), location.ToString(), initial, options, parsed, cancellation);
                 return ExitCode.Done;
             }
             catch (IOException failure)
@@ -38,7 +43,8 @@ internal static class RestoreCommand
     }
 
     private static async Task RunAsync(
-        BackupDirectory directory, string location, RestoreOptions options, ParseResult parsed, CancellationToken cancellation)
+        BackupDirectory directory, string location, InitialRestore? initial, RestoreOptions options, ParseResult parsed,
+        CancellationToken cancellation)
     {
         RestorePoints points = await RestorePoints.ReadAsync(directory, location, cancellation);
         if (parsed.GetValue(options.List))
@@ -47,15 +53,15 @@ internal static class RestoreCommand
             return;
         }
 
-        if (parsed.GetValue(options.Exact) && parsed.GetValue(options.Number) is null && parsed.GetValue(options.At) is null)
-            points.DemandOneCluster();
-        (BackupManifest backup, DateTimeOffset? time) = points.Select(parsed.GetValue(options.Number), parsed.GetValue(options.At));
+        (BackupManifest backup, DateTimeOffset? time) = Select(points, initial?.FindStarted(location), options, parsed);
         using RestoreData data = new(directory, backup);
         RestoreReport report = new(location, data, parsed.GetValue(options.Json));
         RestoreSettings settings = options.SettingsOf(parsed);
         RestoreRun run = new(data, settings, TimeProvider.System);
         bool isCheck = parsed.GetValue(options.Check);
-        await using ClusterConnection? cluster = isCheck ? null : await options.Connect.OpenAsync(parsed, cancellation);
+        await using ClusterConnection? opened =
+            isCheck || initial is not null ? null : await options.Connect.OpenAsync(parsed, cancellation);
+        ClusterConnection? cluster = initial?.Cluster ?? opened;
 
         // A time is refused with one exit code, whether the listing or the read finds that a file is unusable.
         int corruptExitCode = isCheck || time is not null ? ExitCode.No : ExitCode.Failed;
@@ -71,58 +77,23 @@ internal static class RestoreCommand
 
         if (entries.Count == 0 && users is null)
             throw new CommandException(ExitCode.No, "the backup has no entries in the selected keyspaces; nothing was written.");
-        RestoreSurvey survey = new(cluster, settings, run.WithSplitStrings);
-        RestorePlan plan = await PlanAsync(survey, settings, entries.Keys, cancellation);
-        HashSet<string> changed = [.. plan.All.Select(static one => one.Name)];
+        ClusterRestore restore = new(cluster, run, settings, report) { Initial = initial };
+        RestorePlan plan = await restore.PlanAsync(entries.Keys, cancellation);
+        long unusedEpoch = points.FindUnusedEpoch(backup, TimeProvider.System.GetUtcNow());
         if (parsed.GetValue(options.DryRun))
-        {
-            RestorePreview preview = new(cluster.Grid, plan, settings.Mode, cancellation);
-            await run.ReadAsync(changed, preview, preview.DrainAsync, static _ => { }, cancellation);
-            report.PrintPreview(await preview.CompleteAsync(), run.Report.Expired);
-            return;
-        }
-
-        UserRecord[]? added = users is null ? null : await BackupUsers.FindMissingAsync(cluster, users, cancellation);
-        DefinitionRestorer definitions = new(cluster.Grid);
-        foreach (KeyspaceDefinition one in SelectDefinitions(data.Metadata, settings, changed, options.Writing.IsEntriesOnly(parsed)))
-            await definitions.PrepareAsync(one, cancellation);
-        RestoreRequest request = new(
-            location,
-            [.. plan.Closed.Select(static one => one.Name)],
-            settings.Mode,
-            points.FindUnusedEpoch(backup, TimeProvider.System.GetUtcNow()),
-            [.. backup.Shards.Select(static shard => shard.Lineage)],
-            options.CommandOf(parsed, location, data));
-        RestoreSession session = new(cluster, run, settings, definitions) { Checked = plan.Checked };
-        long began = Stopwatch.GetTimestamp();
-        await WriteAsync(session, request, [.. changed.Except(request.Keyspaces)], run.TotalBytes, cancellation);
-        await definitions.CompleteAsync(cancellation);
-        TimeSpan took = Stopwatch.GetElapsedTime(began);
-        if (added is { Length: > 0 })
-            await BackupUsers.AddAsync(cluster, added, cancellation);
-        report.Announce(run.Report, session.Kept, definitions, added?.Select(static user => user.Name).ToArray(), took);
-        if (session.Conflicts > 0)
-            throw new CommandException(ExitCode.No, $"a unique index refused {Amounts.Count(session.Conflicts)} of the backup's entries.");
-        if (definitions.HasLostUniqueness)
-            throw new CommandException(ExitCode.No, "all entries were restored, but an index is not unique, because they have duplicates.");
+            await restore.PreviewAsync(plan, cancellation);
+        else
+            await restore.RunAsync(plan, users, unusedEpoch, options.CommandOf(parsed, location, data), cancellation);
     }
 
-    /// <summary>Plans the restore, and prints its warnings. A restore that earlier releases allowed runs online if it must.</summary>
-    private static async Task<RestorePlan> PlanAsync(
-        RestoreSurvey survey, RestoreSettings settings, IEnumerable<string> written, CancellationToken cancellation)
+    private static (BackupManifest Backup, DateTimeOffset? Time) Select(
+        RestorePoints points, StartedRestore? started, RestoreOptions options, ParseResult parsed)
     {
-        IReadOnlyList<TargetKeyspace> keyspaces = await survey.ReadAsync(written, cancellation);
-        if (survey.Obstacle is not null && settings.Mode is RestoreMode.Exact or RestoreMode.Missing)
-            throw new CommandException(ExitCode.Failed, $"nothing was written, because --exact and --missing need {survey.Obstacle}.");
-        RestorePlan plan = new(settings with { IsOnline = settings.IsOnline || survey.Obstacle is not null }, keyspaces);
-        if (survey.Obstacle is not null || settings.IsOnline)
-        {
-            plan.Warnings.Add("callers and consumers can act on partly restored data, and a new cluster can reuse versions and fencing " +
-                $"tokens. To prevent that, {(survey.Obstacle is null ? "omit --online" : $"a restore needs {survey.Obstacle}")}");
-        }
-
-        plan.Warnings.ForEach(static warning => Terminal.Note($"warning: {warning}."));
-        return plan;
+        if (parsed.GetValue(options.Number) is not null || parsed.GetValue(options.At) is not null)
+            return points.Select(parsed.GetValue(options.Number), parsed.GetValue(options.At));
+        if (parsed.GetValue(options.Exact) && started is null)
+            points.DemandOneCluster();
+        return points.Select(started?.Backup, started?.At);
     }
 
     private static void WarnIfNotCausal(RestoreData data, IEnumerable<string> keyspaces)
@@ -136,19 +107,6 @@ internal static class RestoreCommand
 
     private static IReadOnlyList<UserRecord> UsersOf(RestoreData data) => data.Metadata.Users
         ?? throw new CommandException(ExitCode.No, "the backup was made without --users, so it has none; nothing was written.");
-
-    /// <summary>Returns the definitions to apply under their target names, and an empty one for each other keyspace that is written.</summary>
-    private static IEnumerable<KeyspaceDefinition> SelectDefinitions(
-        BackupMetadata backup, RestoreSettings settings, IEnumerable<string> written, bool isEntriesOnly)
-    {
-        KeyspaceDefinition[] selected =
-        [
-            .. (isEntriesOnly ? [] : backup.Keyspaces ?? [])
-                .Select(one => settings.NameOf(one.Name) is { } target ? one with { Name = target } : null)
-                .OfType<KeyspaceDefinition>(),
-        ];
-        return selected.Concat(written.Except(selected.Select(static one => one.Name)).Select(static name => new KeyspaceDefinition { Name = name }));
-    }
 
     private static async Task<IReadOnlyDictionary<string, long>> CheckAsync(
         RestoreRun run, RestoreReport report, DateTimeOffset? time, int corruptExitCode, CancellationToken cancellation)
@@ -201,42 +159,5 @@ internal static class RestoreCommand
                     $"{missing} Nothing was written: if the name in --map is mistyped, the restore would change live data.");
             Terminal.Note($"warning: {missing}");
         }
-    }
-
-    private static async Task WriteAsync(
-        RestoreSession session, RestoreRequest request, HashSet<string> online, long bytes, CancellationToken cancellation)
-    {
-        try
-        {
-            await Terminal.ProgressAsync($"restore {request.Source}", bytes, bytes: true, async progress =>
-            {
-                if (request.Keyspaces.Length > 0)
-                    await session.WriteClosedAsync(request, progress, cancellation);
-                if (online.Count > 0)
-                    await session.WriteOnlineAsync(online, progress, cancellation);
-                return true;
-            });
-        }
-        catch (GridCommandException displaced) when (displaced.Code == RestoreSession.DisplacedCode)
-        {
-            throw new CommandException(ExitCode.Failed,
-                "another command has taken over or stopped this restore, or a shard has restarted and lost part of it. " +
-                "'grid follow status' shows whether it still needs to be resumed.", displaced);
-        }
-        catch (Exception failure)
-            when (failure is BackupException or GridException or InvalidOperationException || RestoreRetry.IsTransient(failure))
-        {
-            string remedy = failure is GridDuplicateException ? " Use --exact, or drop the index first." : "";
-            throw new CommandException(ExitCode.Failed,
-                $"the restore stopped: {failure.Message.TrimEnd('.')}.{remedy} {Resume()}", failure);
-        }
-        catch (OperationCanceledException)
-        {
-            throw new CommandException(ExitCode.Interrupted, $"interrupted. {Resume()}");
-        }
-
-        string Resume() => session.IsClosed
-            ? $"The keyspaces that 'grid follow status' lists stay closed. Resume with the same connection options: {request.Command}"
-            : $"To finish, run: {request.Command}{(request.Mode == RestoreMode.IntoEmpty ? " --overwrite" : "")}";
     }
 }

@@ -14,6 +14,9 @@ internal sealed class RestoreData(BackupDirectory source, BackupManifest backup)
 
     public BackupManifest Backup => backup;
 
+    /// <summary>The backup's location.</summary>
+    public BackupDirectory Source => source;
+
     /// <summary>Has the backup's files.</summary>
     public BackupDirectory Directory => _downloaded ?? source;
 

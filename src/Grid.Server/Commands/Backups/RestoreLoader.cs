@@ -94,7 +94,7 @@ internal sealed class RestoreLoader : IBackupHandler
         CommandBuilder set = CommandBuilder.Start("SET"u8).Add(key).Add(value[..first]);
         Add(shard, keyspace, expiryUnixMs == 0 ? set : set.Add("PXAT"u8).Add(expiryUnixMs));
         if (first < value.Length)
-            Add(shard, keyspace, CommandBuilder.Start("APPEND"u8).Add(key).Add(value[first..]));
+            shard.AddRemainder(keyspace, key, value[first..]);
     }
 
     private void Add(ShardLoader shard, string keyspace, CommandBuilder command)

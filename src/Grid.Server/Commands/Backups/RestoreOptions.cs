@@ -68,7 +68,8 @@ internal sealed class RestoreOptions
 
     public Option<bool> Overwrite { get; } = new("--overwrite")
     {
-        Description = "Overwrite the keys that are in the backup, and keep other keys. The result mixes two times.",
+        Description = "Overwrite the keys that are in the backup, and keep other keys. The result mixes two times. Until the " +
+            "end, writes and the reads of restored keys fail, unless you add --online.",
     };
 
     public Option<TimeSpan?> Revive { get; } = new("--revive")
@@ -82,7 +83,12 @@ internal sealed class RestoreOptions
 
     public Option<bool> Online { get; } = new("--online")
     {
-        Description = "Keep the keyspaces available and their limits in force, as for a cache. Callers then see partly restored data.",
+        Description = "Keep the keyspaces available and their limits in force. Callers then see partly restored data.",
+    };
+
+    public Option<bool> Once { get; } = new("--once")
+    {
+        Description = "Succeed without a change if the cluster has been restored before. For deployment tools that repeat their steps.",
     };
 
     public Option<bool> Json { get; } = new("--json") { Description = "Print the result as JSON." };
@@ -94,7 +100,7 @@ internal sealed class RestoreOptions
     public void AddTo(Command command)
     {
         command.Add(Location);
-        Option[] all = [List, At, Number, Check, Keyspace, Map, Exact, Missing, Overwrite, Revive, DryRun, Online, Users, Json];
+        Option[] all = [List, At, Number, Check, Keyspace, Map, Exact, Missing, Overwrite, Revive, DryRun, Online, Users, Once, Json];
         Array.ForEach(all, command.Add);
         Writing.AddTo(command);
         Connect.AddTo(command);
@@ -102,7 +108,10 @@ internal sealed class RestoreOptions
         command.Validators.Add(result =>
         {
             (Option<bool>, Option<bool>)[] conflicts =
-                [(Exact, Missing), (Exact, Overwrite), (Missing, Overwrite), (Exact, Online), (Check, DryRun)];
+            [
+                (Exact, Missing), (Exact, Overwrite), (Missing, Overwrite), (Exact, Online), (Check, DryRun),
+                (Once, Check), (Once, DryRun), (Once, Online),
+            ];
             foreach ((Option one, Option other) in conflicts.Where(pair => result.GetValue(pair.Item1) && result.GetValue(pair.Item2)))
                 result.AddError($"{one.Name} cannot be combined with {other.Name}.");
             if (result.GetResult(List) is not { Implicit: false })
@@ -122,6 +131,7 @@ internal sealed class RestoreOptions
             : parsed.GetValue(Overwrite) ? RestoreMode.Overwrite
             : RestoreMode.IntoEmpty,
         IsOnline = parsed.GetValue(Online),
+        IsEntriesOnly = Writing.IsEntriesOnly(parsed),
         Revive = parsed.GetValue(Revive),
         Durability = Writing.Durability(parsed),
         Concurrency = Writing.Concurrency(parsed),
@@ -135,7 +145,7 @@ internal sealed class RestoreOptions
             words.AddRange(At.Name, MomentText.Of(reached));
         foreach (Option option in (Option[])[Keyspace, Map, Revive])
             words.AddRange(parsed.GetResult(option)?.Tokens.SelectMany(token => new[] { option.Name, token.Value }) ?? []);
-        words.AddRange(new[] { Exact, Missing, Overwrite, Online, Users }.Where(parsed.GetValue).Select(static flag => flag.Name));
+        words.AddRange(new[] { Exact, Missing, Overwrite, Online, Users, Once }.Where(parsed.GetValue).Select(static flag => flag.Name));
         if (Writing.IsEntriesOnly(parsed))
             words.Add("--entries-only");
         return string.Join(' ', words.Select(ToolName.Quote));

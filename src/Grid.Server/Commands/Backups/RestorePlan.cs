@@ -10,6 +10,12 @@ internal sealed record TargetKeyspace(string Name, long Entries)
 {
     public bool HasBackingStore { get; init; }
 
+    /// <summary>The sizes of the backup's entries for it, or null if there are none.</summary>
+    public EntrySizes? Saved { get; init; }
+
+    /// <summary>Whether it evicts entries while it is closed.</summary>
+    public bool Evicts { get; init; }
+
     public bool HasUniqueIndex { get; init; }
 
     /// <summary>Whether the backup has a string for it that is longer than <see cref="RestoreLoader.MaxWholeStringBytes"/>.</summary>
@@ -44,7 +50,8 @@ internal sealed class RestorePlan
         if (used.Length > 0 && settings.Mode == RestoreMode.Overwrite)
         {
             Warnings.Add($"--overwrite mixes two times, and so can split transactions: of the present entries ({used}), it keeps " +
-                "those that the backup lacks. To return to the backup's state, use --exact");
+                "those that the backup lacks. To return to the backup's state, use --exact" +
+                (settings.IsOnline ? "" : ". Until it ends, writes and the reads of restored keys fail, unless you add --online"));
         }
     }
 
@@ -59,11 +66,19 @@ internal sealed class RestorePlan
 
     public IEnumerable<TargetKeyspace> All => Closed.Concat(Online);
 
+    /// <summary>The closed keyspaces whose entries stay readable until they are replaced.</summary>
+    public List<string> Readable { get; } = [];
+
+    /// <summary>The selected keyspaces that are not restored. Each has a warning.</summary>
+    public List<string> Skipped { get; } = [];
+
     public List<string> Warnings { get; } = [];
 
     /// <summary>A conditional write needs its whole value. A failure during the restore would leave the keyspaces closed.</summary>
     private void PlanMerge(RestoreMode mode)
     {
+        if (mode == RestoreMode.Overwrite)
+            Readable.AddRange(Closed.Where(static one => one.Entries > 0).Select(static one => one.Name).Where(SystemKeyspaces.IsOrdinary));
         Checked.UnionWith(Closed.Where(static one => one.HasUniqueIndex).Select(static one => one.Name));
         if (Closed.Find(one => one.GetsSplitString && (mode == RestoreMode.Missing || one.HasUniqueIndex)) is { } large)
         {
@@ -79,16 +94,31 @@ internal sealed class RestorePlan
         bool merges = keyspace.Entries > 0 && settings.Mode is RestoreMode.Missing or RestoreMode.Overwrite;
         if (keyspace.IsUnfinished)
             Closed.Add(keyspace);
-        else if (SystemKeyspaces.DescribesPresent(name) && !settings.Keyspaces.Contains(name))
-            return;
+        else if (SystemKeyspaces.DescribesPresent(name) && !settings.IsNamed(name))
+            SkipFeature(keyspace);
         else if (keyspace.HasBackingStore)
             PlaceBacked(settings.Mode, keyspace);
         else if (merges && settings.Mode == RestoreMode.Missing && SystemKeyspaces.IsIndivisible(name))
-            Warnings.Add($"keyspace '{name}' is skipped, because its missing keys would repeat finished work. Restore it with --exact");
+            Skip(name, "its missing keys would repeat finished work. Restore it with --exact");
         else if (settings.IsOnline)
             Online.Add(keyspace);
         else
             Closed.Add(keyspace);
+    }
+
+    /// <summary>An application can have its own data under such a name.</summary>
+    private void SkipFeature(TargetKeyspace keyspace)
+    {
+        if (keyspace.Saved is null)
+            return;
+        Skip(keyspace.Name, "Grid uses that name for the current state of processes or of a database. If it holds your own data, " +
+            $"restore it with --keyspace {keyspace.Name}");
+    }
+
+    private void Skip(string keyspace, string reason)
+    {
+        Skipped.Add(keyspace);
+        Warnings.Add($"keyspace '{keyspace}' is skipped, because {reason}");
     }
 
     /// <summary>A keyspace with a backing store can look empty, but the restored entries would replace its rows.</summary>
@@ -103,7 +133,7 @@ internal sealed class RestorePlan
 
         if (mode != RestoreMode.Overwrite)
         {
-            Warnings.Add($"keyspace '{keyspace.Name}' is skipped, because it has a backing store. Restore that database instead");
+            Skip(keyspace.Name, "it has a backing store. Restore that database instead");
             return;
         }
 

@@ -50,14 +50,10 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
     }
 
     /// <summary>Returns an epoch above all that a backup's cluster can have reached, and so above its versions and tokens.</summary>
-    /// <remarks>The cluster may have outlived its backups. A failover takes one epoch, and a restart from disk a few hundred.</remarks>
     public long FindUnusedEpoch(BackupManifest backup, DateTimeOffset now)
     {
-        const int EpochsPerDay = 512;
-        const int MinDays = 8;
-        const int MaxDays = 128;
         long seen = Math.Max(log.MaxEpoch, backups.Readable.SelectMany(static one => one.Shards).Max(static shard => shard.Epoch));
-        return seen + (EpochsPerDay * Math.Clamp(MinDays + (now - (log.EndOf(backup) ?? backup.Ended)).Days, MinDays, MaxDays));
+        return EpochReservation.Estimate(seen, now - (log.EndOf(backup) ?? backup.Ended));
     }
 
     /// <summary>Describes the losses that the newest data may include, each with the option that selects the data before it.</summary>

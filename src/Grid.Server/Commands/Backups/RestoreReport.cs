@@ -11,6 +11,17 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
     /// <summary>The text that follows the word "backup" in messages.</summary>
     public string Name => Data.Reached is null ? $"{Backup.Number}" : $"{Backup.Number} with its log";
 
+    /// <inheritdoc cref="RestorePlan.Skipped"/>
+    public IReadOnlyList<string> Skipped { get; init; } = [];
+
+    public static void PrintNotRepeated(string folder, string reason, bool json)
+    {
+        if (json)
+            Terminal.WriteJson(new { Directory = folder, Written = 0, AlreadyRestored = true });
+        else
+            Console.WriteLine($"Nothing was written, because {reason}. To restore it anyway, run 'grid restore' without --once.");
+    }
+
     public void PrintChecked(IReadOnlyDictionary<string, long> keyspaces, long entries)
     {
         WarnIfNoDefinitions();
@@ -39,7 +50,7 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
     {
         if (Json)
         {
-            Terminal.WriteJson(new { Directory = Folder, Backup.Number, At = Data.Reached, Changes = changes, Expired = expired });
+            Terminal.WriteJson(new { Directory = Folder, Backup.Number, At = Data.Reached, Changes = changes, Expired = expired, Skipped });
             return;
         }
 
@@ -54,7 +65,7 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
             Console.WriteLine($"{Amounts.Count(expired)} entries have expired. To restore them, add --revive.");
     }
 
-    public void Announce(ImportReport report, long kept, DefinitionRestorer definitions, string[]? addedUsers, TimeSpan took)
+    public void Announce(ImportReport report, RestoreSession session, DefinitionRestorer definitions, string[]? addedUsers, TimeSpan took)
     {
         WarnIfNoDefinitions();
         foreach (string keyspace in report.ByKeyspace.Keys.Where(SystemKeyspaces.NeedsRestart))
@@ -69,7 +80,9 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
                 Backup.Began,
                 At = Data.Reached,
                 report.Written,
-                Kept = kept,
+                session.Kept,
+                session.Evicted,
+                Skipped,
                 report.Expired,
                 report.Repeated,
                 report.Bytes,
@@ -87,8 +100,10 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
         Console.WriteLine($"{Amounts.Count(report.Written)} entries restored{List(report.ByKeyspace)} from backup {Name} of {Moment}, {Amounts.Bytes(report.Bytes)} in {Amounts.Seconds(took)}: {Amounts.Rate(report.Written, took)}, {Amounts.ByteRate(report.Bytes, took)}.");
         if (report.Expired > 0)
             Console.WriteLine($"{Amounts.Count(report.Expired)} entries had already expired and were skipped; --revive restores them.");
-        if (kept > 0)
-            Console.WriteLine($"{Amounts.Count(kept)} keys of the backup already existed and were not changed.");
+        if (session.Evicted > 0)
+            Console.WriteLine($"{Amounts.Count(session.Evicted)} entries were evicted, because the silos reached their memory limit.");
+        if (session.Kept > 0)
+            Console.WriteLine($"{Amounts.Count(session.Kept)} keys of the backup already existed and were not changed.");
         if (report.Repeated > 0)
             Terminal.Note($"{Amounts.Count(report.Repeated)} writes were retried because the cluster was changing.");
         definitions.Print(Console.Out);

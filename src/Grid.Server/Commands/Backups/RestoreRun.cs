@@ -1,6 +1,7 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Collections;
+using Grid.Formats.Operations;
 using Grid.Server.Commands.Transfer;
 
 namespace Grid.Server.Commands.Backups;
@@ -21,6 +22,9 @@ internal sealed record RestoreSettings
     /// <summary>Whether all keyspaces stay available.</summary>
     public bool IsOnline { get; init; }
 
+    /// <summary>Whether the backup's routing, limits and indexes are left out.</summary>
+    public bool IsEntriesOnly { get; init; }
+
     /// <summary>The least time to live of the entries that had not expired at the restored time, or null to keep all expiries.</summary>
     public TimeSpan? Revive { get; init; }
 
@@ -31,7 +35,14 @@ internal sealed record RestoreSettings
     public int Concurrency { get; init; } = 4096;
 
     /// <summary>Returns the target keyspace, or null if the keyspace is not selected.</summary>
-    public string? NameOf(string keyspace) => Keyspaces.Count == 0 || Keyspaces.Contains(keyspace) ? Names.GetValueOrDefault(keyspace, keyspace) : null;
+    /// <remarks>A key encoding is restored with the keyspace that it describes, by <see cref="KeyEncodingRestorer"/>.</remarks>
+    public string? NameOf(string keyspace) =>
+        (Keyspaces.Count == 0 && keyspace != FeatureKeyspaces.KeyEncodings) || Keyspaces.Contains(keyspace)
+            ? Names.GetValueOrDefault(keyspace, keyspace)
+            : null;
+
+    /// <summary>Returns whether the operator has asked for a target keyspace by its name.</summary>
+    public bool IsNamed(string target) => Keyspaces.Contains(target) || Names.Values.Contains(target);
 
     /// <summary>Returns the settings for one of several writers that share the limits.</summary>
     public ImportSettings Split(int writers) => new()
@@ -50,6 +61,7 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
 {
     private const int ShardsAtATime = 8;
 
+    private readonly Dictionary<string, EntrySizes> _sizes = [];
     private long _bytesRead;
 
     /// <summary>The bytes read per pass. Mutation files count twice because they are also scanned before the checkpoint.</summary>
@@ -67,8 +79,17 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
     /// <summary>The target keyspaces with a string that is too long for one write. Available after the check.</summary>
     public HashSet<string> WithSplitStrings { get; } = [];
 
+    /// <summary>The backup's key encodings, by target keyspace. Available after the check.</summary>
+    public Dictionary<string, byte[]> KeyEncodings { get; } = [];
+
     /// <summary>The keyspaces named in the settings that have no entries in the backup. Available after the check.</summary>
     public IEnumerable<string> Missing => settings.Keyspaces.Union(settings.Names.Keys).Except(Keyspaces);
+
+    /// <summary>Returns the sizes of a target keyspace's entries, or null if the backup has none. Available after the check.</summary>
+    /// <remarks>Several keyspaces with one target can have the same keys, so only the largest counts.</remarks>
+    public EntrySizes? SizesOf(string target) => Keyspaces.Where(source => settings.NameOf(source) == target)
+        .Select(source => (EntrySizes?)_sizes.GetValueOrDefault(source))
+        .MaxBy(static sizes => sizes?.Bytes);
 
     /// <summary>Reads and verifies all files and entries as a restore does, without writing anything.</summary>
     /// <returns>The number of entries per target keyspace.</returns>
@@ -78,11 +99,16 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
         ImportReport found = new();
         await EachAsync(async (shard, reader, token) =>
         {
-            EntryCounter counter = new();
+            DateTimeOffset liveAt = settings.Revive is null ? time.GetUtcNow() : data.Reached ?? shard.At;
+            EntryCounter counter = new() { SizedAtUnixMs = liveAt.ToUnixTimeMilliseconds() };
             await reader.ReadAsync(shard, counter, static () => default, token);
             lock (found)
             {
                 found.Add(counter.Report);
+                foreach ((string keyspace, EntrySizes sizes) in counter.Sizes)
+                    _sizes[keyspace] = _sizes.GetValueOrDefault(keyspace).Add(sizes);
+                foreach ((string keyspace, byte[] encoding) in counter.KeyEncodings.Where(one => settings.NameOf(one.Key) is not null))
+                    KeyEncodings[settings.NameOf(keyspace)!] = encoding;
                 WithSplitStrings.UnionWith(counter.WithSplitStrings.Select(settings.NameOf).OfType<string>());
             }
         }, progress, cancellation);

@@ -31,30 +31,47 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
     /// <summary>The number of entries that were not added because a unique index refused them.</summary>
     public long Conflicts { get; private set; }
 
+    /// <summary>The number of entries that the closed keyspaces have evicted. A silo that fails loses its count.</summary>
+    public long Evicted { get; private set; }
+
     public static IRestoreGrain GrainOf(ClusterConnection cluster) =>
         cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IRestoreGrain>(0);
 
     /// <summary>Closes keyspaces, writes their entries and definitions, and opens them.</summary>
-    public async Task WriteClosedAsync(RestoreRequest request, Action<double> progress, CancellationToken cancellation)
+    /// <param name="request">The keyspaces and their treatment.</param>
+    /// <param name="whenClosed">Runs before the first write.</param>
+    /// <param name="progress">Receives the number of bytes read.</param>
+    /// <param name="cancellation">Ends the restore, and leaves the keyspaces closed.</param>
+    public async Task WriteClosedAsync(
+        RestoreRequest request, Func<Task> whenClosed, Action<double> progress, CancellationToken cancellation)
     {
         IRestoreGrain grain = GrainOf(cluster);
         IsClosed = true;
         RestoreRunInfo link = await BeginAsync(grain, request, cancellation);
+        await whenClosed();
         await RestoreRetry.RunAsync(() => definitions.DefineAsync(request.Keyspaces, cancellation), cancellation);
         string[] merged = settings.Mode == RestoreMode.Missing ? [.. request.Keyspaces.Except(link.Empty)] : [];
         long[] before = await CountAsync(merged, cancellation);
+        Dictionary<string, long> evictedBefore = await CountEvictedAsync(cancellation);
 
         RestoreLoader loader = await RestoreRetry.RunAsync(_ => CreateLoaderAsync(link, cancellation), cancellation);
         await run.ReadAsync(request.Keyspaces.ToHashSet(), loader, loader.DrainAsync, progress, cancellation);
         byte[][] positions = await loader.FlushAsync();
         run.Report.Add(loader.Retries);
+        Dictionary<string, long> evictedAfter = await CountEvictedAsync(cancellation);
+        Evicted = request.Keyspaces.Sum(EvictedFrom);
         foreach ((string keyspace, long earlier, long now) in merged.Zip(before, await CountAsync(merged, cancellation)))
-            Kept += Uncount(keyspace, run.Report.ByKeyspace.GetValueOrDefault(keyspace) - (now - earlier));
+        {
+            long sent = run.Report.ByKeyspace.GetValueOrDefault(keyspace);
+            Kept += Uncount(keyspace, sent - Math.Clamp(now - earlier + EvictedFrom(keyspace), 0, sent));
+        }
 
         // If the link is gone when the call is repeated, the earlier attempt has removed it.
         if (!await RestoreRetry.RunAsync(async isRepeated => await grain.CompleteRestoreAsync(link, positions) || isRepeated, cancellation))
             throw new GridCommandException(DisplacedCode, "The link has ended.");
         IsClosed = false;
+
+        long EvictedFrom(string name) => Math.Max(0, evictedAfter.GetValueOrDefault(name) - evictedBefore.GetValueOrDefault(name));
     }
 
     /// <summary>Writes the entries of keyspaces that stay available.</summary>
@@ -101,6 +118,10 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
     private Task<long[]> CountAsync(string[] keyspaces, CancellationToken cancellation) => Task.WhenAll(keyspaces.Select(name =>
         RestoreRetry.RunAsync(
             async _ => (await cluster.Grid.GetKeyspace(name).GetStatisticsAsync(default, cancellation)).Entries, cancellation)));
+
+    private async Task<Dictionary<string, long>> CountEvictedAsync(CancellationToken cancellation) =>
+        (await RestoreRetry.RunAsync(_ => cluster.Operator.GetKeyspacesAsync(null), cancellation)).Keyspaces
+            .ToDictionary(static keyspace => keyspace.Name, static keyspace => keyspace.Evicted);
 
     /// <summary>The routing of a closed keyspace cannot change, so it is read once.</summary>
     private async Task<RestoreLoader> CreateLoaderAsync(RestoreRunInfo link, CancellationToken cancellation)

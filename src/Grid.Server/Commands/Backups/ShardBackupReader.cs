@@ -6,7 +6,6 @@ using Grid.Formats.Queries;
 using Grid.Formats.Snapshots;
 using Grid.Formats.Transactions;
 using Grid.Server.Commands.Backups.Continuous;
-using Grid.Server.Commands.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -17,35 +16,6 @@ internal interface IBackupHandler
 
     /// <summary>Receives the next piece of a collection, as a <see cref="PieceBuilder"/> makes it.</summary>
     void OnPiece(string keyspace, in CollectionPiece piece);
-}
-
-/// <summary>Counts the entries of a backup by keyspace.</summary>
-/// <param name="minExpiryUnixMs">Entries that expire before this time are not counted.</param>
-internal sealed class EntryCounter(long minExpiryUnixMs = 0) : IBackupHandler
-{
-    public ImportReport Report { get; } = new();
-
-    /// <summary>The keyspaces with a string that is longer than <see cref="RestoreLoader.MaxWholeStringBytes"/>.</summary>
-    public HashSet<string> WithSplitStrings { get; } = [];
-
-    public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
-    {
-        Count(keyspace, expiryUnixMs);
-        if (value.Length > RestoreLoader.MaxWholeStringBytes)
-            WithSplitStrings.Add(keyspace);
-    }
-
-    public void OnPiece(string keyspace, in CollectionPiece piece)
-    {
-        if (piece.IsFirst)
-            Count(keyspace, piece.ExpiryUnixMs);
-    }
-
-    private void Count(string keyspace, long expiryUnixMs)
-    {
-        if (expiryUnixMs == 0 || expiryUnixMs >= minExpiryUnixMs)
-            Report.CountEntry(keyspace);
-    }
 }
 
 /// <summary>

@@ -61,6 +61,18 @@ internal sealed class ShardLoader(int shard, FollowFence fence, int batchBytes, 
         }
     }
 
+    /// <summary>Adds the second part of a string. Its batch fails if the first part has been evicted.</summary>
+    public void AddRemainder(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> remainder)
+    {
+        lock (_lock)
+        {
+            // Renaming a key to itself only checks that it exists.
+            Append(keyspace, CommandBuilder.Start("RENAME"u8).Add(key).Add(key));
+            Append(keyspace, CommandBuilder.Start("APPEND"u8).Add(key).Add(remainder));
+            SealIfFull();
+        }
+    }
+
     /// <summary>Like <see cref="Add"/>, but the command is skipped if a unique index refuses it.</summary>
     public void AddChecked(string keyspace, CommandBuilder command)
     {

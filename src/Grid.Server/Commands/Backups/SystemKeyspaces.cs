@@ -1,4 +1,5 @@
 using Grid.Formats.Operations;
+using Grid.Silo.Keyspaces;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -12,6 +13,9 @@ internal static class SystemKeyspaces
     /// <summary>Returns whether a keyspace's keys form one structure, in which a missing key stands for finished work.</summary>
     public static bool IsIndivisible(string keyspace) =>
         IsOfQueue(keyspace) || FeatureKeyspaces.IsOfStreams(keyspace) || FeatureKeyspaces.IsOfJournals(keyspace);
+
+    /// <summary>Returns whether a keyspace belongs to no feature. The features rely on failed reads to pause during a restore.</summary>
+    public static bool IsOrdinary(string keyspace) => !KeyspaceRules.IsReserved(keyspace) && !DescribesPresent(keyspace);
 
     /// <summary>Returns whether a library outside Grid keeps a keyspace's contents in memory until its process restarts.</summary>
     public static bool NeedsRestart(string keyspace) => keyspace is FeatureKeyspaces.DataProtection or FeatureKeyspaces.DurableJobs;
