@@ -5,20 +5,13 @@ using Grid.Node.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Resources;
 using Grid.Silo.Telemetry;
-using Grid.Storage;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Hosting;
 
 /// <summary>Publishes the remaining lifetimes of certificates and the utilization of limits on the "Grid" meter.</summary>
 internal sealed class ResourceInstruments(
-    IMeterFactory meters,
-    SiloResources resources,
-    CopyHost copies,
-    PagePool pages,
-    OperationMeter operations,
-    GridSettings settings,
-    TimeProvider time)
+    IMeterFactory meters, SiloResources resources, CopyHost copies, OperationMeter operations, GridSettings settings, TimeProvider time)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>Creates the instruments at silo startup, when metric listeners are attached.</summary>
@@ -41,14 +34,20 @@ internal sealed class ResourceInstruments(
 
     private static KeyValuePair<string, object?> TagOf(Capacity capacity) => GridAttributes.Tag("grid.resource", capacity.Resource.Name);
 
+    private static Measurement<long> Retained(string kind, long bytes) => new(bytes, GridAttributes.Tag("grid.retained.kind", kind));
+
     private IEnumerable<Measurement<double>> TimeUntil(Func<CertificateLifetime, DateTime> deadline) =>
         from certificate in resources.Certificates
         group deadline(certificate.Lifetime) - time.GetUtcNow().UtcDateTime by certificate.Role into role
         select new Measurement<double>(role.Min().TotalSeconds, GridAttributes.Tag("grid.certificate.role", role.Key));
 
     private IEnumerable<Measurement<long>> MeasureRetained() =>
-        from budget in pages.Memory.Retained.All
-        select new Measurement<long>(budget.Bytes, GridAttributes.Tag("grid.retained.kind", budget.Kind));
+    [
+        Retained("sessions", copies.Sessions.RecordBytes),
+        Retained("session_markers", copies.Sessions.MarkerBytes),
+        Retained("unsettled_results", copies.Sessions.ResultBytes),
+        .. copies.Pages.Memory.Retained.All.Select(static budget => Retained(budget.Kind, budget.Bytes)),
+    ];
 
     private IEnumerable<Measurement<double>> MeasureSilo() =>
         from capacity in resources.GetCapacities()
