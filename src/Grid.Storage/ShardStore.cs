@@ -125,11 +125,14 @@ public sealed partial class ShardStore : IDisposable
         }
 
         var keyspace = new Keyspace(this, id, name, _keyspaces.Count);
+
+        // Copy the tables, because concurrent readers might be using the old ones. Nothing changes if memory runs out.
+        Dictionary<int, Keyspace> byId = new(_byId) { [id] = keyspace };
+        Dictionary<string, Keyspace> byName = new(_byName, StringComparer.Ordinal) { [name] = keyspace };
         _keyspaces.Add(keyspace);
         NextId = Math.Max(NextId, id + 1);
-        // Copy the tables, because concurrent readers might be using the old ones.
-        Volatile.Write(ref _byId, new Dictionary<int, Keyspace>(_byId) { [id] = keyspace });
-        Volatile.Write(ref _byName, new Dictionary<string, Keyspace>(_byName, StringComparer.Ordinal) { [name] = keyspace });
+        Volatile.Write(ref _byId, byId);
+        Volatile.Write(ref _byName, byName);
         if (_first is null || _first.Name == name)
             _first = keyspace;
         return keyspace;
