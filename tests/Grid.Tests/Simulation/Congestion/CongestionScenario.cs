@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts;
@@ -11,6 +12,7 @@ namespace Grid.Tests.Simulation.Congestion;
 /// A client with default options uses 70% of its link, and keeps starting sets during a short fault. It must then be served again in
 /// bounded time and memory. The seed selects the carrier, the fault and the size of the values.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "Its only timer is on the simulated clock, which ends with the run.")]
 internal sealed class CongestionScenario : IClusterInfoSource
 {
     /// <summary>The number of consecutive seeds that combine every carrier with every fault.</summary>
