@@ -224,7 +224,7 @@ public static partial class GridClientExtensions
             work,
             time,
             provider.GetService<GatewayLossSignal>(),
-            orleans.GetService<ClusterSecurity>() is null ? null : new GatewayConnector(orleans, work, time),
+            orleans.GetService<GatewayIdentityCheck>() is null ? null : new GatewayConnector(orleans, work, time),
             GatewayWatch.Find(orleans))
         {
             OwnClient = own,
