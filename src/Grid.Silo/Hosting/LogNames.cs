@@ -48,6 +48,7 @@ internal static class LogNames
         Add<SiloFront>("Fronts.SiloFront");
         Add<OrleansCheck>("Hosting.OrleansCheck");
         Add<RefusedClients>("Hosting.RefusedClients");
+        Add<SiloIdentityCheck>("Hosting.SiloIdentityCheck");
         Add<ClusterKeyspaces>("Keyspaces.KeyspaceKeeper");
         Add<SiloStalls>("Membership.SiloStalls");
         Add<AwaitedSilos>("Peers.AwaitedSilos");

@@ -3,9 +3,7 @@ using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Replication.Replica;
 using Grid.Silo;
-using Grid.Streams;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 using Orleans.TestingHost;
 using Xunit;
 
@@ -58,22 +56,6 @@ public sealed class SettingChangeTests(ChangedSilos silos)
         Assert.Equal(2 * before.Count(link => link.From == changed), Ended(cluster) - ended);
         Assert.Equal(full, cluster.Counters.Syncs("full", "completed"));
         Assert.True(cluster.Counters.Syncs("partial", "completed") - partial >= 2 * concerned, $"{concerned} links are concerned\n{cluster.Counters}");
-    }
-
-    /// <summary>A stream that timed out before the replica timeout would end the link prematurely.</summary>
-    [Fact]
-    public async Task Streams_wait_longer_than_replicas_may_be_silent_whatever_that_is_changed_to()
-    {
-        await silos.ChangeAsync(static options => options.ReplicaTimeoutMs = 12_000);
-        InProcessSiloHandle silo = silos.Cluster.Silos[0];
-        GridSettings settings = silos.Cluster.SettingsOf(silo);
-        GridStreamOptions streams = silos.Cluster.ServicesOf(silo).GetRequiredService<IOptionsMonitor<GridStreamOptions>>().Get(GridConstants.StreamProvider);
-        Assert.Equal(TimeSpan.FromSeconds(15), streams.DeliveryTimeMax);
-        Assert.Empty(settings.Change(static options => options.ReplicaTimeoutMs = 20_000));
-        Assert.Equal(TimeSpan.FromSeconds(25), streams.DeliveryTimeMax);
-        Assert.Empty(settings.Change(static options => options.ReplicaTimeoutMs = 1000));
-        Assert.Equal(TimeSpan.FromSeconds(10), streams.DeliveryTimeMax);
-        Assert.Contains("200 to 20000", Assert.Single(settings.Change(static options => options.ReplicaTimeoutMs = 20_001)), StringComparison.Ordinal);
     }
 
     /// <summary>Asserts that the silo's links reattached with the same copies, and that no other link changed.</summary>

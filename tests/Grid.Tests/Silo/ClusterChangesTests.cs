@@ -63,7 +63,7 @@ public sealed class ClusterChangesTests : IDisposable
     {
         string other = Other.ToParsableString();
         _changes.Start(_primary, _turns);
-        Assert.Equal([_host.Silo, other], Assert.IsType<IReadOnlyList<string>>(Assert.Single(_turns.Reported), exactMatch: false));
+        Assert.Equal([_host.Silo, other], Assert.IsType<SiloMembership.View>(Assert.Single(_turns.Reported)).Active);
         Assert.Equal([_changes], DeliveredByTick());
 
         _siloFacts.Note(Facts() with { Draining = true, Returns = true });
@@ -97,7 +97,7 @@ public sealed class ClusterChangesTests : IDisposable
     {
         _turns.Reported.Clear();
         _changes.Tick(_primary, _turns);
-        return [.. _turns.Reported];
+        return [.. _turns.Reported.Select(static reported => reported is SiloMembership.View view ? view.Active : reported)];
     }
 
     private static SiloFacts Facts() => new(Other.ToParsableString(), "", 100, false, false, 0) { Slowness = SlownessFacts.From(default) };
