@@ -1,7 +1,10 @@
 using System.Net.Http.Headers;
 using System.Text;
+using Grid.Client;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
+using Grid.WorkQueues;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Upgrades;
@@ -24,10 +27,16 @@ internal sealed class InterfaceSession(TemporaryDirectory home, GridProcesses si
     }
 
     /// <summary>Runs <c>GET PATH</c>, <c>POST PATH BODY</c> or a line of the shell. After <c>=</c>, the exact output counts.</summary>
+    /// <remarks>
+    /// <c>READING KEYSPACE/KEY LINE</c> runs the line while a client reads the key. <c>WORKING QUEUE LINE</c> runs it while a worker runs a
+    /// job, whose ID replaces <c>$job</c>.
+    /// </remarks>
     public Task<ObservedResult> RunAsync(string request) => request.Split(' ', 3) switch
     {
         ["GET", string path] => SendAsync(HttpMethod.Get, path, null),
         ["POST", string path, string body] => SendAsync(HttpMethod.Post, path, body),
+        ["READING", string entry, string line] => RunWhileReadingAsync(entry.Split('/')[0], entry.Split('/')[1], line),
+        ["WORKING", string queue, string line] => RunWhileWorkingAsync(queue, line),
         _ => RunCommandAsync(request.TrimStart('=', ' '), isExact: request.StartsWith('=')),
     };
 
@@ -48,6 +57,65 @@ internal sealed class InterfaceSession(TemporaryDirectory home, GridProcesses si
         request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
         using HttpResponseMessage response = await _http.SendAsync(request, Token);
         return new ObservedResult((int)response.StatusCode, await response.Content.ReadAsStringAsync(Token), "", isExact: false);
+    }
+
+    private async Task<ObservedResult> RunWhileReadingAsync(string keyspace, string key, string line)
+    {
+        IKeyspace<string, string> entries = silo.Grid.GetKeyspace<string, string>(keyspace);
+        SortedSet<string> values = new(StringComparer.Ordinal);
+        bool wasRefused = false;
+        await ReadAsync();
+        Task<ObservedResult> command = RunCommandAsync(line, isExact: false);
+        while (!command.IsCompleted)
+            await ReadAsync();
+        await ReadAsync();
+
+        // A script cannot depend on a refusal, so only its absence is recorded.
+        ObservedResult result = (await command).With($"reads {string.Join(", ", values)}");
+        return wasRefused ? result : result.With("no read fails");
+
+        async Task ReadAsync()
+        {
+            try
+            {
+                values.Add((await entries.GetEntryAsync(key, default, Token)).Value ?? "nothing");
+            }
+            catch (GridCommandException refusal) when (refusal.Code == "LOADING")
+            {
+                wasRefused = true;
+            }
+        }
+    }
+
+    private async Task<ObservedResult> RunWhileWorkingAsync(string name, string line)
+    {
+        WorkQueue<string> queue = silo.Grid.GetWorkQueue<string>(name);
+        Guid job = await queue.EnqueueAsync("payload", TimeSpan.Zero, Token);
+        TaskCompletionSource<CancellationToken> started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource finish = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenSource stopping = new();
+        Task worker = queue.RunWorkerAsync(HandleAsync, null, NullLogger.Instance, stopping.Token);
+        try
+        {
+            CancellationToken handler = await started.Task.WaitAsync(Until.Limit, Token);
+            ObservedResult result = await RunCommandAsync(line.Replace("$job", $"{job}", StringComparison.Ordinal), isExact: false);
+            if ((await queue.GetStatusAsync(Token)).Running > 0)
+                return result.With("the job continues");
+            await Until.TrueAsync("the handler is canceled", () => handler.IsCancellationRequested);
+            return result.With("the handler is canceled");
+        }
+        finally
+        {
+            finish.SetResult();
+            await stopping.CancelAsync();
+            await Until.HasOutcomeAsync("the worker", worker);
+        }
+
+        Task HandleAsync(Job<string> running, CancellationToken canceled)
+        {
+            started.TrySetResult(canceled);
+            return finish.Task.WaitAsync(canceled);
+        }
     }
 
     private async Task<ObservedResult> RunCommandAsync(string line, bool isExact)

@@ -25,11 +25,19 @@ internal sealed class ObservedResult
     }
 
     /// <summary>The complete result, for a failure message.</summary>
-    public string Text { get; }
+    public string Text { get; private set; }
 
     /// <summary>The lines of a recording.</summary>
     public IEnumerable<string> Lines =>
         _exact.Concat(_fields.SelectMany(static path => path.Value.Chunk(5).Select(some => $"{path.Key} {string.Join(' ', some)}")));
+
+    /// <summary>Adds the command's effect on a running application, which must stay the same.</summary>
+    public ObservedResult With(string effect)
+    {
+        _exact.Add(effect);
+        Text += $"\n{effect}";
+        return this;
+    }
 
     /// <summary>Returns whether a recorded line holds for this result, which can have more fields.</summary>
     /// <remarks>Timing decides whether some arrays have elements and some fields are null, so both match any content.</remarks>

@@ -13,9 +13,9 @@ namespace Grid.Cluster.Tests.Upgrades;
 /// </summary>
 internal sealed class PreviousRelease
 {
-    public const string Version = "0.5.0";
+    public const string Version = "0.6.0";
 
-    private const string Commit = "a040c7084b47b279c6a38241c4b9ead36d1dbf92";
+    private const string Commit = "3b139b4677e04237e464e088bb23e76efc7fae2d";
 
     /// <summary>The reference to the server only makes one build produce both programs.</summary>
     private const string ClientProject = """

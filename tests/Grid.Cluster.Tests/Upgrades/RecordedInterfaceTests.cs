@@ -12,28 +12,37 @@ public sealed partial class RecordedInterfaceTests
 {
     private const string Indent = "    ";
 
-    public static TheoryData<string> Releases =>
-        [.. Directory.GetFiles(Folder).Select(static file => Path.GetFileNameWithoutExtension(file)).Union([PreviousRelease.Version])];
-
     private static string Folder => Path.Combine(ConfigurationPagesTests.Root(), "tests", "Grid.Cluster.Tests", "Upgrades", "Recordings");
 
     /// <summary>A recording has requests for <see cref="InterfaceSession"/>, each followed by its indented results.</summary>
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public async Task The_commands_and_routes_of_a_release_have_its_results(string release)
+    /// <remarks>The last recording has the requests of the earlier ones in their order, so one session checks the results of all.</remarks>
+    [Fact]
+    public async Task The_commands_and_routes_of_every_release_have_its_results()
     {
-        string file = Path.Combine(Folder, $"{release}.txt");
-        if (release == PreviousRelease.Version && Environment.GetEnvironmentVariable("GRID_WRITE_RECORDING") == "1")
-            await RecordAsync(file);
+        string last = Path.Combine(Folder, $"{PreviousRelease.Version}.txt");
+        if (Environment.GetEnvironmentVariable("GRID_WRITE_RECORDING") == "1")
+            await RecordAsync(last);
+        Dictionary<string, Queue<(string Request, string[] Results)>> recordings = Directory.GetFiles(Folder)
+            .ToDictionary(static file => Path.GetFileName(file), static file => new Queue<(string, string[])>(Read(file)));
 
         await using InterfaceSession session = await InterfaceSession.StartAsync(GridBinary.Path);
-        await Assert.AllAsync(Read(file), async step =>
+        List<string> failures = [];
+        foreach ((string request, _) in Read(last))
         {
-            Assert.NotEmpty(step.Results);
-            ObservedResult result = await session.RunAsync(step.Request);
-            string missing = string.Join("; ", step.Results.Where(recorded => !result.Satisfies(recorded)));
-            Assert.True(missing.Length == 0, $"{step.Request}\nMissing: {missing}\n{result.Text}");
-        });
+            ObservedResult result = await session.RunAsync(request);
+            foreach ((string file, Queue<(string Request, string[] Results)> steps) in recordings)
+            {
+                if (steps.Count == 0 || steps.Peek().Request != request)
+                    continue;
+                string[] results = steps.Dequeue().Results;
+                Assert.NotEmpty(results);
+                if (results.Where(recorded => !result.Satisfies(recorded)).ToArray() is [_, ..] missing)
+                    failures.Add($"{file}: {request}\nMissing: {string.Join("; ", missing)}\n{result.Text}");
+            }
+        }
+
+        Assert.True(failures.Count == 0, string.Join("\n\n", failures));
+        Assert.All(recordings.Values, static steps => Assert.Empty(steps));
     }
 
     /// <summary>This includes the commands that need other servers or hosts, which a recording can't have.</summary>
