@@ -29,7 +29,7 @@ internal static partial class CommandLines
 
         string[] problems = parsed.Action is ParseErrorAction
             ? [.. parsed.Errors.Select(static error => error.Message)]
-            : [.. UnrecognizedOptions(root, parsed.CommandResult, args)];
+            : [.. UnrecognizedOptions(parsed.CommandResult, args)];
         if (problems.Length == 0)
             return true;
         Announce(problems, parsed.CommandResult, errors);
@@ -58,7 +58,8 @@ internal static partial class CommandLines
     /// Describes the misspelled options, and those of other commands, that the parser has added to a list of arguments. Otherwise,
     /// <c>del KEY --keyspce NAME</c> and <c>del KEY --dry-run</c> would delete the key. Other arguments can begin with dashes.
     /// </summary>
-    private static IEnumerable<string> UnrecognizedOptions(RootCommand root, CommandResult command, string[] args)
+    /// <remarks>Only the <see cref="ReservedWords"/> count, so that a new option does not reject an argument that was valid.</remarks>
+    private static IEnumerable<string> UnrecognizedOptions(CommandResult command, string[] args)
     {
         string[] listed = [.. command.Children.OfType<ArgumentResult>()
             .Where(static result => result.Argument.Arity.MaximumNumberOfValues > 1)
@@ -69,15 +70,12 @@ internal static partial class CommandLines
             if (!text.StartsWith("--", StringComparison.Ordinal))
                 continue;
             string name = text.Split('=')[0];
-            if (Spelling.Nearest(name, known) is { } option)
+            if (Spelling.Nearest(name, known.Intersect(ReservedWords.All)) is { } option)
                 yield return $"Unrecognized option '{text}'. Did you mean {option}? If it is an argument, put it after '--'.";
-            else if (listed.Length > 1 && AnyCommandHas(root, name))
+            else if (listed.Length > 1 && ReservedWords.All.Contains(name))
                 yield return $"This command has no option '{name}'. If it is an argument, put it after '--'.";
         }
     }
-
-    private static bool AnyCommandHas(Command command, string option) =>
-        Known(command).Contains(option) || command.Subcommands.Any(subcommand => AnyCommandHas(subcommand, option));
 
     private static void Announce(IEnumerable<string> wrong, CommandResult? at, TextWriter errors)
     {
