@@ -18,11 +18,19 @@ internal sealed class Installer(ProgramRunner runner)
     private static readonly string AsRoot =
         $"""sh -c '[ $(id -u) = 0 ] && exec "$@"; sudo -n sh -c : </dev/null || exit {SudoRefused}; exec sudo -n "$@"' sh""";
 
-    private static readonly byte[] ScriptLine = ReadScriptLine();
+    private static readonly byte[] ScriptLine =
+        Encoding.ASCII.GetBytes($"{Convert.ToBase64String(Encoding.UTF8.GetBytes(ReadScript()))}\n");
 
     private readonly ConcurrentDictionary<string, byte[]> _passwordLines = [];
 
     private static ReadOnlySpan<byte> ResultMarker => "--- grid ---\n"u8;
+
+    /// <summary>Returns the text of installer.sh.</summary>
+    public static string ReadScript()
+    {
+        using StreamReader script = new(typeof(Installer).Assembly.GetManifestResourceStream("installer.sh")!);
+        return script.ReadToEnd().ReplaceLineEndings("\n");
+    }
 
     /// <summary>Runs an operation.</summary>
     /// <param name="host">The host.</param>
@@ -47,12 +55,6 @@ internal sealed class Installer(ProgramRunner runner)
         Task<ProgramResult> SendAsync() => _passwordLines.TryGetValue(host, out byte[]? password)
             ? SshAsync(host, $"{SudoWithPassword} {LoadScript} {operation}", password, ScriptLine, archive)
             : SshAsync(host, $"{AsRoot} {LoadScript} {operation}", ScriptLine, archive);
-    }
-
-    private static byte[] ReadScriptLine()
-    {
-        using StreamReader script = new(typeof(Installer).Assembly.GetManifestResourceStream("installer.sh")!);
-        return Encoding.ASCII.GetBytes($"{Convert.ToBase64String(Encoding.UTF8.GetBytes(script.ReadToEnd().ReplaceLineEndings("\n")))}\n");
     }
 
     /// <summary>Tries a password on its own. After a wrong one, sudo would count the following input as further attempts.</summary>
