@@ -88,6 +88,19 @@ internal sealed class PreviousRelease
         return (await RunAsync(root, await FindGitAsync(root), ["grep", "-h", "", Commit, "--", pattern])).Expect(0).Output;
     }
 
+    /// <summary>Returns the release's text of each file that matches a path pattern of Git, and was changed or deleted since.</summary>
+    /// <returns>The texts by their paths in the repository.</returns>
+    public static async Task<Dictionary<string, string>> ReadChangedFilesAsync(string pattern)
+    {
+        string root = ConfigurationPagesTests.Root();
+        string git = await FindGitAsync(root);
+        string[] diff = ["diff", "--name-only", "--no-renames", "--diff-filter=MD", Commit, "--", pattern];
+        Dictionary<string, string> files = [];
+        foreach (string path in (await RunAsync(root, git, diff)).Expect(0).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            files[path] = (await RunAsync(root, git, ["show", $"{Commit}:{path}"])).Expect(0).Output;
+        return files;
+    }
+
     private static async Task<PreviousRelease> FindOrBuildAsync()
     {
         string root = ConfigurationPagesTests.Root();
