@@ -8,12 +8,12 @@ namespace Grid.Silo.Membership.Peers;
 /// <remarks>Thread-safe.</remarks>
 internal sealed partial class OutdatedSilos(IClusterMembershipService cluster, SiloMembership membership, ILogger<OutdatedSilos> logger)
 {
-    private const string OldestVersion = "0.5.0";
+    private const string OldestVersion = "0.6.0";
 
     private readonly ConcurrentDictionary<string, bool> _removing = new(StringComparer.Ordinal);
 
     /// <summary>Returns whether a silo's own report is of a release before <see cref="OldestVersion"/>, which added the field.</summary>
-    public static bool IsOutdated(in SiloFacts report) => report.Slowness is null;
+    public static bool IsOutdated(in SiloFacts report) => report.Slowness is not { RedirectsClients: true };
 
     /// <summary>Fails this silo's start if a member of the cluster is outdated.</summary>
     /// <exception cref="OrleansConfigurationException">The member is outdated.</exception>
