@@ -62,6 +62,10 @@ public sealed record BackingStoreStatus
     [Id(12)]
     public int MaxUnsavedEntriesPerShard { get; init; }
 
+    /// <summary>The reason why the store refuses all writes, such as a save hook that would store a wrong row; otherwise null.</summary>
+    [Id(13)]
+    public string? Refusal { get; init; }
+
     /// <summary>Combines this status with that of other shards or silos for the same keyspace.</summary>
     /// <param name="other">The other status.</param>
     public BackingStoreStatus Combine(BackingStoreStatus other)
@@ -79,6 +83,7 @@ public sealed record BackingStoreStatus
             LastError = latest.LastError,
             LastErrorAt = latest.LastErrorAt,
             Problem = Problem ?? other.Problem,
+            Refusal = Refusal ?? other.Refusal,
             IsPreloading = IsPreloading || other.IsPreloading,
             PreloadedKeys = Math.Max(PreloadedKeys, other.PreloadedKeys),
             Mode = MaxUnsavedEntriesPerShard > 0 ? Mode : other.Mode,

@@ -23,6 +23,8 @@ internal static class BackingStoreReport
         string name = $"The backing store of keyspace '{store.Keyspace}'";
         if (store.Problem is { } problem)
             yield return $"{name} is not usable: {problem.TrimEnd('.')}.";
+        if (store.Refusal is { } refusal)
+            yield return $"{name} refuses all writes: {refusal.TrimEnd('.')}.";
         if (store.IsFailing)
         {
             string limit = store.FullShards > 0 ? $" {store.FullShards} shard(s) have reached their limit and reject writes." : "";

@@ -52,8 +52,8 @@ internal sealed partial class StoreInstruments
             static status => status.SetAsideEntries);
         Gauge("grid.store.full_shards", "{shard}", "Shards at their limit of unsaved entries.", static status => status.FullShards);
         Gauge(
-            "grid.store.misconfigured", "{keyspace}", "1 if the silo refuses misses and writes.",
-            static status => status.Problem is null ? 0 : 1);
+            "grid.store.misconfigured", "{keyspace}", "1 if the silo refuses all writes.",
+            static status => (status.Problem ?? status.Refusal) is null ? 0 : 1);
 
         void Gauge(string name, string unit, string description, Func<BackingStoreStatus, double> read) => _meter.CreateObservableGauge(
             name,

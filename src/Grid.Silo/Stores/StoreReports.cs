@@ -43,6 +43,7 @@ internal sealed class StoreReports(GridSettings settings, LocalShards shards, Re
             LastError = status.LastError,
             LastErrorAt = status.LastError is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(status.LastErrorAtMs),
             Problem = served.Problem ?? (served.IsPending ? Delays.GetValueOrDefault(status.Keyspace) : null),
+            Refusal = served.Rules?.Refusal,
             IsPreloading = isPreloading,
             PreloadedKeys = preloadedKeys,
         };

@@ -4,6 +4,7 @@ using System.Net.Mail;
 using System.Text.Json.Serialization;
 using FluentValidation;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.EntityFrameworkCore;
@@ -85,6 +86,10 @@ public sealed class SaveHookTests : IDisposable
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
 
         await Until.AnswersAsync($"the silo is {expected}", async () => (await health.CheckHealthAsync(Token)).Status == expected);
+        IOperatorGrain operators = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IOperatorGrain>(0);
+        await Until.AnswersAsync("the status agrees", async () =>
+            (await operators.GetStatusAsync()).BackingStores is [var store]
+            && (store.Refusal is null) == (expected == HealthStatus.Healthy));
         await host.StopAsync(Token);
     }
 

@@ -50,6 +50,7 @@ internal static class BackingStoreView
     private static string StateOf(BackingStoreStatus store) => store switch
     {
         { Problem: not null } => "[red]misconfigured[/]",
+        { Refusal: not null } => "[red]refuses writes[/]",
         { IsFailing: true, FullShards: > 0 } => "[red]failing, rejects writes[/]",
         { IsFailing: true } => "[red]failing[/]",
         { FullShards: > 0 } => "[yellow]behind, delays writes[/]",

@@ -202,7 +202,7 @@ internal static class StoreCommand
             Terminal.Out.Write(BackingStoreView.Render(stores));
         foreach (BackingStoreStatus store in stores)
         {
-            if (store.Problem is { } problem)
+            if ((store.Problem ?? store.Refusal) is { } problem)
                 Console.WriteLine($"{store.Keyspace}: {problem}");
             if (store.LastError is { } error)
                 Console.WriteLine($"{store.Keyspace}: last error at {store.LastErrorAt?.UtcDateTime:s}Z: {BackingStoreView.Line(error)}");

@@ -31,6 +31,8 @@ internal static class BackingStoreChecks
         string error = BackingStoreView.Line(store.LastError ?? "").TrimEnd('.');
         if (store.Problem?.TrimEnd('.') is { } problem)
             findings.Error("backing.configuration", $"{name} is not usable: {problem}.", "Register the same store in every silo.");
+        else if (store.Refusal?.TrimEnd('.') is { } refusal)
+            findings.Error("backing.configuration", $"{name} refuses all writes: {refusal}.", "Correct the store's context, and redeploy.");
         if (store.IsFailing)
         {
             string limit = store.FullShards > 0 ? $", and {store.FullShards} shard(s) reject writes" : "";

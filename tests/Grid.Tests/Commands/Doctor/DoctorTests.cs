@@ -87,6 +87,7 @@ public sealed partial class DoctorTests
         ("transactions.indoubt", Severity.Error, all => TransactionChecks.Check(new() { InDoubt = [new("1:1:1", 1, false, [2], 40_000, [])] }, all)),
         ("transactions.conflicts", Severity.Note, all => TransactionChecks.Check(new() { Conflicts = [new(new("bank", null, null), 1, 10_000)] }, all)),
         ("backing.configuration", Severity.Error, all => Backing(Backed() with { Problem = "It is not registered." }, all)),
+        ("backing.configuration", Severity.Error, all => Backing(Backed() with { Refusal = "A hook needs the user." }, all)),
         ("backing.failing", Severity.Error, all => Backing(Backed() with { IsFailing = true, FullShards = 1, LastError = "refused" }, all)),
         ("backing.behind", Severity.Warning, all => Backing(Backed() with { OldestUnsavedAge = TimeSpan.FromMinutes(6) }, all)),
         ("backing.behind", Severity.Warning, all => Backing(Backed() with { FullShards = 1 }, all)),
