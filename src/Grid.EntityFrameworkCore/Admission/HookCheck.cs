@@ -33,7 +33,9 @@ internal sealed class HookCheck(HostObjects objects, CallGraph setup, IEntityTyp
     private static bool IsTimestamp(IProperty column) =>
         (Nullable.GetUnderlyingType(column.ClrType) ?? column.ClrType).Name is nameof(DateTime) or nameof(DateTimeOffset);
 
-    private static bool SetsEntry(MemberUse use) => use.Member.Name == "set_CurrentValue" && use.Owner.IsAssignableTo(typeof(MemberEntry));
+    private static bool SetsEntry(MemberUse use) =>
+        (use.Member.Name == "set_CurrentValue" && use.Owner.IsAssignableTo(typeof(MemberEntry)))
+        || (use.Member.Name == "set_Item" && use.Owner.IsAssignableTo(typeof(PropertyValues)));
 
     private static bool SetsMember(MemberUse use, IProperty column) => use.IsStore
         ? use.Member.Id() == column.FieldInfo?.Id() && !use.Caller.IsSpecialName

@@ -58,6 +58,7 @@ public sealed class SaveHookTests : IDisposable
     [InlineData(typeof(OwningByVariable))]
     [InlineData(typeof(OwningByMethod))]
     [InlineData(typeof(OwningByName))]
+    [InlineData(typeof(OwningByIndexer))]
     public async Task A_hook_that_stores_the_user_is_refused(Type context)
     {
         using IHost host = await StartAsync(context, static builder => builder.Services.AddInProcessGrid().DeclareSafeForGrid<Scores>("x"));
@@ -254,6 +255,15 @@ public sealed class SaveHookTests : IDisposable
         {
             foreach (EntityEntry entry in ChangeTracker.Entries())
                 entry.Property(nameof(Row.Owner)).CurrentValue = User;
+        }
+    }
+
+    private sealed class OwningByIndexer(IServiceProvider services) : Scores(services)
+    {
+        protected override void BeforeSave()
+        {
+            foreach (EntityEntry entry in ChangeTracker.Entries())
+                entry.CurrentValues[nameof(Row.Owner)] = User;
         }
     }
 }
