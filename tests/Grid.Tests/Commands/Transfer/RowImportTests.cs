@@ -69,6 +69,10 @@ public sealed class RowImportTests
         Import($"id,name,a\n1,\"{marker}\",5\n2,{marker},{marker}\n", options));
 
     [Fact]
+    public void A_quoted_marker_is_text_although_no_value_is_missing() => Assert.Equal(
+        ["""1={"id":1,"name":"NULL"}""", """2={"id":2,"name":"Ada"}"""], Import("id,name\n1,\"NULL\"\n2,Ada\n", "--null NULL"));
+
+    [Fact]
     public void A_quoted_marker_among_plain_numbers_is_refused() =>
         Assert.Contains("--null NULL", Assert.ThrowsAny<Exception>(() => Import("id,a\n1,5\n2,6\n3,\"NULL\"\n")).Message);
 
