@@ -11,7 +11,6 @@ namespace Grid.Silo.Hosting;
 internal sealed class SafeguardCheck(IConfiguration configuration)
 {
     private const int LongNameLength = 9;
-    private const int MinAbbreviationLength = 7;
     private const string GridSection = GridConstants.ConfigurationSection;
     private const string SecuritySection = GridSecurityOptions.Section;
 
@@ -27,6 +26,9 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
 
     /// <summary>The reason why the host ignores the <c>Grid</c> and <c>Silo</c> sections, or null if it applies them.</summary>
     public string? SectionsProblem { get; init; }
+
+    /// <summary>In an application, a short name is more likely to be one of its own keys.</summary>
+    private int MinAbbreviationLength => OwnsAllKeys ? 4 : 7;
 
     /// <summary>Returns one message that lists those keys, or null if the silo may run. It omits their values.</summary>
     public string? Check(AppliedSettings applied)
@@ -114,7 +116,8 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
         if (safeguard.Section == SecuritySection && (!OwnsAllKeys || IsSecuritySetting(name)))
             return EditDistance.IsNear(name, correct) && !IsSame(name, "Administrators");
         bool isAbbreviated = name.Length >= MinAbbreviationLength && correct.StartsWith(name, StringComparison.OrdinalIgnoreCase);
-        bool isVariant = name.StartsWith(correct, StringComparison.OrdinalIgnoreCase) || EditDistance.Between(name, correct) <= 2;
-        return EditDistance.IsNear(name, correct) || isAbbreviated || (isVariant && correct.Length >= LongNameLength);
+        bool isExtended = name.StartsWith(correct, StringComparison.OrdinalIgnoreCase);
+        bool isVariant = correct.Length >= LongNameLength && (isExtended || EditDistance.Between(name, correct) <= 2);
+        return EditDistance.IsNear(name, correct) || isAbbreviated || isVariant || (isExtended && OwnsAllKeys);
     }
 }

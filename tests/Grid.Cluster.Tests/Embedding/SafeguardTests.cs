@@ -59,6 +59,9 @@ public sealed class SafeguardTests
     [Theory]
     [InlineData("DataDirectory=data", true)]
     [InlineData("Security:CertFile=silo.crt", true)]
+    [InlineData("Security:Cert=silo.crt Security:AllowInsecure=true", true)]
+    [InlineData("Security:Admin=anna Security:AllowInsecure=true", true)]
+    [InlineData("Grid:DataDirectory=data Grid:FlushMsec=1", true)]
     [InlineData("Clustering:Silo=127.0.0.1:1", true)]
     [InlineData("Grid:ShardCuont=3 Grid://DataDirectory=data Security:Administrator=anna", false)]
     public void All_keys_of_the_server_are_meant_for_Grid(string settings, bool isRefused) =>
