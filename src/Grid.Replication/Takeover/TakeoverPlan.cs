@@ -274,6 +274,15 @@ public sealed record TakeoverPlan(
 
         if (!record.OnDisk.IsEmpty)
             return DiskRecovery.Decide(record, polled, active, suspended.Where(alive.Contains));
+        if (DiskRecovery.FindLongest(polled.Where(IsRestoredWithData)) is { } restored)
+        {
+            return Lost(
+                record.Epoch,
+                $"the latest writes of shard {record.Shard} may be lost: {restored.Name.Silo} has restored a copy from disk, but that " +
+                "disk was not in sync when the silo stopped. An operator must accept the loss: " +
+                $"'grid shard accept-loss {record.Shard}' continues with the best remaining copy");
+        }
+
         string silos = string.Join(", ", record.InSync.Select(copy => copy.Silo).Distinct());
         return Lost(
             record.Epoch,
@@ -281,4 +290,7 @@ public sealed record TakeoverPlan(
             $"silo can restore it. An operator must accept the loss: 'grid shard accept-loss {record.Shard}' continues with the best remaining " +
             "copy, or with an empty shard");
     }
+
+    private static bool IsRestoredWithData(PolledCopy copy) =>
+        copy is { RestoredFrom: not null, State: CopyState.Complete, Position.Offset: > 0 };
 }
