@@ -1,3 +1,5 @@
+using Grid.Security;
+using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.Services;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,8 +18,11 @@ public sealed class SuccessorConnectionTests
     {
         IHost caller = await EmbeddedHost.StartSiloAsync("Grid:ShardCount=1");
 
-        // Like a silo that has just restarted, this one listens but is not yet in the caller's membership table.
-        IHost successor = await EmbeddedHost.StartSiloAsync("Grid:ShardCount=1");
+        // Like a silo that has just restarted, this one listens and has the cluster's identity, but is not in its membership table.
+        IHost successor = EmbeddedHost.Build(
+            builder => builder.AddGrid().Services.AddSingleton(caller.Services.GetRequiredService<IClusterIdentitySource>()),
+            "Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=1", EmbeddedHost.LongTimeout);
+        await successor.StartAsync(Token);
         try
         {
             SiloAddress predecessor = SiloAddress.New(AddressOf(successor).Endpoint, AddressOf(successor).Generation - 1);
