@@ -5,7 +5,6 @@ namespace Grid.Formats.Operations;
 internal static class FeatureKeyspaces
 {
     public const string Locks = "grid-locks";
-    public const string KeyEncodings = "grid-keys";
     public const string GrainDirectory = "orleans-directory";
     public const string EntityCache = "entity-cache";
     public const string DataProtection = "data-protection-keys";

@@ -3,7 +3,6 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Mutations;
-using Grid.Formats.Operations;
 using Grid.Server.Commands.Backups;
 using Xunit;
 
@@ -67,13 +66,10 @@ public sealed class NewClusterRestoreTests(OneSilo shared) : IDisposable
         IKeyspace<string, string> pages = source.Grid.GetKeyspace<string, string>("restored-pages");
         string page = new('v', 10_000);
         await Parallel.ForAsync(0, 4000, Token, async (key, token) => await pages.SetAsync($"{key}", page, cancellationToken: token));
-        await EncodingsOf(source).SetAsync(pages.Name, "saved", cancellationToken: Token);
         (await source.RunAsync("backup", Backups)).Expect(0);
         await pages.ClearAsync(cancellationToken: Token);
-        await EncodingsOf(source).DeleteAsync(pages.Name, cancellationToken: Token);
         await using GridProcesses cache = await StartAsync(
             "cache", "--Grid:Profile=Cache", "--Grid:MemoryMax=32MiB", "--Grid:Keyspaces:lasting:Eviction=None");
-        await EncodingsOf(cache).SetAsync(Accounts, "present", cancellationToken: Token);
 
         CommandOutcome refused = await cache.RunAsync("restore", Backups, "-k", pages.Name, "-m", $"{pages.Name}=lasting");
         Assert.Contains("cannot evict (lasting)", refused.Expect(4).Errors);
@@ -82,14 +78,10 @@ public sealed class NewClusterRestoreTests(OneSilo shared) : IDisposable
         CommandOutcome restored = await cache.RunAsync("restore", Backups, "-k", pages.Name, "-m", $"{pages.Name}={Accounts}", "--json");
         Assert.InRange(restored.Expect(0).Json.GetProperty("evicted").GetInt32(), 500, 3900);
         await AccountsOf(cache).SetAsync("balance", "1", cancellationToken: Token);
-        Assert.Equal("saved", (await EncodingsOf(cache).GetEntryAsync(Accounts, default, Token)).Value);
         Assert.Equal(InitialRestoreStates.Done, await cache.Grains.GetGrain<IInitialRestoreGrain>(0).GetInitialRestoreAsync());
     }
 
     private static IKeyspace<string, string> AccountsOf(GridProcesses cluster) => cluster.Grid.GetKeyspace<string, string>(Accounts);
-
-    private static IKeyspace<string, string> EncodingsOf(GridProcesses cluster) =>
-        cluster.Grid.GetKeyspace<string, string>(FeatureKeyspaces.KeyEncodings);
 
     private static ValueTask<GridEntry<string>> ReadAsync(GridProcesses cluster) =>
         AccountsOf(cluster).GetEntryAsync("balance", default, Token);

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
@@ -132,7 +131,6 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
 
         async Task WriteOnlineAsync()
         {
-            await RestoreEncodingsAsync(plan.Online);
             if (plan.Online.Count > 0)
                 await session.WriteOnlineAsync(NamesOf(plan.Online), progress, cancellation);
         }
@@ -141,12 +139,7 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
         {
             if (Initial is not null)
                 await Initial.StartAsync(new StartedRestore(request.Source, Data.Backup.Number, Data.Reached), cancellation);
-            await RestoreEncodingsAsync(plan.Closed);
         }
-
-        Task RestoreEncodingsAsync(List<TargetKeyspace> keyspaces) => NamesOf(plan.All).Contains(FeatureKeyspaces.KeyEncodings)
-            ? Task.CompletedTask
-            : new KeyEncodingRestorer(cluster.Grid, run.KeyEncodings, settings.Mode).RestoreAsync(keyspaces, cancellation);
     }
 
     /// <summary>Writes the entries, and explains how to resume after a failure.</summary>

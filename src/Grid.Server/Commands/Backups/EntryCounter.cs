@@ -1,6 +1,4 @@
-using System.Text;
 using Grid.Formats.Collections;
-using Grid.Formats.Operations;
 using Grid.Server.Commands.Transfer;
 using Grid.Storage;
 
@@ -24,15 +22,10 @@ internal sealed class EntryCounter(long minExpiryUnixMs = 0) : IBackupHandler
     /// <summary>The sizes of the entries that have not expired, by keyspace.</summary>
     public Dictionary<string, EntrySizes> Sizes { get; } = [];
 
-    /// <summary>The entries of <see cref="FeatureKeyspaces.KeyEncodings"/>, by the keyspace that each describes.</summary>
-    public Dictionary<string, byte[]> KeyEncodings { get; } = [];
-
     public void OnString(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
     {
         Count(keyspace, expiryUnixMs);
         Measure(keyspace, Keyspace.BytesOf(key.Length, value.Length, expires: expiryUnixMs != 0), expiryUnixMs);
-        if (keyspace == FeatureKeyspaces.KeyEncodings)
-            KeyEncodings[Encoding.UTF8.GetString(key)] = value.ToArray();
         if (value.Length > RestoreLoader.MaxWholeStringBytes)
             WithSplitStrings.Add(keyspace);
     }

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Following;
 using Grid.Server.Terminals;
@@ -105,7 +104,7 @@ internal sealed class InitialRestore
         FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, status, cancellation);
         bool isClosed = Array.Exists(links, link => link.IsRestore && sources.Contains(link.Source));
         bool hasEntries = state is null && (await RestoreSurvey.ListKeyspacesAsync(cluster, cancellation))
-            .Any(static keyspace => keyspace.Entries > 0 && keyspace.Name != FeatureKeyspaces.KeyEncodings);
+            .Any(static keyspace => keyspace.Entries > 0);
         RemainingRestore remaining = Decide(state, isClosed, hasEntries);
         if (remaining == RemainingRestore.Nothing && state is null && grain is not null)
             await TryRecordAsync(grain);

@@ -1,7 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Collections;
-using Grid.Formats.Operations;
 using Grid.Server.Commands.Transfer;
 
 namespace Grid.Server.Commands.Backups;
@@ -35,11 +34,8 @@ internal sealed record RestoreSettings
     public int Concurrency { get; init; } = 4096;
 
     /// <summary>Returns the target keyspace, or null if the keyspace is not selected.</summary>
-    /// <remarks>A key encoding is restored with the keyspace that it describes, by <see cref="KeyEncodingRestorer"/>.</remarks>
     public string? NameOf(string keyspace) =>
-        (Keyspaces.Count == 0 && keyspace != FeatureKeyspaces.KeyEncodings) || Keyspaces.Contains(keyspace)
-            ? Names.GetValueOrDefault(keyspace, keyspace)
-            : null;
+        Keyspaces.Count == 0 || Keyspaces.Contains(keyspace) ? Names.GetValueOrDefault(keyspace, keyspace) : null;
 
     /// <summary>Returns whether the operator has asked for a target keyspace by its name.</summary>
     public bool IsNamed(string target) => Keyspaces.Contains(target) || Names.Values.Contains(target);
@@ -79,9 +75,6 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
     /// <summary>The target keyspaces with a string that is too long for one write. Available after the check.</summary>
     public HashSet<string> WithSplitStrings { get; } = [];
 
-    /// <summary>The backup's key encodings, by target keyspace. Available after the check.</summary>
-    public Dictionary<string, byte[]> KeyEncodings { get; } = [];
-
     /// <summary>The keyspaces named in the settings that have no entries in the backup. Available after the check.</summary>
     public IEnumerable<string> Missing => settings.Keyspaces.Union(settings.Names.Keys).Except(Keyspaces);
 
@@ -107,8 +100,6 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
                 found.Add(counter.Report);
                 foreach ((string keyspace, EntrySizes sizes) in counter.Sizes)
                     _sizes[keyspace] = _sizes.GetValueOrDefault(keyspace).Add(sizes);
-                foreach ((string keyspace, byte[] encoding) in counter.KeyEncodings.Where(one => settings.NameOf(one.Key) is not null))
-                    KeyEncodings[settings.NameOf(keyspace)!] = encoding;
                 WithSplitStrings.UnionWith(counter.WithSplitStrings.Select(settings.NameOf).OfType<string>());
             }
         }, progress, cancellation);

@@ -67,8 +67,5 @@ public sealed class RestorePlanTests
         Assert.Equal(!fits, Record.Exception(() => capacity.Demand([keyspace], Enum.Parse<RestoreMode>(mode))) is CommandException);
     }
 
-    [Fact]
-    public void The_key_encodings_are_not_a_target_that_must_be_empty() => Assert.Null(new RestoreSettings().NameOf("grid-keys"));
-
     private static string NamesOf(List<TargetKeyspace> keyspaces) => string.Join(' ', keyspaces.Select(static one => one.Name));
 }
