@@ -81,6 +81,24 @@ public sealed class NewClusterRestoreTests(OneSilo shared) : IDisposable
         Assert.Equal(InitialRestoreStates.Done, await cache.Grains.GetGrain<IInitialRestoreGrain>(0).GetInitialRestoreAsync());
     }
 
+    [Fact]
+    public async Task An_overwrite_is_refused_before_it_closes_if_its_entries_cannot_fit_beside_the_others()
+    {
+        await using GridProcesses silo = await StartAsync("full", "--Grid:MemoryMax=32MiB");
+        IKeyspace<string, string> pages = silo.Grid.GetKeyspace<string, string>("pages");
+        await FillAsync("old");
+        (await silo.RunAsync("backup", Backups)).Expect(0);
+        (await silo.RunAsync("restore", Backups, "--overwrite")).Expect(0);
+
+        await pages.ClearAsync(cancellationToken: Token);
+        await FillAsync("new");
+        Assert.Contains("cannot evict (pages)", (await silo.RunAsync("restore", Backups, "--overwrite")).Expect(4).Errors);
+        Assert.True(await pages.DeleteAsync("new-0", cancellationToken: Token));
+
+        Task FillAsync(string prefix) => Parallel.ForAsync(0, 1800, Token, async (key, token) =>
+            await pages.SetAsync($"{prefix}-{key}", new string('v', 10_000), cancellationToken: token));
+    }
+
     private static IKeyspace<string, string> AccountsOf(GridProcesses cluster) => cluster.Grid.GetKeyspace<string, string>(Accounts);
 
     private static ValueTask<GridEntry<string>> ReadAsync(GridProcesses cluster) =>

@@ -41,6 +41,8 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
             throw new CommandException(ExitCode.Failed, $"nothing was written, because --once needs {survey.Obstacle}.");
         RestorePlan plan = new(settings with { IsOnline = settings.IsOnline || survey.Obstacle is not null }, keyspaces);
         survey.Capacity?.Demand(plan.Closed, settings.Mode);
+        if (survey.Capacity is { } capacity && settings.Mode is RestoreMode.Overwrite or RestoreMode.Missing)
+            await capacity.DemandForMergeAsync(plan.Closed, names => MeasureGrowthAsync(names, cancellation));
         if (!survey.HasCurrentSilos)
             plan.Readable.Clear();
         if (survey.Obstacle is not null || settings.IsOnline)
@@ -96,6 +98,21 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
     }
 
     private static HashSet<string> NamesOf(IEnumerable<TargetKeyspace> keyspaces) => [.. keyspaces.Select(static one => one.Name)];
+
+    /// <summary>A user who may not read the keyspaces can still restore them, without this check.</summary>
+    private async Task<long> MeasureGrowthAsync(HashSet<string> keyspaces, CancellationToken cancellation)
+    {
+        MergeGrowth growth = new(cluster.Grid, keyspaces, settings.Mode, cancellation);
+        try
+        {
+            await run.InspectAsync(keyspaces, growth, growth.DrainAsync, cancellation);
+            return await growth.CompleteAsync();
+        }
+        catch (GridAccessDeniedException)
+        {
+            return 0;
+        }
+    }
 
     private async Task<long> ReserveEpochAsync(long unusedEpoch, CancellationToken cancellation)
     {

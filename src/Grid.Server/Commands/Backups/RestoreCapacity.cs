@@ -46,6 +46,23 @@ internal sealed record RestoreCapacity(long Bytes, long SiloBytes)
         };
     }
 
+    /// <summary>Refuses a restore whose entries cannot fit beside the present ones that it keeps.</summary>
+    /// <param name="closed">The keyspaces that the restore closes.</param>
+    /// <param name="measureGrowth">Compares the backup with some keyspaces. It is called only if the outcome depends on their keys.</param>
+    /// <exception cref="CommandException">The entries cannot fit.</exception>
+    public async Task DemandForMergeAsync(IReadOnlyList<TargetKeyspace> closed, Func<HashSet<string>, Task<long>> measureGrowth)
+    {
+        // A keyspace that is still closed cannot be read, and refusing its restore would not open it.
+        TargetKeyspace[] lasting = [.. closed.Where(static one => !one.Evicts)];
+        long present = lasting.Sum(static one => one.PresentBytes);
+        if (present == 0 || closed.Any(static one => one.IsUnfinished) || present + lasting.Sum(static one => one.Saved?.Bytes) <= Bytes)
+            return;
+        HashSet<string> names = [.. lasting.Select(static one => one.Name)];
+        long growth = await measureGrowth(names);
+        if (growth > 0 && present + growth > Bytes)
+            throw Refuse($"the keyspaces that cannot evict ({string.Join(", ", names)}) need", present + growth, Bytes);
+    }
+
     private static CommandException Refuse(string subject, long needed, long available) => new(ExitCode.No,
         $"nothing was written, because {subject} at least {Amounts.Bytes(needed)}, and the cluster has at most " +
         $"{Amounts.Bytes(Math.Max(0, available))} for that. Add memory (Grid:MemoryMax) or silos, select keyspaces with --keyspace, or " +

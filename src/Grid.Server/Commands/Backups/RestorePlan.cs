@@ -13,6 +13,9 @@ internal sealed record TargetKeyspace(string Name, long Entries)
     /// <summary>The sizes of the backup's entries for it, or null if there are none.</summary>
     public EntrySizes? Saved { get; init; }
 
+    /// <summary>The size of the entries that it has now, or 0 if that is unknown.</summary>
+    public long PresentBytes { get; init; }
+
     /// <summary>Whether it evicts entries while it is closed.</summary>
     public bool Evicts { get; init; }
 

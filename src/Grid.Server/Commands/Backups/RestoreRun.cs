@@ -120,13 +120,13 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
     public Task ReadAsync(
         IReadOnlySet<string> keyspaces, IBackupHandler handler, Func<ValueTask> between,
         Action<double> progress, CancellationToken cancellation) =>
-        EachAsync(async (shard, reader, token) =>
-        {
-            RestoreFilter filter = new(handler, keyspaces, settings, data.Reached ?? shard.At, time) { OmitsClaims = true };
-            await reader.ReadAsync(shard, filter, between, token);
-            lock (Report)
-                Report.Add(filter.Report);
-        }, progress, cancellation);
+        ReadAsync(keyspaces, handler, between, Report, progress, cancellation);
+
+    /// <summary>Passes the same entries to a handler, without adding them to <see cref="Report"/>.</summary>
+    /// <exception cref="BackupException">A file has changed since the check.</exception>
+    public Task InspectAsync(
+        IReadOnlySet<string> keyspaces, IBackupHandler handler, Func<ValueTask> between, CancellationToken cancellation) =>
+        ReadAsync(keyspaces, handler, between, new ImportReport(), static _ => { }, cancellation);
 
     /// <summary>Writes the entries of some target keyspaces with ordinary calls. The backup must have been checked first.</summary>
     /// <exception cref="BackupException">A file has changed since the check.</exception>
@@ -134,6 +134,17 @@ internal sealed class RestoreRun(RestoreData data, RestoreSettings settings, Tim
     public Task WriteAsync(
         IReadOnlySet<string> keyspaces, Func<IImportTarget> target, Action<double> progress, CancellationToken cancellation) =>
         EachAsync((shard, reader, token) => WriteShardAsync(shard, reader, keyspaces, target(), token), progress, cancellation);
+
+    private Task ReadAsync(
+        IReadOnlySet<string> keyspaces, IBackupHandler handler, Func<ValueTask> between, ImportReport totals,
+        Action<double> progress, CancellationToken cancellation) =>
+        EachAsync(async (shard, reader, token) =>
+        {
+            RestoreFilter filter = new(handler, keyspaces, settings, data.Reached ?? shard.At, time) { OmitsClaims = true };
+            await reader.ReadAsync(shard, filter, between, token);
+            lock (totals)
+                totals.Add(filter.Report);
+        }, progress, cancellation);
 
     private async Task WriteShardAsync(
         ShardBackup shard, ShardBackupReader reader, IReadOnlySet<string> keyspaces, IImportTarget target, CancellationToken token)

@@ -70,6 +70,8 @@ internal sealed class RestoreSurvey(
         FollowStatus[] links = status is null ? [] : await FollowCalls.GetLinksAsync(cluster, status, cancellation);
         string[] unfinished = [.. links.Where(static link => link.IsRestore).SelectMany(static link => link.Keyspaces)];
         IEnumerable<string> emptied = settings.Mode == RestoreMode.Exact ? unfinished.Concat(await ListAsync(cancellation)) : [];
+        IReadOnlyList<KeyspaceReport> present =
+            Obstacle is null ? (await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation)).Keyspaces : [];
         List<TargetKeyspace> found = [];
         foreach (string name in written.Union(emptied.Select(settings.NameOf).OfType<string>()))
         {
@@ -79,6 +81,7 @@ internal sealed class RestoreSurvey(
                 HasBackingStore = status?.BackingStores?.Any(store => store.Keyspace == name) is true,
                 HasUniqueIndex = Obstacle is null
                     && (await keyspace.Indexes!.GetIndexesAsync(name, cancellation)).Any(static index => index.Unique is not null),
+                PresentBytes = present.FirstOrDefault(one => one.Name == name)?.DataBytes ?? 0,
                 Saved = run.SizesOf(name),
                 Evicts = HasCurrentSilos && await EvictsAsync(name, cancellation),
                 GetsSplitString = run.WithSplitStrings.Contains(name),
@@ -87,7 +90,7 @@ internal sealed class RestoreSurvey(
         }
 
         if (Obstacle is null && RestoreCapacity.Of(status!) is { } whole)
-            Capacity = whole with { Bytes = whole.Bytes - await MeasureOthersAsync(found, cancellation) };
+            Capacity = whole with { Bytes = whole.Bytes - await MeasureOthersAsync(present, found, cancellation) };
         return found;
     }
 
@@ -100,11 +103,11 @@ internal sealed class RestoreSurvey(
     }
 
     /// <summary>Returns the size of the other keyspaces that cannot make room.</summary>
-    private async Task<long> MeasureOthersAsync(List<TargetKeyspace> targets, CancellationToken cancellation)
+    private async Task<long> MeasureOthersAsync(
+        IReadOnlyList<KeyspaceReport> present, List<TargetKeyspace> targets, CancellationToken cancellation)
     {
-        KeyspacePage page = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
         long bytes = 0;
-        foreach (KeyspaceReport other in page.Keyspaces.ExceptBy(targets.Select(static one => one.Name), static one => one.Name))
+        foreach (KeyspaceReport other in present.ExceptBy(targets.Select(static one => one.Name), static one => one.Name))
             bytes += await EvictsAsync(other.Name, cancellation) ? 0 : other.DataBytes;
         return bytes;
     }
