@@ -93,4 +93,10 @@ public sealed record KeyspaceOptions
 
     /// <summary>The serializer for keys and values that have no built-in encoding, or null for the client's serializer.</summary>
     public IGridSerializer? Serializer { get; init; }
+
+    /// <summary>
+    /// How keys without a built-in encoding are encoded. Null is like <see cref="KeyEncoding.Serialized"/>, but logs a warning if entries
+    /// can become unreachable. <see cref="KeyEncoding.Normalized"/> requires the default serializer.
+    /// </summary>
+    public KeyEncoding? KeyEncoding { get; init; }
 }

@@ -1,4 +1,5 @@
 using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
 using Grid.Client.Serialization;
 using Grid.Client.Stores;
 
@@ -42,7 +43,7 @@ public static class GridBackingStoreExtensions
     {
         IKeyspace bytes = BytesOf(keyspace);
         ArgumentNullException.ThrowIfNull(keys);
-        Form<TKey> form = ClusterChannel.Of(bytes).FormOf<TKey>();
+        Form<TKey> form = Keyspace.Of(bytes).KeyFormOf<TKey>();
         return new StoreCalls(bytes).PreloadAsync(keys.Select(key => CommandBuilder.SerializeKey(form, key)), progress, cancellationToken);
     }
 
@@ -61,7 +62,8 @@ public static class GridBackingStoreExtensions
         where TKey : notnull
     {
         IKeyspace bytes = BytesOf(keyspace);
-        return new StoreCalls(bytes).EvictAsync(CommandBuilder.SerializeKey(ClusterChannel.Of(bytes).FormOf<TKey>(), key), cancellationToken);
+        byte[] encoded = CommandBuilder.SerializeKey(Keyspace.Of(bytes).KeyFormOf<TKey>(), key);
+        return new StoreCalls(bytes).EvictAsync(encoded, cancellationToken);
     }
 
     /// <summary>Returns the state of the backing store on all primaries, or null if the keyspace has none.</summary>

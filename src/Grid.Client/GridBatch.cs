@@ -1,4 +1,5 @@
 using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
 using Grid.Formats.Operations;
 
 namespace Grid.Client;
@@ -221,7 +222,7 @@ public sealed class GridBatch
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         ClusterChannel origin = ClusterChannel.Of(keyspace.Bytes);
-        bytes = CommandBuilder.SerializeKey(origin.FormOf<TKey>(), key);
+        bytes = CommandBuilder.SerializeKey(Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>(), key);
         return Recorder.Open(origin);
     }
 

@@ -1,4 +1,5 @@
 using Grid.Client.Commands;
+using Grid.Client.Keyspaces;
 
 namespace Grid.Client;
 
@@ -87,7 +88,7 @@ public static class GridNumberExtensions
     {
         ArgumentNullException.ThrowIfNull(keyspace);
         ClusterChannel channel = ClusterChannel.Of(keyspace.Bytes);
-        bytes = CommandBuilder.SerializeKey(channel.FormOf<TKey>(), key);
+        bytes = CommandBuilder.SerializeKey(Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>(), key);
         return channel;
     }
 }

@@ -145,7 +145,7 @@ public interface IKeyspace<TKey, TValue>
     /// <exception cref="GridCommandException">The call exceeded a limit.</exception>
     ValueTask<GridValue<TValue>[]> GetManyAtomicAsync(
         ReadOnlySpan<TKey> keys, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Commands.KeyCommands.GetManyAtomicAsync<TKey, TValue>(Commands.ClusterChannel.Of(Bytes), keys, options, cancellationToken);
+        Commands.KeyCommands.GetManyAtomicAsync<TKey, TValue>(Bytes, keys, options, cancellationToken);
 
     /// <summary>Writes multiple entries. The call is not atomic: each key is written separately.</summary>
     /// <param name="entries">The keys and values, at most 1,000,000 pairs.</param>

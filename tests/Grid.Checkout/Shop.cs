@@ -6,7 +6,7 @@ using Microsoft.Extensions.Caching.Hybrid;
 namespace Grid.Checkout;
 
 /// <summary>Uses every stored type in each visit. All instances serve the same customers.</summary>
-internal sealed class Shop(IGrid grid, WorkQueue<Payout> payouts, HybridCache cache)
+internal sealed class Shop(IGrid grid, WorkQueue<Payout> payouts, HybridCache cache, Tallies tallies)
 {
     private readonly IKeyspace<string, Cart> _carts = grid.GetKeyspace<string, Cart>("carts");
     private readonly IKeyspace<int, Account> _accounts = grid.GetKeyspace<int, Account>("accounts");
@@ -28,6 +28,7 @@ internal sealed class Shop(IGrid grid, WorkQueue<Payout> payouts, HybridCache ca
         await _carts.UpdateAsync(key, static cart => cart.OrElse(new Cart(0, [new("tea", 0), new("milk", 0)])).Increase());
         await grid.RunTransactionAsync(async tx => tx.Set(_carts, key, (await tx.GetAsync(_carts, key)).Value!.Increase()));
         await LogInAsync(customer, $"{customer}@example.com");
+        await tallies.CountAsync();
         await payouts.EnqueueAsync(new Payout(50));
         await cache.GetOrCreateAsync(key, static _ => ValueTask.FromResult(new Banner("Welcome")));
 #if NEXT

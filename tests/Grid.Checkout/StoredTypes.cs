@@ -30,6 +30,20 @@ internal sealed record Banner(string Text)
 }
 
 internal sealed record Addition(string Cart, int Count);
+
+internal sealed record Sku(string Store, int Product)
+{
+    public string Label => $"{Store}/{Product}";
+}
+
+[GenerateSerializer]
+internal sealed record Shelf(string Store, int Number);
+
+/// <summary>This release's host serializes the type with Orleans' JSON serializer.</summary>
+internal sealed record Aisle(string Store, int Number);
+
+/// <summary>The type was named Till.</summary>
+internal sealed record Register(int Number, [property: JsonPropertyName("store")] string Branch, string? Floor = null);
 #else
 internal sealed record Line(string Product, int Count)
 {
@@ -49,4 +63,12 @@ internal sealed record Account(int Logins)
 internal sealed record Payout(int Amount);
 
 internal sealed record Banner(string Text);
+
+internal sealed record Sku(string Store, int Product);
+
+internal sealed record Shelf(string Store, int Number);
+
+internal sealed record Aisle(string Store, int Number);
+
+internal sealed record Till(string Store, int Number);
 #endif

@@ -37,8 +37,9 @@ internal static class KeyCommands
 
     /// <summary>Sends a batch of gets. Unlike MGET, it reports a key of another type.</summary>
     public static ValueTask<GridValue<TValue>[]> GetManyAtomicAsync<TKey, TValue>(
-        CommandChannel channel, ReadOnlySpan<TKey> keys, in CallOptions options, CancellationToken token)
+        IKeyspace keyspace, ReadOnlySpan<TKey> keys, in CallOptions options, CancellationToken token)
     {
+        ClusterChannel channel = ClusterChannel.Of(keyspace);
         Checks.ManyKeys(keys.Length, nameof(keys));
         if (keys.IsEmpty)
             return new([]);
@@ -46,7 +47,7 @@ internal static class KeyCommands
         byte[]? first = null;
         foreach (TKey typed in keys)
         {
-            byte[] key = CommandBuilder.SerializeKey(channel.FormOf<TKey>(), typed);
+            byte[] key = CommandBuilder.SerializeKey(Keyspace.Of(keyspace).KeyFormOf<TKey>(), typed);
             using CommandBuilder get = CommandBuilder.Start("GET"u8).Add(key);
             batch.Add(channel.Keyspace).Add(get.Written).Uses(new CallKey(channel.Keyspace, key, IsWritten: false), channel.Keyspace, first ??= key);
         }

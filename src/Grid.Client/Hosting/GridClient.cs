@@ -83,6 +83,7 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
             Indexes = keyspaces,
             Procedures = Procedures,
             Audit = Audit,
+            KeyEncoding = Checks.EncodingOfKeys(options?.KeyEncoding, own),
         };
 
     private IGridSerializer SerializerOf(string name, KeyspaceOptions? options) =>

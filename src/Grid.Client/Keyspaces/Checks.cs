@@ -107,4 +107,12 @@ internal static class Checks
             ? $"A key must have 1 to {GridLimits.KeyBytesMax} bytes; this one is empty."
             : $"A key of {key.Length} bytes is over the limit of {GridLimits.KeyBytesMax} (64 KiB). Use a hash of it as the key.",
         nameof(key));
+
+    public static KeyEncoding? EncodingOfKeys(KeyEncoding? encoding, IGridSerializer serializer) => encoding switch
+    {
+        null or KeyEncoding.Serialized => encoding,
+        KeyEncoding.Normalized when serializer is Serialization.OrleansGridSerializer => encoding,
+        KeyEncoding.Normalized => throw new ArgumentException("KeyEncoding.Normalized requires the default serializer.", nameof(encoding)),
+        _ => throw new ArgumentOutOfRangeException(nameof(encoding), encoding, "KeyEncoding must be Serialized or Normalized."),
+    };
 }

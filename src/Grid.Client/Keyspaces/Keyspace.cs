@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Text;
+using Grid.Client.Pipelines;
 using Grid.Client.Security;
+using Grid.Client.Serialization;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Keyspaces;
@@ -14,6 +16,8 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     private const int MaxCountAttempts = 4;
 
     private static readonly ChangeForm<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ChangesAsBytes = new(static key => key, static value => value, static key => key.ToArray());
+
+    private object? _keyForm;
 
     public string Name => calls.Name;
 
@@ -33,6 +37,29 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
 
     /// <summary>The channel for commands, which a higher layer caches here on first use.</summary>
     public object? Channel { get; set; }
+
+    /// <inheritdoc cref="KeyspaceOptions.KeyEncoding"/>
+    public KeyEncoding? KeyEncoding { get; init; }
+
+    /// <summary>Returns the form of this keyspace's keys. Every typed call must use it.</summary>
+    public Form<TKey> KeyFormOf<TKey>()
+    {
+        if ((Form<TKey>.BuiltIn ?? _keyForm as Form<TKey>) is { } known)
+            return known;
+        Form<TKey> serialized = Form<TKey>.For(serializer);
+
+        // The silos encode the keys of a store with the serializer, so such a keyspace has no choice.
+        bool hasChoice = serialized is CodecForm<TKey> or JsonForm<TKey> { HasDefaultContract: true }
+            && calls.Dispatcher.Cluster.Shards?.KindOf(Name) is null or SessionKind.Memory;
+        Form<TKey> form = KeyEncoding switch
+        {
+            Client.KeyEncoding.Normalized => new NormalKeyForm<TKey>(serialized),
+            null when hasChoice && CheckedKeyForm<TKey>.IsNeeded => new CheckedKeyForm<TKey>(serialized, Name, calls.Dispatcher.TypeGuard),
+            _ => serialized,
+        };
+        _keyForm = form;
+        return form;
+    }
 
     /// <summary>Returns Grid's own keyspace behind any decorators.</summary>
     /// <exception cref="NotSupportedException">There is none.</exception>

@@ -23,11 +23,11 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     private readonly ResultReader<GridEntry<TValue>> _entry;
     private readonly ResultReader<GetOrAddResult<TValue>> _getOrAdd;
 
-    public TypedKeyspace(KeyspaceCalls calls, IKeyspace bytes, IGridSerializer serializer)
+    public TypedKeyspace(KeyspaceCalls calls, Keyspace bytes, IGridSerializer serializer)
     {
         _calls = calls;
         Bytes = bytes;
-        _keys = Form<TKey>.For(serializer);
+        _keys = bytes.KeyFormOf<TKey>();
         _values = Form<TValue>.For(serializer);
         _value = (operation, in result) => result.Status == OperationStatus.Ok ? new(true, ReadValue(operation, result)) : default;
         _entry = (operation, in result) => result.Status == OperationStatus.Ok

@@ -90,7 +90,9 @@ internal sealed class QuerySource<TKey, TValue> : QuerySource
         : base(keyspace.Bytes, options)
     {
         IGridSerializer serializer = ClusterChannel.Of(keyspace.Bytes).Serializer;
-        (_keys, _values, _own) = (Form<TKey>.For(serializer), Form<TValue>.For(serializer), serializer as IQueryableSerializer);
+        _keys = Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>();
+        _values = Form<TValue>.For(serializer);
+        _own = serializer as IQueryableSerializer;
         json?.MakeReadOnly(populateMissingResolver: true);
         _json = json ?? _values switch
         {

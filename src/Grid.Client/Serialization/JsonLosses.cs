@@ -16,6 +16,8 @@ internal static class JsonLosses
     {
         if (!seen.Add(type.Type))
             return null;
+        if (type.Kind == JsonTypeInfoKind.Object && Nullable.GetUnderlyingType(type.Type) is { } underlying)
+            return Find(type.Options.GetTypeInfo(underlying), seen);
         if (type.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
             return type.ElementType is { } element ? Find(type.Options.GetTypeInfo(element), seen) : null;
         if (type.Kind != JsonTypeInfoKind.Object)

@@ -71,7 +71,7 @@ internal sealed class TransactionAttempt : IGridTransaction
         ArgumentNullException.ThrowIfNull(keyspace);
         ClusterChannel origin = ClusterChannel.Of(keyspace.Bytes);
         _batch.Recorder.CheckClient(origin);
-        EntryName entry = new(origin.Keyspace, CommandBuilder.SerializeKey(origin.FormOf<TKey>(), key));
+        EntryName entry = new(origin.Keyspace, CommandBuilder.SerializeKey(Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>(), key));
         lock (_lock)
         {
             if (_reservation is not null || _writes.Change(entry))

@@ -49,12 +49,24 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
     /// <exception cref="GridSerializationException">The mode is strict.</exception>
     public void OnLoss(string subject, Type type, string problem) => Report(subject, type, problem, isStrict);
 
+    /// <summary>Logs the first problem with the keys of each keyspace and type.</summary>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="type">The type of the keys.</param>
+    /// <param name="problem">The cause and the remedy.</param>
+    public void WarnOfKeys(string keyspace, Type type, string problem)
+    {
+        if (_logger is not null && IsFirst($"keys of {keyspace}", type))
+            LogKeys(_logger, type.Name, keyspace, problem);
+    }
+
+    private bool IsFirst(string subject, Type type) =>
+        !_warned.ContainsKey((subject, type)) && _warned.Count < MaxWarnings && _warned.TryAdd((subject, type), true);
+
     private void Report(string subject, Type type, string problem, bool refuses)
     {
         string outcome = refuses ? "refused" : "dropped";
         _losses?.Add(1, new KeyValuePair<string, object?>("grid.outcome", outcome));
-        bool isFirst = !_warned.ContainsKey((subject, type)) && _warned.Count < MaxWarnings && _warned.TryAdd((subject, type), true);
-        if (isFirst && _logger is not null)
+        if (_logger is not null && IsFirst(subject, type))
             LogLoss(_logger, outcome, type.Name, subject, problem);
         if (refuses)
             throw new GridSerializationException($"The {type.Name} of {subject} would lose data: {problem}.");
@@ -64,4 +76,8 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
         Message = "Grid {Outcome} data that the type {Type} of {Subject} cannot keep: {Problem}. " +
             "The metric grid.client.unknown_members counts further cases.")]
     private static partial void LogLoss(ILogger logger, string outcome, string type, string subject, string problem);
+
+    [LoggerMessage(EventId = 1241, Level = LogLevel.Warning,
+        Message = "The {Type} keys of keyspace '{Keyspace}' need attention: {Problem}.")]
+    private static partial void LogKeys(ILogger logger, string type, string keyspace, string problem);
 }

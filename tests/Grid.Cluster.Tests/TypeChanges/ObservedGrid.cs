@@ -45,6 +45,8 @@ internal sealed class ObservedGrid : IAsyncDisposable
 
     public IEnumerable<string> Warnings => _log.Where(static line => line.Contains("cannot keep", StringComparison.Ordinal));
 
+    public IEnumerable<string> KeyWarnings => _log.Where(static line => line.Contains("keys of keyspace", StringComparison.Ordinal));
+
     /// <summary>Returns one keyspace as a release with this type sees it.</summary>
     public IKeyspace<string, T> As<T>() => Grid.GetKeyspace<string, T>("values");
 

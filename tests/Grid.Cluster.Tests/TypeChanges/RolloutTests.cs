@@ -47,6 +47,9 @@ public sealed class RolloutTests : IAsyncDisposable
         foreach (int instance in All)
             await ReplaceAsync(instance, isNext: false);
 
+        // Each of the six keyspaces with composite keys has one entry, which has counted every visit.
+        Assert.Equal(string.Join(' ', Enumerable.Repeat($"[{_visits}]", 6)), await PostAsync(0, "tallies"));
+
         // A visit increases a cart of two lines twice. Only the next release counts points and gifts.
         string stored = $"items {_items}, points {2 * _nextVisits}, count {4 * _visits}, gifts {4 * _nextVisits}, logins {_visits},";
         string totals = await PostAsync(0, "totals");

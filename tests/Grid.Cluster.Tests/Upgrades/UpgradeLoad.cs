@@ -17,6 +17,7 @@ internal sealed class UpgradeLoad
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
 
     private readonly IGrid _grid;
+    private readonly string _name;
     private readonly IKeyspace<long, long> _numbers;
     private readonly GridHash<long, long> _hash;
     private readonly GridList<long> _list;
@@ -29,6 +30,7 @@ internal sealed class UpgradeLoad
     public UpgradeLoad(IGrid grid, string name)
     {
         _grid = grid;
+        _name = name;
         _numbers = grid.GetKeyspace<long, long>($"{name}-numbers");
         IKeyspace collections = grid.GetKeyspace($"{name}-collections");
         _hash = collections.GetHash<long, long>("hash");
@@ -45,6 +47,7 @@ internal sealed class UpgradeLoad
     /// <exception cref="InvalidDataException">A read did not return the write that was acknowledged before it.</exception>
     public async Task RunAsync(Action<long> acknowledged, Action<string> failed, CancellationToken stop)
     {
+        await UseEachKindOfKeyAsync(isWrite: true);
         using PeriodicTimer pace = new(Pace);
         for (long first = 0; !stop.IsCancellationRequested; first += WritesPerRound)
         {
@@ -57,6 +60,7 @@ internal sealed class UpgradeLoad
     /// <exception cref="InvalidDataException">A write is missing or repeated.</exception>
     public async Task VerifyAsync(IReadOnlyCollection<long> acknowledged)
     {
+        await UseEachKindOfKeyAsync(isWrite: false);
         long[] keys = [.. acknowledged.Where(static number => !IsTransaction(number))];
         GridValue<long>[] values = await _numbers.GetManyAsync(keys);
         Expect("keys", keys, keys.Where((key, index) => values[index].Found && values[index].Value == key));
@@ -80,6 +84,30 @@ internal sealed class UpgradeLoad
         long[] repeated = [.. found.CountBy(static number => number).Where(static pair => pair.Value > 1).Select(static pair => pair.Key)];
         if (repeated.Length > 0)
             throw new InvalidDataException($"Writes are repeated in the {place}: {string.Join(", ", repeated)}.");
+    }
+
+    /// <summary>Writes or verifies one key of each kind, in a keyspace of its own.</summary>
+    private async Task UseEachKindOfKeyAsync(bool isWrite)
+    {
+        DateTime day = new(2027, 1, 2, 0, 0, 0, DateTimeKind.Unspecified);
+        await Task.WhenAll(
+            UseAsync("day", day),
+            UseAsync("time", new DateTimeOffset(day, TimeSpan.FromHours(2))),
+            UseAsync("price", 1.50m),
+            UseAsync("weekday", DayOfWeek.Friday),
+            UseAsync("pair", ("ada", 7)),
+            UseAsync("twins", ("ada", "ada")),
+            UseAsync("record", new Seat("north", 7)));
+
+        async Task UseAsync<TKey>(string kind, TKey key)
+            where TKey : notnull
+        {
+            IKeyspace<TKey, int> keyspace = _grid.GetKeyspace<TKey, int>($"{_name}-{kind}");
+            if (isWrite)
+                await keyspace.SetAsync(key, 1);
+            else if (!await keyspace.ExistsAsync(key))
+                throw new InvalidDataException($"The key {key} is missing from keyspace '{keyspace.Name}'.");
+        }
     }
 
     private async Task WriteAsync(long number, Action<long> acknowledged, Action<string> failed)
@@ -115,4 +143,9 @@ internal sealed class UpgradeLoad
         transaction.Add(_stream, stream => stream.AppendAsync(number));
         return Task.CompletedTask;
     });
+
+    private sealed record Seat(string Block, int Number)
+    {
+        public string Label => $"{Block}/{Number}";
+    }
 }
