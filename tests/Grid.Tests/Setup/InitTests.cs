@@ -105,6 +105,7 @@ public sealed class InitTests : IDisposable
         }
 
         ServerSettings administrator = ServerSettings.Read(Load(Path.Combine(root, "admin")));
+        Assert.StartsWith("grid-", administrator.Grid.Installation, StringComparison.Ordinal);
         Assert.Empty(administrator.Warnings);
         Assert.Equal(3, ConnectPlan.Make(administrator, [], TimeSpan.Zero, verbose: false).Gateways.Count);
         Assert.Single(Directory.GetFiles(root, "ca.key", SearchOption.AllDirectories));

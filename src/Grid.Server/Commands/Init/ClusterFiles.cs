@@ -91,6 +91,7 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
         JsonObject client = new()
         {
             ["ConnectionStrings"] = new JsonObject { ["grid"] = Gateways },
+            ["Grid"] = new JsonObject { ["Installation"] = _installation },
             ["Security"] = SecurityWith($"{Administrator}.crt"),
         };
         files.Write(administrator, ServerConfiguration.FileName, client.ToJsonString(SettingsText.Readable));
