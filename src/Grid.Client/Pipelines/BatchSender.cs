@@ -127,6 +127,7 @@ internal sealed class BatchSender(ShardPipeline pipeline, PipelineState state, U
     {
         long now = state.Dispatcher.Clock.NowMs;
         batch.Repeats = _epoch.IsRepetition(batch);
+        _epoch.OnSending(batch);
         if (batch.Settings.IsBulk)
             batch.RefreshDeadlines();
         if (batch.HasWrites)

@@ -12,6 +12,7 @@ internal sealed class ShardEpoch
     private long _lineage;
     private long _previousLineage;
     private long _nextLineage;
+    private long _lastSentOperation;
 
     /// <summary>The epoch, or 0 until the shard has reported one. A batch in epoch 0 only queries the epoch, and is never applied.</summary>
     public long Current { get; private set; }
@@ -26,8 +27,15 @@ internal sealed class ShardEpoch
     public bool IsOutcomeUnknown(Batch batch) => batch.MayBeApplied || (Current != 0 && (batch.IsUnknown || batch.AttemptsOut > 0));
 
     /// <summary>Returns whether the shard must check the batch's operations for duplicates.</summary>
-    /// <remarks>A batch whose attempts were all rejected is sent as a new one, because the shard may have evicted the session.</remarks>
-    public bool IsRepetition(Batch batch) => batch.Repeats || IsOutcomeUnknown(batch);
+    /// <remarks>
+    /// A primary that steps down rejects a batch without effect although it may have applied a later one, which the retry must not see.
+    /// Only the last batch is therefore sent as a new one after its rejection, which succeeds even if the shard has evicted the session.
+    /// </remarks>
+    public bool IsRepetition(Batch batch) =>
+        batch.Repeats || IsOutcomeUnknown(batch) || (Current != 0 && batch.Sends > 0 && batch.LastOperation < _lastSentOperation);
+
+    /// <summary>Records that a batch is being sent.</summary>
+    public void OnSending(Batch batch) => _lastSentOperation = Math.Max(_lastSentOperation, batch.LastOperation);
 
     /// <summary>Returns whether a new epoch was announced so long ago that replies from the old one are no longer awaited.</summary>
     public bool IsChangeOverdue(long now) => IsChanging && now - _announcedAtMs >= PipelineSettings.SettleMs;
