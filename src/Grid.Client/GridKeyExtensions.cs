@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
-using Grid.Client.Pipelines;
 using Grid.Client.Serialization;
 
 namespace Grid.Client;
@@ -61,7 +60,7 @@ public static class GridKeyExtensions
         if (bytes.KeyEncoding != KeyEncoding.Normalized)
             throw new NotSupportedException($"To migrate '{bytes.Name}', open it with KeyspaceOptions.KeyEncoding set to Normalized.");
         await bytes.Calls.Dispatcher.OpenAsync(bytes.Calls.Settings(default).TimeoutMs, cancellationToken).ConfigureAwait(false);
-        if (bytes.Calls.Dispatcher.Cluster.Shards?.KindOf(bytes.Name) is not (null or SessionKind.Memory))
+        if (bytes.HasBackingStore())
             throw new NotSupportedException($"The keys of '{bytes.Name}' cannot be migrated, because it has a backing store.");
 
         Form<TKey> normalized = bytes.KeyFormOf<TKey>();

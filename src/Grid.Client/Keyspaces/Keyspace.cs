@@ -41,19 +41,19 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     /// <inheritdoc cref="KeyspaceOptions.KeyEncoding"/>
     public KeyEncoding? KeyEncoding { get; init; }
 
+    /// <summary>Returns false until the client has reached the cluster.</summary>
+    public bool HasBackingStore() => calls.Dispatcher.Cluster.Shards?.KindOf(Name) is not (null or SessionKind.Memory);
+
     /// <summary>Returns the form of this keyspace's keys. Every typed call must use it.</summary>
     public Form<TKey> KeyFormOf<TKey>()
     {
         if ((Form<TKey>.BuiltIn ?? _keyForm as Form<TKey>) is { } known)
             return known;
         Form<TKey> serialized = Form<TKey>.For(serializer);
-
-        // The silos encode the keys of a store with the serializer, so such a keyspace has no choice.
-        bool hasChoice = serialized is CodecForm<TKey> or JsonForm<TKey> { HasDefaultContract: true }
-            && calls.Dispatcher.Cluster.Shards?.KindOf(Name) is null or SessionKind.Memory;
+        bool hasChoice = serialized is CodecForm<TKey> or JsonForm<TKey> { HasDefaultContract: true } && !HasBackingStore();
         Form<TKey> form = KeyEncoding switch
         {
-            Client.KeyEncoding.Normalized => new NormalKeyForm<TKey>(serialized),
+            Client.KeyEncoding.Normalized => new NormalKeyForm<TKey>(serialized, HasBackingStore),
             null when hasChoice && CheckedKeyForm<TKey>.IsNeeded => new CheckedKeyForm<TKey>(serialized, Name, calls.Dispatcher.TypeGuard),
             _ => serialized,
         };

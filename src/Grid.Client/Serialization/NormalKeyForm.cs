@@ -5,7 +5,8 @@ namespace Grid.Client.Serialization;
 /// <summary>Encodes keys as <see cref="KeyEncoding.Normalized"/>. The bytes depend only on the key. Thread-safe.</summary>
 /// <remarks>This format is persisted, and never changes.</remarks>
 /// <param name="serialized">The form of the type's values, which encodes the types of .NET and those that JSON cannot store.</param>
-internal sealed class NormalKeyForm<T>(Form<T> serialized) : Form<T>
+/// <param name="hasStore">Returns whether the keyspace has a backing store, whose rows have the keys of the serializer.</param>
+internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) : Form<T>
 {
     private static readonly JsonForm<T>? Json = KeyContracts.Find<T>() is { } contract ? new JsonForm<T>(contract) : null;
 
@@ -14,6 +15,8 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized) : Form<T>
 
     public override void Write(T value, IBufferWriter<byte> destination)
     {
+        if (hasStore())
+            throw new NotSupportedException("A keyspace with a backing store cannot have KeyEncoding.Normalized.");
         KeyNormalizer<T>.TryNormalize(value, tracksReferences: Json is null, out T normal);
         if (Json is not null)
             destination.Write(JsonPrefix);

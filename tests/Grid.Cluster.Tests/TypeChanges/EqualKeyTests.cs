@@ -141,8 +141,8 @@ public sealed class EqualKeyTests : IAsyncDisposable
             .BuildServiceProvider();
         IKeyspace<GeneratedSku, int> stock = services.GetRequiredService<IGrid>().GetKeyspace<GeneratedSku, int>("stock", Normalized);
 
-        await Assert.ThrowsAnyAsync<GridException>(() => stock.GetAsync(new("north", 7)).AsTask());
         await Assert.ThrowsAsync<NotSupportedException>(() => stock.MigrateKeysAsync().AsTask());
+        await Assert.ThrowsAsync<GridSerializationException>(() => stock.GetAsync(new("north", 7)).AsTask());
     }
 
     private static Gen<T> OneOf<T>(params T[] values) => Gen.Int[0, values.Length - 1].Select(index => values[index]);
