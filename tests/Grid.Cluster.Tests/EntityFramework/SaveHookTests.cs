@@ -87,7 +87,7 @@ public sealed class SaveHookTests : IDisposable
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
 
         await Until.AnswersAsync($"the silo is {expected}", async () => (await health.CheckHealthAsync(Token)).Status == expected);
-        IOperatorGrain operators = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IOperatorGrain>(0);
+        IGridOperatorGrain operators = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0);
         await Until.AnswersAsync("the status agrees", async () =>
             (await operators.GetStatusAsync()).BackingStores is [var store]
             && (store.Refusal is null) == (expected == HealthStatus.Healthy));
