@@ -16,7 +16,6 @@ public sealed class EqualKeyTests : IAsyncDisposable
 {
     private static readonly KeyspaceOptions Normalized = new() { KeyEncoding = KeyEncoding.Normalized };
     private static readonly DateTime Day = new(2027, 1, 2, 0, 0, 0, DateTimeKind.Unspecified);
-    private static readonly DateTime UtcDay = DateTime.SpecifyKind(Day, DateTimeKind.Utc);
     private static readonly DateTime LocalDay = DateTime.SpecifyKind(Day, DateTimeKind.Local);
 
     private readonly ObservedGrid _observed = new(isStrict: false);
