@@ -10,7 +10,8 @@ namespace Grid.Cluster.Tests.Client;
 
 public sealed class SessionClosingTests
 {
-    private const int Shards = 4;
+    /// <summary>Placement depends on the ports, and each silo needs a primary.</summary>
+    private const int Shards = 32;
 
     [Fact]
     public async Task Disposing_a_client_ends_its_sessions_on_primaries_and_replicas()
@@ -22,7 +23,7 @@ public sealed class SessionClosingTests
         IEnumerable<int> shards = Enumerable.Range(0, Shards);
         await using (GridClient client = new(dispatcher, GridJsonSerializer.Instance))
         {
-            KeyValuePair<string, int>[] prices = [.. Enumerable.Range(0, 100).Select(static key => KeyValuePair.Create($"p{key}", key))];
+            KeyValuePair<string, int>[] prices = [.. Enumerable.Range(0, 999).Select(static key => KeyValuePair.Create($"p{key}", key))];
             IKeyspace<string, int> keyspace = client.GetKeyspace<string, int>("prices", new() { Timeout = Until.Limit });
             await keyspace.SetManyAsync(prices, cancellationToken: TestContext.Current.CancellationToken);
             await cluster.UntilDigestsAreEqualAsync(copies: 2);

@@ -89,7 +89,8 @@ public sealed class InstallerTests : IAsyncDisposable
         await Hosts.WaitUntilAsync(Host, "[ -s /var/log/grid.log ] && [ $(systemctl show grid) = 0 ]");
         Assert.Equal("grid 600", await Hosts.RunAsync(Host, "stat -c '%U %a' /etc/grid/* | sort -u"));
 
-        await _machine.ExpectAsync($"ssh {Host} 'echo edited >copy/silo.json && touch copy/program/new-build' && {Install}");
+        await _machine.ExpectAsync($"ssh {Host} 'echo edited >copy/silo.json && chmod u+w copy/program && touch copy/program/new-build'");
+        await _machine.ExpectAsync(Install);
         await Hosts.RunAsync(Host, "[ ! -e /opt/grid/new-build ] && cmp /etc/grid/silo.json /etc/grid/applied.json");
         Assert.Contains(Host, await Hosts.RunAsync(Host, "cat /etc/grid/silo.json"));
     }
