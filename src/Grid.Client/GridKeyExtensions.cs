@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
@@ -72,9 +71,9 @@ public static class GridKeyExtensions
         await foreach (var entry in bytes.ScanAsync(new ScanOptions { KeysOnly = true }, latest, cancellationToken).ConfigureAwait(false))
         {
             byte[] from = entry.Key.ToArray();
-            if (TryDecode(normalized, from, out _))
+            if (normalized.TryReadKey(from, out _))
                 continue;
-            if (!TryDecode(serialized, from, out TKey? key))
+            if (!serialized.TryReadKey(from, out TKey? key))
                 unrecognized++;
             else if (await TryRenameAsync(ClusterChannel.Of(bytes), from, normalized.Encode(key), cancellationToken).ConfigureAwait(false))
                 moved++;
@@ -83,22 +82,6 @@ public static class GridKeyExtensions
         }
 
         return new KeyMigrationResult { Moved = moved, Unrecognized = unrecognized, Duplicates = duplicates };
-    }
-
-    /// <summary>Decodes a stored key if the form writes exactly its bytes.</summary>
-    private static bool TryDecode<TKey>(Form<TKey> form, byte[] stored, [NotNullWhen(true)] out TKey? key)
-    {
-        try
-        {
-            key = form.Read(stored);
-            return key is not null && form.Encode(key).AsSpan().SequenceEqual(stored);
-        }
-        catch (Exception failure) when (failure is not OutOfMemoryException)
-        {
-            // The key has another type or encoding.
-            key = default;
-            return false;
-        }
     }
 
     /// <returns>False if the target exists, or the entry has expired since the scan.</returns>

@@ -1,5 +1,6 @@
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
+using Grid.Client.Serialization;
 using Grid.Client.TypeChanges;
 
 namespace Grid.Client.Commands;
@@ -44,10 +45,11 @@ internal static class KeyCommands
         if (keys.IsEmpty)
             return new([]);
         CommandBuilder batch = CommandBuilder.Start("GRID.BATCH"u8).Add("ATOMIC"u8).Add(0);
+        Form<TKey> form = Keyspace.Of(keyspace).KeyFormOf<TKey>();
         byte[]? first = null;
         foreach (TKey typed in keys)
         {
-            byte[] key = CommandBuilder.SerializeKey(Keyspace.Of(keyspace).KeyFormOf<TKey>(), typed);
+            byte[] key = CommandBuilder.SerializeKey(form, typed);
             using CommandBuilder get = CommandBuilder.Start("GET"u8).Add(key);
             batch.Add(channel.Keyspace).Add(get.Written).Uses(new CallKey(channel.Keyspace, key, IsWritten: false), channel.Keyspace, first ??= key);
         }

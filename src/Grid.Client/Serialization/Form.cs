@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Text;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 
 namespace Grid.Client.Serialization;
@@ -38,6 +39,29 @@ internal abstract class Form<T>
     /// <summary>Decodes a value from all of <paramref name="source"/>.</summary>
     /// <exception cref="FormatException">The bytes are not in this encoding.</exception>
     public abstract T Read(ReadOnlySpan<byte> source);
+
+    /// <summary>Decodes a key only if this form writes exactly its bytes. It rejects 007 for 7, and the keys of other types.</summary>
+    public bool TryReadKey(ReadOnlySpan<byte> source, [NotNullWhen(true)] out T? key)
+    {
+        ScratchWriter scratch = ScratchWriter.Take();
+        try
+        {
+            key = Read(source);
+            if (key is null)
+                return false;
+            Write(key, scratch);
+            return scratch.Memory.Span.SequenceEqual(source);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            key = default;
+            return false;
+        }
+        finally
+        {
+            scratch.Return();
+        }
+    }
 
     /// <summary>The built-in encoding of <typeparamref name="T"/>, or null if it has none.</summary>
     public static Form<T>? BuiltIn { get; } = (Form<T>?)(

@@ -24,20 +24,7 @@ internal sealed class EntityCodec<TKey, TEntity>(EntityTable<TKey, TEntity> tabl
     public byte[] WriteKey(object?[] values) => Keys.Encode(table.Key.Join(values));
 
     /// <summary>Only a key's own encoding counts. Otherwise two entries, such as 7 and 007, would share a row.</summary>
-    public bool TryReadKey(byte[] bytes, [NotNullWhen(true)] out TKey? key)
-    {
-        Form<TKey> form = Keys;
-        try
-        {
-            key = form.Read(bytes);
-            return key is not null && form.Encode(key).AsSpan().SequenceEqual(bytes);
-        }
-        catch (Exception failure) when (failure is not OutOfMemoryException)
-        {
-            key = default;
-            return false;
-        }
-    }
+    public bool TryReadKey(byte[] bytes, [NotNullWhen(true)] out TKey? key) => Keys.TryReadKey(bytes, out key);
 
     public byte[] Write(TEntity entity) => Values.Encode(entity);
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Grid.Client;
 using Grid.Client.Serialization;
@@ -39,7 +38,7 @@ internal sealed class TypedRowStore<TKey, TValue>(
         {
             // No row can have a key that is not of the type.
             GridKey distinct = new(bytes);
-            if (rows.TryAdd(distinct, default) && TryReadKey(bytes, buffer, out TKey? key))
+            if (rows.TryAdd(distinct, default) && Keys.TryReadKey(bytes, out TKey? key))
                 wanted.Add((distinct, key));
         }
 
@@ -67,12 +66,11 @@ internal sealed class TypedRowStore<TKey, TValue>(
 
     private async Task<SaveResult> SaveAsync(StoreBatch batch, CancellationToken cancellation)
     {
-        ArrayBufferWriter<byte> buffer = new();
         List<KeyValuePair<TKey, TValue>> writes = new(batch.Changes.Count);
         List<TKey> deletes = [];
         foreach ((byte[] bytes, byte[]? value) in batch.Changes)
         {
-            bool isValid = TryReadKey(bytes, buffer, out TKey? key);
+            bool isValid = Keys.TryReadKey(bytes, out TKey? key);
             if (value is not null && (isValid ? AddWrite(writes, key!, value) : $"the key is not a {typeof(TKey).Name}") is { } problem)
                 return new SaveResult(SaveOutcome.Rejected, problem);
             if (value is null && isValid)
@@ -170,22 +168,6 @@ internal sealed class TypedRowStore<TKey, TValue>(
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             return $"the value is not a {typeof(TValue).Name}: {failure.Message}";
-        }
-    }
-
-    /// <summary>Only a key's own encoding counts. Otherwise two entries, such as 7 and 007, would share a row.</summary>
-    private bool TryReadKey(byte[] bytes, ArrayBufferWriter<byte> buffer, [NotNullWhen(true)] out TKey? key)
-    {
-        Form<TKey> form = Keys;
-        try
-        {
-            key = form.Read(bytes);
-            return key is not null && Encode(form, key, buffer).SequenceEqual(bytes);
-        }
-        catch (Exception failure) when (failure is not OutOfMemoryException)
-        {
-            key = default;
-            return false;
         }
     }
 }
