@@ -228,6 +228,7 @@ public static partial class GridClientExtensions
             GatewayWatch.Find(orleans))
         {
             OwnClient = own,
+            Zone = provider.GetService<IOptions<GridClientOptions>>()?.Value.Zone,
         };
     }
 

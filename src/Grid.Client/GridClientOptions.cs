@@ -20,6 +20,12 @@ public sealed class GridClientOptions
     public TimeSpan MaxStaleness { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
+    /// The zone of a client outside the silos. Its gets then go to a copy in that zone, with the same guarantee. The name must equal that
+    /// of the silos' zone. The default is null, which sends all gets to the primaries. A client inside a silo has the silo's zone.
+    /// </summary>
+    public string? Zone { get; set; }
+
+    /// <summary>
     /// The memory limit of the near cache, which serves <see cref="ReadMode.Local"/> reads outside the silos. With 0, those reads go to the
     /// primaries. The default is 64 MiB; the range is 0 to 64 GiB.
     /// </summary>

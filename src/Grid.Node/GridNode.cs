@@ -30,9 +30,12 @@ internal sealed class GridNode
         _environment = environment;
         _readRouting = () => settings.Current.Routing;
         _replicaServices = new ReplicaServices(
-            copies, settings, environment.Now, environment.Background, environment.Journal, environment.Checkpoints);
+            copies, settings, environment.Now, environment.Background, environment.Journal, environment.Checkpoints)
+        {
+            Reads = environment.ReplicaReads,
+        };
         Copies = copies;
-        ReadExecutor reads = new(Primaries, ReadLayout, environment.Route, environment.Meter, environment.Now);
+        ReadExecutor reads = new(Primaries, ReadLayout, environment.Route, environment.Meter, environment.Now) { Replicas = environment.ReplicaReads };
         Requests = new BatchDispatcher(Primaries, reads, () => settings.Current.ShardCount);
         Replication = new PairReceiver(copies, environment.Now);
     }

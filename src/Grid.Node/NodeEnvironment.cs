@@ -26,6 +26,9 @@ internal sealed record NodeEnvironment
     /// <summary>The backing stores of the keyspaces for which the routing has settings.</summary>
     public NodeStores Stores { get; init; } = new();
 
+    /// <summary>Finds the replicas for direct reads. By default, they find none.</summary>
+    public ReplicaReads ReplicaReads { get; init; } = ReplicaReads.None;
+
     /// <summary>Counts the direct reads.</summary>
     public OperationMeter Meter { get; init; } = OperationMeter.Unpublished;
 

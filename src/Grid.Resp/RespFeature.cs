@@ -88,7 +88,10 @@ internal sealed class RespFeature : IAsyncDisposable
         SiloClock clock = SiloClock.Of(time);
         INodeSettings node = _silo.Node;
         PortPrimaries primaries = new(
-            Get<LocalShards>(), GetLayout, Get<OperationMeter>(), () => clock.Now, data.IsPersisted, data.HasCallsFor);
+            Get<LocalShards>(), GetLayout, Get<OperationMeter>(), () => clock.Now, data.IsPersisted, data.HasCallsFor)
+        {
+            Replicas = Get<ReadExecutor>().Replicas,
+        };
         RespCommandTable commands = RespCommands.Create(_silo.Commands, Scripts);
         return new RespServer(commands, data, primaries, _host, _silo.Cluster, time, CreateLogger("Resp.Sessions.RespServer"));
 

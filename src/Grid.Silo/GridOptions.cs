@@ -228,6 +228,13 @@ public sealed partial class GridOptions
     [Setting(Least = 200, Most = 30_000)]
     public int LeaseMs { get; set; } = 1000;
 
+    /// <summary>
+    /// Whether in-sync replicas answer linearizable reads, so that callers read the nearest copy. When the silo of such a replica crashes,
+    /// writes wait for its read lease, which lasts 750 ms by default.
+    /// </summary>
+    [Setting]
+    public bool ReplicaReads { get; set; } = true;
+
     /// <summary>The timeout for polling another silo about its copies, in milliseconds.</summary>
     [Setting(Least = 50, Most = 10_000)]
     public int PollTimeoutMs { get; set; } = 200;

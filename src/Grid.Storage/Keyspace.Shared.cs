@@ -53,6 +53,9 @@ public sealed partial class Keyspace
             Touch(hash);
     }
 
+    /// <summary>The counts of <see cref="CountSharedRead"/>.</summary>
+    internal ref SharedCounters SharedReads => ref _sharedCounters;
+
     /// <summary>Makes one attempt to look up a key from any thread.</summary>
     internal SharedLookup LookupShared(scoped ReadOnlySpan<byte> key, ulong hash, out SharedEntry found) =>
         _sharedReader.Lookup(ref _contents, key, hash, out found);

@@ -23,6 +23,26 @@ internal struct SharedCounters
         Interlocked.Increment(ref counters[stripe + (hit ? 0 : 1)]);
     }
 
+    /// <summary>Returns the counts, and resets them.</summary>
+    public readonly (long Hits, long Misses) Take()
+    {
+        (long hits, long misses) = (0, 0);
+        for (int at = 0; at < _counters?.Length; at += StrideLongs)
+        {
+            hits += Interlocked.Exchange(ref _counters[at], 0);
+            misses += Interlocked.Exchange(ref _counters[at + 1], 0);
+        }
+
+        return (hits, misses);
+    }
+
+    public void Add(long hits, long misses)
+    {
+        long[] counters = _counters ?? Make();
+        Interlocked.Add(ref counters[0], hits);
+        Interlocked.Add(ref counters[1], misses);
+    }
+
     [MethodImpl(MethodImplOptions.NoInlining)]
     private long[] Make()
     {

@@ -186,6 +186,8 @@ internal sealed class CommandBuilder : IDisposable
     /// <summary>Returns the builder to the current thread.</summary>
     public void Dispose()
     {
+        // A serializer that has failed leaves its partial output here.
+        _serialized.Clear();
         _command.Clear();
         _keys.Clear();
         _keyOffsets.Clear();

@@ -63,4 +63,17 @@ public sealed record FrontInfo(
     /// <summary>Whether the silo accepts bundles of direct reads and queries, as it does from version 0.6.0 on.</summary>
     [Id(6)]
     internal bool AcceptsReads { get; init; }
+
+    /// <summary>The zone and the readable replicas of each of <see cref="Silos"/>. Null without zones, and before version 0.7.0.</summary>
+    [Id(7)]
+    internal SiloReplicas[]? Replicas { get; init; }
+}
+
+/// <summary>A silo's zone, and the shards of which it has a replica that can answer reads.</summary>
+[GenerateSerializer, Immutable, Alias("Grid.SiloReplicas")]
+internal sealed record SiloReplicas([property: Id(0)] string Zone, [property: Id(1)] int[] Shards)
+{
+    public bool Equals(SiloReplicas? other) => other is not null && Zone == other.Zone && Shards.AsSpan().SequenceEqual(other.Shards);
+
+    public override int GetHashCode() => HashCode.Combine(Zone, Shards.Length);
 }

@@ -84,6 +84,9 @@ internal sealed class FrontTransport : IGridTransport
     /// <summary>Grid's own Orleans client, which must connect before the first call, or null if the application provides one.</summary>
     public OwnClient? OwnClient { private get; init; }
 
+    /// <inheritdoc cref="GridClientOptions.Zone"/>
+    public string? Zone { private get; init; }
+
     /// <summary>Whether some silo has no front and there are keys left to try.</summary>
     private bool IsProbing => !_complete && _nextKey < _keysEnd;
 
@@ -275,6 +278,7 @@ internal sealed class FrontTransport : IGridTransport
             ? []
             : [.. info.SiloOfShard.Select(silo => (uint)silo < (uint)info.Silos.Length ? ofSilo[silo] : null)];
         _routes.PrimaryRoutes = primaries;
+        _routes.ReplicaRoutes = info is null ? [] : [.. ZoneReplicas.Choose(info, Zone).Select(ofSilo.ElementAtOrDefault)];
         _routes.Routes = [.. primaries.Select((route, shard) => route ?? (all.Length == 0 ? null : all[shard % all.Length]))];
     }
 }

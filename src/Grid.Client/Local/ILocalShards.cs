@@ -5,16 +5,16 @@ using Grid.Transport;
 
 namespace Grid.Client.Local;
 
-/// <summary>The primaries on the silo that hosts this client. An external client has none.</summary>
+/// <summary>The primaries on the silo that hosts this client, and its replicas for linearizable reads. An external client has none.</summary>
 /// <remarks>Thread-safe. No method waits for a shard.</remarks>
 internal interface ILocalShards
 {
     /// <summary>Returns whether the shard's primary is on this silo.</summary>
     bool Contains(int shard);
 
-    /// <summary>Executes a linearizable get or peek on the calling thread, and appends its <see cref="OperationResult"/>.</summary>
+    /// <summary>Executes a linearizable get, peek or command on one key on the calling thread, and appends its <see cref="OperationResult"/>.</summary>
     /// <returns>False if the read is declined and nothing was appended. The caller must then send it in a batch.</returns>
-    bool TryRead(int shard, string keyspace, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result);
+    bool TryRead(int shard, string keyspace, in Operation read, long routingVersion, PooledBuffer result);
 
     /// <summary>Executes a direct query on the calling thread.</summary>
     SiloResult Query(SiloQuery query);

@@ -5,7 +5,7 @@ using Grid.Transport;
 namespace Grid.Client.Pipelines;
 
 /// <summary>
-/// Sends gets and peeks to the silos of their primaries without batches, numbers or sessions. Reads of all shards on a silo share one
+/// Sends gets and peeks to the nearest copies without batches, numbers or sessions. Reads of all shards on a silo share one
 /// <see cref="ReadQueue"/>, so their cost does not depend on the number of shards.
 /// </summary>
 /// <remarks>
@@ -27,7 +27,7 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
     {
         if (!Allows(operation) || gates.IsClosed(shard))
             return false;
-        if (dispatcher.Router.FindReadChannel(shard) is not { } channel)
+        if (dispatcher.Router.FindNearestChannel(shard) is not { } channel)
             return false;
         ReadQueue queue = QueueOf(channel);
         if (!gates.TryEnter(shard, queue.Id))

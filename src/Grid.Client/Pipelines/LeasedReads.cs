@@ -6,10 +6,10 @@ using Grid.Formats.Operations;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>Executes gets and peeks of primaries in this process on the calling thread, without a batch, a lock or a reservation.</summary>
+/// <summary>Executes reads of one key on the copies in this process, on the calling thread and without a batch or a reservation.</summary>
 /// <remarks>
 /// Such a read must not overtake an earlier operation, so it requires that the client has nothing outstanding for its shard. Otherwise, or
-/// if the primary declines it, the read uses the shard's pipeline. See also <see cref="DirectReads.Allows"/>.
+/// if the copy declines it, the read goes to the primary.
 /// </remarks>
 internal static class LeasedReads
 {
@@ -18,21 +18,34 @@ internal static class LeasedReads
     [ThreadStatic]
     private static PooledBuffer? _spare;
 
-    /// <summary>Reads a key and passes the result to its call. Returns false if the primary declines.</summary>
-    /// <param name="local">The primaries.</param>
+    /// <summary>Returns whether an operation is a read of one key that its starting thread may complete.</summary>
+    public static bool Allows(PendingOperation operation, in Operation data) => operation.CanReadDirectly && data.Kind switch
+    {
+        OperationKind.Get or OperationKind.Peek => true,
+        OperationKind.ReadCommand => data is { Scope: OperationScope.Key, Key.IsEmpty: false } && operation is { Recipient: null, Keys: null },
+        _ => false,
+    };
+
+    /// <summary>Reads a key and passes the result to its call. Returns false if the copy declines.</summary>
+    /// <param name="local">The copies.</param>
     /// <param name="shard">The key's shard, whose gate must be idle.</param>
     /// <param name="routingVersion">The version of the routing that chose the shard.</param>
     /// <param name="operation">The call, which its caller does not await yet.</param>
     /// <param name="index">The key's index within the call.</param>
-    /// <param name="key">The key.</param>
+    /// <param name="data">The read.</param>
     /// <param name="isLast">Whether this result ended the call, which must then be completed.</param>
     public static bool TryRead(
-        ILocalShards local, int shard, long routingVersion, PendingOperation operation, int index, ReadOnlySpan<byte> key, out bool isLast)
+        ILocalShards local, int shard, long routingVersion, PendingOperation operation, int index, in Operation data, out bool isLast)
     {
+        // A batch gives a traced read the spans of its primary, and costs little if that is in this process.
+        isLast = false;
+        if (operation.Span is not null && local.Contains(shard))
+            return false;
+
         // A deserializer can start another read on this thread.
         PooledBuffer buffer = _spare ?? PooledBuffer.Rent(1024);
         _spare = null;
-        bool isRead = local.TryRead(shard, operation.Keyspace, key, operation.Kind, routingVersion, buffer);
+        bool isRead = local.TryRead(shard, operation.Keyspace, data, routingVersion, buffer);
         SpanReader result = new(buffer.Span);
         isLast = isRead && operation.Accept(index, shard, OperationResult.Read(ref result));
         if (buffer.Capacity <= MaxKeptBytes && buffer.TryClear())

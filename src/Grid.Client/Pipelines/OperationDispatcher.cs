@@ -161,7 +161,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Starts an operation on the key in <paramref name="data"/>.</summary>
     public void Start(PendingOperation operation, in Operation data)
     {
-        if (Router.HasLocalShards && DirectReads.Allows(operation) && TryReadLocally(operation, data.Key))
+        if (Router.HasLocalShards && LeasedReads.Allows(operation, data) && TryReadLocally(operation, data))
             return;
         bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);
@@ -234,13 +234,13 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         await Detours.CloseAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Completes a read on the calling thread if its primary is in this process; see <see cref="LeasedReads"/>.</summary>
-    private bool TryReadLocally(PendingOperation operation, ReadOnlySpan<byte> key)
+    /// <summary>Completes a read on the calling thread if a copy in this process answers it; see <see cref="LeasedReads"/>.</summary>
+    private bool TryReadLocally(PendingOperation operation, in Operation data)
     {
-        if (!TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || IsClosed)
+        if (!TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || IsClosed || FormatLevel.Blocks(operation))
             return false;
         Order.Stamp(operation, OperationScope.Key);
-        if (!shards.TryReadLocally(routing, operation, 0, key, out bool isLast))
+        if (!shards.TryReadLocally(routing, operation, 0, data, out bool isLast))
             return false;
         if (isLast)
             CompletionRun.CompleteStarting(Work, operation);

@@ -92,13 +92,13 @@ internal sealed class ShardSet
         }
 
         Operation data = keys.Template;
-        bool readsLocally = _dispatcher.Router.HasLocalShards && DirectReads.Allows(operation), isLast = false;
+        bool readsLocally = _dispatcher.Router.HasLocalShards && LeasedReads.Allows(operation, data), isLast = false;
         (int Operations, long Bytes) answered = default;
         for (int i = 0; i < keys.Count; i++)
         {
             data.Key = keys.KeyAt(i);
             data.Value = keys.ValueAt(i);
-            if (readsLocally && TryReadLocally(_dispatcher.Routing, operation, i, data.Key, out isLast))
+            if (readsLocally && TryReadLocally(_dispatcher.Routing, operation, i, data, out isLast))
                 answered = (answered.Operations + 1, answered.Bytes + Batch.SizeOf(data));
             else
                 Start(operation, i, data);
@@ -110,13 +110,13 @@ internal sealed class ShardSet
             CompletionRun.CompleteStarting(_dispatcher.Work, operation);
     }
 
-    /// <summary>Reads a key with <see cref="LeasedReads.TryRead"/>, if its primary is in this process and its gate is idle.</summary>
-    public bool TryReadLocally(KeyspaceRouting routing, PendingOperation operation, int index, ReadOnlySpan<byte> key, out bool isLast)
+    /// <summary>Reads a key with <see cref="LeasedReads.TryRead"/>, if this process has a copy of its shard, and its gate is idle.</summary>
+    public bool TryReadLocally(KeyspaceRouting routing, PendingOperation operation, int index, in Operation data, out bool isLast)
     {
-        int shard = routing.ShardOf(operation.Keyspace, key, Count);
+        int shard = routing.ShardOf(operation.Keyspace, data.Key, Count);
         isLast = false;
-        return _dispatcher.Router.FindLocal(shard) is { } local && SessionOf(operation.Keyspace).IsIdle(shard)
-            && LeasedReads.TryRead(local, shard, routing.Version, operation, index, key, out isLast);
+        return _dispatcher.Router.LocalShards is { } local && SessionOf(operation.Keyspace).IsIdle(shard)
+            && LeasedReads.TryRead(local, shard, routing.Version, operation, index, data, out isLast);
     }
 
     public void Tick(long now)

@@ -13,6 +13,7 @@ internal sealed class RouteTable(bool throughOtherSilos = false)
 {
     private volatile IRequestChannel?[] _routes = [];
     private volatile SiloRoute?[] _primaryRoutes = [];
+    private volatile SiloRoute?[] _replicaRoutes = [];
     private volatile bool _wasUsed;
 
     /// <summary>Gets or replaces the route of each shard; null where it is unknown.</summary>
@@ -29,6 +30,13 @@ internal sealed class RouteTable(bool throughOtherSilos = false)
         set => _primaryRoutes = [.. value];
     }
 
+    /// <summary>Gets or replaces the route to a replica that is nearer than the primary; null where there is none.</summary>
+    public IReadOnlyList<SiloRoute?> ReplicaRoutes
+    {
+        get => _replicaRoutes;
+        set => _replicaRoutes = [.. value];
+    }
+
     /// <summary>Whether a route was requested since <see cref="ResetUse"/>. An idle client need not refresh its routes.</summary>
     public bool WasUsed => _wasUsed;
 
@@ -39,6 +47,9 @@ internal sealed class RouteTable(bool throughOtherSilos = false)
 
     /// <summary>Returns the channel for direct reads to the silo of the shard's primary, or null if there is none.</summary>
     public IReadChannel? FindReadChannel(int shard) => Find(_primaryRoutes, shard)?.FindReadChannel(shard);
+
+    /// <summary>Returns the channel for gets to a replica that is nearer than the primary, or null if there is none.</summary>
+    public IReadChannel? FindReplicaChannel(int shard) => Find(_replicaRoutes, shard)?.FindReadChannel(shard);
 
     /// <inheritdoc cref="IRequestChannel.CanSendInline"/>
     public bool CanSendInline(int shard) => Find(_routes, shard)?.CanSendInline(shard) is true;

@@ -33,6 +33,9 @@ internal sealed class ShardRouter(IShardTransport unrouted, RouteTable? routes =
 
     public bool HasLocalShards => local is not null;
 
+    /// <summary>The copies in this process, or null in an external client.</summary>
+    public ILocalShards? LocalShards => local?.Shards;
+
     /// <summary>The number of lanes of the silo in this process, or 1 in an external client.</summary>
     public int LaneCount => local?.LaneCount ?? 1;
 
@@ -47,6 +50,10 @@ internal sealed class ShardRouter(IShardTransport unrouted, RouteTable? routes =
 
     /// <summary>Returns the channel for the direct reads of a shard, or null if there is none or the primary is local.</summary>
     public IReadChannel? FindReadChannel(int shard) => FindLocal(shard) is null ? routes?.FindReadChannel(shard) : null;
+
+    /// <summary>Like <see cref="FindReadChannel"/>, but prefers a replica in the client's zone to a primary in another.</summary>
+    public IReadChannel? FindNearestChannel(int shard) =>
+        FindLocal(shard) is null ? routes?.FindReplicaChannel(shard) ?? routes?.FindReadChannel(shard) : null;
 
     /// <summary>Returns whether the shard's route supports <see cref="SendMode.Inline"/>, which never blocks.</summary>
     public bool CanWriteInline(int shard) => routes is not null && routes.CanSendInline(shard);

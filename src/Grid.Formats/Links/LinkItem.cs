@@ -25,7 +25,8 @@ public enum LinkItemKind : byte
 
     /// <summary>
     /// A heartbeat that requests an acknowledgement, even from a replica that is waiting to sync. <c>A</c> = end of the primary's log,
-    /// <c>B</c> = time, on the replica's clock, of the last acknowledgement that the primary received while it held its lease, or 0.
+    /// <c>B</c> = time, on the replica's clock, of the last acknowledgement that the primary received while it held its lease, or 0;
+    /// body = a read lease, or nothing.
     /// </summary>
     Heartbeat = 4,
 
@@ -80,6 +81,9 @@ public enum LinkTraits : long
 
     /// <summary>With <see cref="OffersPacking"/>: the primary offers Zstandard.</summary>
     OffersZstd = 32,
+
+    /// <summary>In a heartbeat: the primary grants read leases to replicas that ask for them.</summary>
+    OffersReadLeases = 64,
 
     /// <summary>No snapshot is sent. The replica asks for the differences between the snapshot and its own data.</summary>
     Delta = 1024,

@@ -15,6 +15,10 @@ internal static class PairFrames
     /// <summary>The size of an acknowledgement after its shard: the copy ID, seven numbers and the memory pressure.</summary>
     private const int FieldBytes = CopyIdBytes + (7 * sizeof(long)) + 1;
 
+    /// <summary>Flags in the byte of the memory pressure. Only a primary that offers read leases receives them.</summary>
+    private const int WantsReadLeaseBit = 0x80;
+    private const int HasReadsBit = 0x40;
+
     /// <summary>Returns the text of a silo's handshake.</summary>
     /// <param name="to">The receiving silo.</param>
     /// <param name="from">The sending silo.</param>
@@ -58,8 +62,10 @@ internal static class PairFrames
         BinaryPrimitives.WriteInt64LittleEndian(fields[48..], reported.Kept);
         BinaryPrimitives.WriteInt64LittleEndian(fields[56..], reported.SentAtMs);
         BinaryPrimitives.WriteInt64LittleEndian(fields[64..], reported.Persisted + 1);
-        fields[72] = (byte)reported.Memory;
+        fields[72] = (byte)((int)reported.Memory | (reported.WantsReadLease ? WantsReadLeaseBit : 0) | (reported.Reads is null ? 0 : HasReadsBit));
         to.Advance(FieldBytes);
+        if (reported.Reads is { } reads)
+            to.WriteBytes(reads);
     }
 
     private static Acknowledgement ReadAcknowledgement(ref SpanReader from)
@@ -77,7 +83,9 @@ internal static class PairFrames
             Kept = BinaryPrimitives.ReadInt64LittleEndian(fields[48..]),
             SentAtMs = BinaryPrimitives.ReadInt64LittleEndian(fields[56..]),
             Persisted = BinaryPrimitives.ReadInt64LittleEndian(fields[64..]) - 1,
-            Memory = (MemoryPressure)fields[72],
+            Memory = (MemoryPressure)(fields[72] & ~(WantsReadLeaseBit | HasReadsBit)),
+            WantsReadLease = (fields[72] & WantsReadLeaseBit) != 0,
+            Reads = (fields[72] & HasReadsBit) == 0 ? null : from.ReadBytes().ToArray(),
         };
     }
 }

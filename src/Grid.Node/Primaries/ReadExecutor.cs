@@ -3,13 +3,14 @@ using System.Text;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Telemetry;
+using Grid.Replication.Copies;
 using Grid.Replication.Time;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
 
 namespace Grid.Node.Primaries;
 
-/// <summary>Executes the direct reads of a request across shards, without locks. A read that would have to wait is declined.</summary>
+/// <summary>Executes direct reads on the silo's primaries and replicas, without locks. A read that would have to wait is declined.</summary>
 /// <remarks>Thread-safe. It looks up several keys at a time, so that their cache misses overlap.</remarks>
 /// <param name="shards">The silo's primaries.</param>
 /// <param name="layout">Returns the current number of shards and the routing of keyspaces.</param>
@@ -37,6 +38,9 @@ internal sealed class ReadExecutor(
 
     /// <summary>Returns the shard of a key in a keyspace, as clients compute it.</summary>
     public delegate int ShardOfKey(KeyspaceRouting routing, string keyspace, ReadOnlySpan<byte> key, int shardCount, ulong? keyHash);
+
+    /// <summary>The copies for the shards whose primaries are elsewhere.</summary>
+    public ReplicaReads Replicas { get; init; } = ReplicaReads.None;
 
     /// <summary>Executes the direct queries on the same shards.</summary>
     public QueryExecutor Queries => field ??= new(shards, layout, meter, clock);
@@ -86,19 +90,34 @@ internal sealed class ReadExecutor(
     /// <summary>Executes one read for a caller in this process. Returns false if it is declined, and then appends no result.</summary>
     public bool TryRead(int shard, string name, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result)
     {
-        if (shards.Find(shard) is not { } host)
-            return false;
         BatchTally tally = new(Stopwatch.GetTimestamp());
         Instant now = clock();
         KeyspaceRouting routing = layout().Routing;
-        if (!IsCurrent(routing, routingVersion, name) || !host.TryBeginRead(name, now, out Keyspace? keyspace))
+        if (!IsCurrent(routing, routingVersion, name) || !DirectTarget.TryBegin(shards, Replicas, shard, name, now, out DirectTarget target))
             return false;
         ulong hash = KeyHash.Compute(key);
-        OperationStatus status = host.Read(keyspace, routing.FindBacked(name), kind, key, hash, now, result);
+        OperationStatus status = LeasedRead.Execute(target.Copy!, target.Keyspace, routing.FindBacked(name), kind, key, hash, now, result);
+        target.Count(hash, status);
         if (status == DirectReadReader.Declined)
             return false;
-        keyspace?.CountSharedRead(hash, status == OperationStatus.Ok);
-        tally.Add(new BatchTally.Group(meter.TallyOf(keyspace?.Name ?? ""), kind, status, 1));
+        tally.Add(new BatchTally.Group(meter.TallyOf(target.Keyspace?.Name ?? ""), kind, status, 1));
+        meter.Count(tally, BatchStatus.Ok);
+        return true;
+    }
+
+    /// <summary>Like <see cref="TryRead"/>, for a command that reads one key of a replica. A primary runs commands in its own steps.</summary>
+    public bool TryReadCommand(int shard, string name, in Operation operation, long routingVersion, PooledBuffer result)
+    {
+        if (shards.Find(shard) is not null || Replicas.Find(shard) is not { } copy)
+            return false;
+        BatchTally tally = new(Stopwatch.GetTimestamp());
+        KeyspaceRouting routing = layout().Routing;
+        bool isAnswered = IsCurrent(routing, routingVersion, name) && routing.FindBacked(name) is null
+            && LeasedCommands.TryExecute(copy, Replicas.Commands(), name, operation, clock(), result);
+        Replicas.Count(isAnswered);
+        if (!isAnswered)
+            return false;
+        tally.Add(new BatchTally.Group(meter.TallyOf(copy.Store.Find(name)?.Name ?? ""), operation.Kind, OperationStatus.Ok, 1));
         meter.Count(tally, BatchStatus.Ok);
         return true;
     }
@@ -113,8 +132,10 @@ internal sealed class ReadExecutor(
         read.KeyStart = reader.KeyStart;
         read.KeyLength = reader.Key.Length;
         read.Hash = KeyHash.Compute(reader.Key);
-        ShardHost? host = keyspace is null ? null : shards.Find(shardOf(routing, keyspace, reader.Key, shardCount, read.Hash));
-        read.Host = host is not null && host.TryBeginRead(keyspace!, now, out read.Keyspace) ? host : null;
+        if (keyspace is null)
+            read.Target = default;
+        else
+            DirectTarget.TryBegin(shards, Replicas, shardOf(routing, keyspace, reader.Key, shardCount, read.Hash), keyspace, now, out read.Target);
     }
 
     private void Execute(Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, ref BatchTally tally)
@@ -125,17 +146,18 @@ internal sealed class ReadExecutor(
         int runLength = 0;
         foreach (ref readonly Read read in reads)
         {
-            OperationStatus status = read.Host is null || reply.Length >= MaxReplyBytes
+            ReadOnlySpan<byte> key = request.Slice(read.KeyStart, read.KeyLength);
+            OperationStatus status = read.Target.Copy is not { } copy || reply.Length >= MaxReplyBytes
                 ? DirectReadReader.Declined
-                : read.Host.Read(read.Keyspace, read.Backed, read.Kind, request.Slice(read.KeyStart, read.KeyLength), read.Hash, now, reply);
+                : LeasedRead.Execute(copy, read.Target.Keyspace, read.Backed, read.Kind, key, read.Hash, now, reply);
+            read.Target.Count(read.Hash, status);
             if (status == DirectReadReader.Declined)
             {
                 new OperationResult { Status = status }.Write(reply);
                 continue;
             }
 
-            read.Keyspace?.CountSharedRead(read.Hash, status == OperationStatus.Ok);
-            (string, OperationKind, OperationStatus) outcome = (read.Keyspace?.Name ?? "", read.Kind, status);
+            (string, OperationKind, OperationStatus) outcome = (read.Target.Keyspace?.Name ?? "", read.Kind, status);
             if (runLength > 0 && outcome != run)
             {
                 tally.Add(new BatchTally.Group(meter.TallyOf(run.Keyspace), run.Kind, run.Status, runLength));
@@ -157,16 +179,14 @@ internal sealed class ReadExecutor(
     private static void Prefetch(ReadOnlySpan<Read> reads)
     {
         foreach (ref readonly Read read in reads)
-            read.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in read.Hash));
+            read.Target.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in read.Hash));
         foreach (ref readonly Read read in reads)
-            read.Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in read.Hash));
+            read.Target.Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in read.Hash));
     }
 
     private struct Read
     {
-        /// <summary>The host of the key's shard, or null if the read is declined.</summary>
-        public ShardHost? Host;
-        public Keyspace? Keyspace;
+        public DirectTarget Target;
         public BackedKeyspace? Backed;
         public ulong Hash;
         public int KeyStart;

@@ -84,15 +84,6 @@ internal sealed partial class ShardHost
 
     private IFlushable Links => field ??= _owner.Links;
 
-    /// <summary>Begins a direct read by finding its keyspace, which is null if the shard has none. Returns false if it is declined.</summary>
-    public bool TryBeginRead(string name, Instant now, out Keyspace? keyspace) => LeasedRead.TryBegin(Copy, name, now, out keyspace);
-
-    /// <summary>Reads a key without the lock, or declines if the read would have to wait. See <see cref="LeasedRead.Execute"/>.</summary>
-    public OperationStatus Read(
-        Keyspace? keyspace, BackedKeyspace? backed, OperationKind kind, ReadOnlySpan<byte> key, ulong hash, Instant now,
-        PooledBuffer reply) =>
-        LeasedRead.Execute(Copy, keyspace, backed, kind, key, hash, now, reply);
-
     /// <summary>Delivers a lease grant. Grants from an earlier term are ignored, because each term numbers its own requests.</summary>
     public void Grant(LeaseRequest request, CopyName copy)
     {

@@ -127,6 +127,8 @@ internal sealed partial class ReplicaHost(int shard, IReplicaOwner owner, TaskSc
 
     void IReplicaOutput.Acknowledge(Acknowledgement acknowledgement) => _acknowledgement = acknowledgement;
 
+    bool IReplicaOutput.AreReadsWanted(Instant now) => services.Reads.AreWanted(now.MonotonicMs);
+
     void IReplicaOutput.Persist() => services.Journal?.Persist(_hosted!);
 
     ShardCopy IReplicaOutput.MakeCopy(Guid copyId) => services.Copies.MakeCopy(shard, copyId);

@@ -1,5 +1,6 @@
 using Grid.Node.Copies;
 using Grid.Node.Disks;
+using Grid.Node.Primaries;
 using Grid.Node.Settings;
 using Grid.Replication.Time;
 
@@ -13,4 +14,8 @@ namespace Grid.Node.Replicas;
 /// <param name="Journal">Writes the copies to disk, if there is one.</param>
 /// <param name="Checkpoints">Saves received snapshots to disk, if there is one.</param>
 internal sealed record ReplicaServices(
-    CopyHost Copies, INodeSettings Settings, Func<Instant> Now, TaskScheduler Background, CopyWriter? Journal, CopyBases? Checkpoints);
+    CopyHost Copies, INodeSettings Settings, Func<Instant> Now, TaskScheduler Background, CopyWriter? Journal, CopyBases? Checkpoints)
+{
+    /// <summary>The direct reads that reach the replicas.</summary>
+    public ReplicaReads Reads { get; init; } = ReplicaReads.None;
+}

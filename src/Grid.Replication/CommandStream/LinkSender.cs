@@ -98,7 +98,9 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     {
         long leasedAtMs = term.HoldsLease(now) && !MayLackCommits(now) ? link.AskedAtMs : 0;
         link.HeartbeatAtMs = now.MonotonicMs;
-        Send(link, LinkItemKind.Heartbeat, term.LogEnd, leasedAtMs, (long)PrimaryLink.Offered(term.Options), [], now);
+        LinkTraits offered = PrimaryLink.Offered(term.Options) | (term.Options.ReadLeases ? LinkTraits.OffersReadLeases : LinkTraits.None);
+        ReadOnlySpan<byte> body = term.ReadLeases.Grant(link, now) is { } grant ? grant.Write(stackalloc byte[ReadLeaseGrant.Length]) : [];
+        Send(link, LinkItemKind.Heartbeat, term.LogEnd, leasedAtMs, (long)offered, body, now);
     }
 
     /// <summary>Returns whether a transaction may have committed a while ago without being applied here, so that replicas are stale.</summary>

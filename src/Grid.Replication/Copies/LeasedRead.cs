@@ -7,10 +7,11 @@ using Grid.Storage;
 
 namespace Grid.Replication.Copies;
 
-/// <summary>A linearizable read of a primary's copy that does not wait and changes nothing. Reading one key takes no lock.</summary>
+/// <summary>A linearizable read of a copy that does not wait and changes nothing. Reading one key takes no lock.</summary>
 /// <remarks>
-/// The lease proves that no other primary has committed anything, so the newest state of a key in this copy is the shard's newest state.
-/// If that state is committed, it is the result. In every other case the read needs the state machine, which can wait or delete.
+/// A primary's lease, or a replica's <see cref="ReadLease"/>, proves that the copy's log has everything that is committed. If the newest
+/// state of a key in that log is committed and applied, it is the result. In every other case the read needs the primary's state machine,
+/// which can wait or delete.
 /// </remarks>
 internal static class LeasedRead
 {
@@ -18,18 +19,29 @@ internal static class LeasedRead
     public const int MaxValueBytes = 1 << 20;
 
     /// <summary>Begins a read by finding its keyspace, which is null if the copy has none. Callable from any thread.</summary>
-    /// <returns>False if the copy's primary does not hold the lease, so that the read must be declined.</returns>
+    /// <returns>False if the copy has no lease for the keyspace, so that the read must be declined.</returns>
     public static bool TryBegin(ShardCopy copy, string name, Instant now, out Keyspace? keyspace)
     {
-        bool isLeased = now.MonotonicMs < copy.FreshUntilMs;
+        bool isLeased = now.MonotonicMs < copy.FreshUntilMs || copy.ReadLease?.Covers(copy, name, now) is true;
         keyspace = isLeased ? copy.Store.Find(name) : null;
         return isLeased;
     }
 
-    /// <summary>Takes a copy's lock for reading many keys, if that needs no wait and all of its data is committed and current.</summary>
+    /// <summary>Takes a primary's lock for reading many keys, if that needs no wait and all of its data is committed and current.</summary>
     /// <param name="copy">The copy. If the result is true, the caller must exit its <see cref="ShardCopy.Gate"/>.</param>
     /// <param name="now">A time after the request arrived.</param>
     public static bool TryEnter(ShardCopy copy, Instant now)
+    {
+        if (!TryLock(copy))
+            return false;
+        if (now.MonotonicMs < copy.FreshUntilMs && copy.Changed <= copy.CommittedSeen && copy.Store.WriteLocks.IsEmpty)
+            return true;
+        copy.Gate.Exit();
+        return false;
+    }
+
+    /// <summary>Takes a copy's lock, unless that would mean waiting for it.</summary>
+    public static bool TryLock(ShardCopy copy)
     {
         if (copy.Gate.IsHeldByCurrentThread)
             return false;
@@ -41,10 +53,7 @@ internal static class LeasedRead
                 return false;
         }
 
-        if (now.MonotonicMs < copy.FreshUntilMs && copy.Changed <= copy.CommittedSeen && copy.Store.WriteLocks.IsEmpty)
-            return true;
-        copy.Gate.Exit();
-        return false;
+        return true;
     }
 
     /// <summary>Looks up a key. Callable from any thread.</summary>
@@ -62,6 +71,9 @@ internal static class LeasedRead
         out SharedEntry entry)
     {
         entry = default;
+        ReadLease? lease = copy.ReadLease;
+        long applied = lease is null ? 0 : copy.Applied;
+        now = lease?.WithPrimaryClock(now) ?? now;
         if (copy.Store.WriteLocks.MayContain(hash))
             return DirectReadReader.Declined;
         SharedLookup lookup = keyspace is null ? SharedLookup.NotFound : keyspace.LookupShared(key, hash, out entry);
@@ -74,7 +86,9 @@ internal static class LeasedRead
 
         // A term ends its lease before its copy changes hands, so checking the lease again covers everything read in between.
         ulong dependsOn = isFound ? entry.Version : keyspace?.RemovedAt ?? 0;
-        if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || now.MonotonicMs >= copy.FreshUntilMs)
+        if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || now.MonotonicMs >= (lease?.UntilMs ?? copy.FreshUntilMs))
+            return DirectReadReader.Declined;
+        if (lease is not null && (backed is not null || !lease.Confirm(copy, isFound ? keyspace : null, hash, applied)))
             return DirectReadReader.Declined;
         if (keyspace is not null)
             copy.Sampler.Note(keyspace.Name, key, hash, entry.Value.Length, now.MonotonicMs);
@@ -100,7 +114,7 @@ internal static class LeasedRead
                 HasValue = kind == OperationKind.Get,
                 Value = kind == OperationKind.Get ? entry.Value : default,
                 Version = entry.Version,
-                ExpiryUnixMs = now.ToWall(entry.ExpiryUnixMs),
+                ExpiryUnixMs = (copy.ReadLease?.WithPrimaryClock(now) ?? now).ToWall(entry.ExpiryUnixMs),
             };
         }
 

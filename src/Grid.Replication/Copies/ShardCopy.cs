@@ -36,6 +36,7 @@ public sealed class ShardCopy : IDisposable
     private long _owner;
     private long _freshAtMs = long.MinValue;
     private long _freshUntilMs = long.MinValue;
+    private volatile ReadLease? _readLease;
     private long _applied;
     private long _committedSeen;
     private long _persisted = -1;
@@ -97,7 +98,7 @@ public sealed class ShardCopy : IDisposable
 
     internal SessionExpiry? SessionExpiry { get; private init; }
 
-    /// <summary>Samples the keys that the copy serves as a primary. Thread-safe.</summary>
+    /// <summary>Samples the keys that the copy serves. Thread-safe.</summary>
     internal KeySampler Sampler { get; } = new();
 
     /// <summary>The recent mutations: the backlog up to <see cref="Applied"/> and the tail after it.</summary>
@@ -169,6 +170,19 @@ public sealed class ShardCopy : IDisposable
         set => Volatile.Write(ref _freshUntilMs, value);
     }
 
+    /// <summary>The lease under which the copy answers reads as a replica, or null. It may have expired. Thread-safe.</summary>
+    internal ReadLease? ReadLease
+    {
+        get => _readLease;
+        set => _readLease = value;
+    }
+
+    /// <summary>The time of the last revocation. A read lease that counts from then or earlier was granted before it.</summary>
+    internal long ReadLeaseRevokedAtMs { get; private set; } = long.MinValue;
+
+    /// <summary>Runs commands under <see cref="ReadLease"/>. Null before the first one.</summary>
+    internal LeasedCommands? Commands { get; set; }
+
     /// <summary>The highest epoch seen. The copy follows no primary of a lower epoch and can be adopted only for a higher one.</summary>
     public long EpochSeen { get; private set; }
 
@@ -209,6 +223,7 @@ public sealed class ShardCopy : IDisposable
         AbortOpenCall?.Invoke();
         AbortOpenCall = null;
         FreshUntilMs = long.MinValue;
+        ReadLease = null;
         return ++_owner;
     }
 
@@ -219,7 +234,11 @@ public sealed class ShardCopy : IDisposable
     public void Observe(long epoch, long recordVersion)
     {
         if (epoch > EpochSeen)
+        {
             FreshUntilMs = long.MinValue;
+            ReadLease = null;
+        }
+
         if (epoch > EpochSeen || recordVersion > RecordVersionSeen)
             Changes?.Set();
         EpochSeen = Math.Max(EpochSeen, epoch);
@@ -238,13 +257,19 @@ public sealed class ShardCopy : IDisposable
     /// </summary>
     /// <param name="epoch">The primary's epoch.</param>
     /// <param name="recordVersion">The shard record version known to that primary.</param>
-    /// <param name="leaseMs">The duration of the grant.</param>
+    /// <param name="leaseMs">The duration of the grant. A duration of 0 revokes the copy's read lease.</param>
     /// <param name="nowMs">The current time on the silo's monotonic clock.</param>
     /// <returns>Whether the lease was granted.</returns>
     public bool TryGrant(long epoch, long recordVersion, int leaseMs, long nowMs)
     {
         if (State != CopyState.Complete || epoch < EpochSeen)
             return false;
+        if (leaseMs == 0)
+        {
+            ReadLease = null;
+            ReadLeaseRevokedAtMs = Math.Max(ReadLeaseRevokedAtMs, nowMs);
+        }
+
         Observe(EpochSeen, recordVersion);
         GrantedUntilMs = Math.Max(GrantedUntilMs, nowMs + leaseMs);
         GrantedEpoch = Math.Max(GrantedEpoch, epoch);
@@ -352,6 +377,7 @@ public sealed class ShardCopy : IDisposable
     /// <summary>Frees the data and the log.</summary>
     public void Dispose()
     {
+        ReadLease = null;
         Log.Dispose();
         SessionExpiry?.Release();
         Changes?.Set();

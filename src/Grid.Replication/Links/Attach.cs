@@ -124,4 +124,10 @@ public readonly record struct Acknowledgement(int Shard, CopyName Copy, long Epo
     /// The memory pressure of the replica's silo. The primary must respect it, because a replica cannot reject mutations.
     /// </summary>
     public MemoryPressure Memory { get; init; }
+
+    /// <summary>Whether the replica asks for a read lease that counts from <see cref="SentAtMs"/>.</summary>
+    internal bool WantsReadLease { get; init; }
+
+    /// <summary>The encoded <see cref="Copies.ReadReport"/>, or null.</summary>
+    internal byte[]? Reads { get; init; }
 }

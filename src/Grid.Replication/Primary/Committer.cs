@@ -18,6 +18,7 @@ internal sealed class Committer(PrimaryTerm term, ReplicaJoins joins, EntryWrite
         term.CommitsHeldUntilMs = null;
         long committed = term.InSync.HeldByAll(CommitLimit());
         committed = Math.Min(committed, joins.CommitLimit);
+        committed = Math.Min(committed, term.ReadLeases.HeldByAll(now));
         if (committed <= term.Committed)
             return;
         term.Committed = committed;
@@ -47,10 +48,11 @@ internal sealed class Committer(PrimaryTerm term, ReplicaJoins joins, EntryWrite
         Advance(now);
     }
 
-    /// <summary>Starts or ends the waits for joining replicas, and ends a hold that has expired.</summary>
+    /// <summary>Starts or ends the waits for joining replicas and for read leases, and ends a hold that has expired.</summary>
     public void Tick(Instant now)
     {
-        if (joins.Update(now) || term.CommitsHeldUntilMs is not null)
+        bool hasReleased = term.ReadLeases.Tick(now);
+        if (joins.Update(now) || hasReleased || term.CommitsHeldUntilMs is not null)
             Advance(now);
     }
 

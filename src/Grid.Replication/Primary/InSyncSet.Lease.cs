@@ -11,6 +11,7 @@ internal sealed partial class InSyncSet
 {
     private readonly Lease _lease = new();
     private long _leaseEndsMs = long.MinValue;
+    private long _readLeasesEndMs = long.MinValue;
     private long _beganAtMs = NeverMs;
 
     /// <summary>
@@ -57,6 +58,32 @@ internal sealed partial class InSyncSet
 
     /// <summary>Records a lease request and returns its number.</summary>
     public long AskLease(Instant now) => _lease.Ask(now.MonotonicMs, Options.LeaseMs);
+
+    /// <summary>Records a request of zero duration, which revokes a read lease, and returns its number.</summary>
+    public long AskRevocation(Instant now) => _lease.Ask(now.MonotonicMs, leaseMs: 0);
+
+    /// <summary>Returns whether a replica is likely to stay in the set, so that its read lease will not delay a commit.</summary>
+    public bool MayServeReads(PrimaryLink link) =>
+        link.Phase == LinkPhase.Online && _links.Contains(link) && IsRequired(link) && !IsDemoted(link.Silo) && !_targets.IsAvoided(link.Silo);
+
+    /// <summary>
+    /// Returns the latest end for a read lease, which is that of the primary's lease. It is also within the grants of the replicas that are
+    /// about to join, because the renewals could otherwise keep them out.
+    /// </summary>
+    public long MaxReadLeaseEndMs(Instant now)
+    {
+        long endMs = LeaseUntilMs;
+        foreach (PrimaryLink link in _links)
+        {
+            if (!IsRequired(link) && _lease.HasGrant(link.Copy, now.MonotonicMs) && !StaysOut(link, now))
+                endMs = Math.Min(endMs, _lease.EndsAtMs([link.Copy]));
+        }
+
+        return endMs;
+    }
+
+    /// <summary>Records the end of a read lease. The grant of a new member must last that long.</summary>
+    public void NoteReadLease(long untilMs) => _readLeasesEndMs = Math.Max(_readLeasesEndMs, untilMs);
 
     private long InContactUntilMs => Math.Max(_majorityAtMs, _beganAtMs) + Options.ReplicaTimeoutMs;
 

@@ -142,8 +142,8 @@ internal sealed partial class InSyncSet
     public bool HasVacancyFor(PrimaryLink link) => HasVacancy(RequiredCount, link);
 
     /// <summary>
-    /// Returns whether a replica can join. It must have finished its handoff, granted a lease and acknowledged, in this epoch, both the
-    /// committed offset and the term's barrier.
+    /// Returns whether a replica can join. It must have finished its handoff, granted a lease that outlasts all read leases, and
+    /// acknowledged, in this epoch, both the committed offset and the term's barrier.
     /// </summary>
     /// <param name="link">The replica's link.</param>
     /// <param name="mustHave">The higher of those two offsets.</param>
@@ -152,6 +152,7 @@ internal sealed partial class InSyncSet
         link.Phase == LinkPhase.Online
         && !link.Handoff.IsPending
         && _lease.HasGrant(link.Copy, now.MonotonicMs)
+        && _lease.EndsAtMs([link.Copy]) >= _readLeasesEndMs
         && link.Acknowledged >= mustHave
         && !AwaitsFirstBase(link, now)
         && !StaysOut(link, now);

@@ -6,7 +6,9 @@ namespace Grid.Replication.Primary;
 /// <param name="Shard">The shard.</param>
 /// <param name="Epoch">The primary's epoch.</param>
 /// <param name="Number">The request's sequence number.</param>
-/// <param name="LeaseMs">The duration of the grant in milliseconds, measured from when the copy receives the request.</param>
+/// <param name="LeaseMs">
+/// The duration of the grant in milliseconds, measured from when the copy receives the request, or 0 to revoke the copy's read lease.
+/// </param>
 /// <param name="RecordVersion">The version of the shard record known to the primary.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LeaseRequest(int Shard, long Epoch, long Number, int LeaseMs, long RecordVersion);

@@ -64,13 +64,14 @@ internal sealed class PlannedHandOver(PrimaryTerm term, LinkTable links, Waiting
             return $"Silo {silo} has no in-sync replica of shard {term.Copy.Shard}.";
         _askedAtMs = now.MonotonicMs;
         IsPending = true;
+        term.ReadLeases.Suspend(now);
         return null;
     }
 
     /// <summary>Returns whether the primary is sealed, but still has time to let open transactions end.</summary>
     public bool IsInGracePeriod(Instant now) => IsSealed && now.MonotonicMs - _sealedAtMs < MaxSealedMs / 2;
 
-    /// <summary>Seals once the receiver is healthy and no record change is in flight, then surrenders or aborts.</summary>
+    /// <summary>Seals once the receiver is healthy, and no record change or read lease is left, then surrenders or aborts.</summary>
     public HandOverOutcome Advance(bool hasOpenTransactions, Instant now)
     {
         if (!IsPending || term.IsOver)
@@ -102,7 +103,7 @@ internal sealed class PlannedHandOver(PrimaryTerm term, LinkTable links, Waiting
 
     private bool TrySeal(Instant now)
     {
-        if (term.InSync.Proposed is not null || !term.HoldsLease(now))
+        if (term.InSync.Proposed is not null || !term.HoldsLease(now) || term.ReadLeases.HasHolders)
             return false;
         IsSealed = true;
         _sealedAtMs = now.MonotonicMs;
@@ -142,6 +143,7 @@ internal sealed class PlannedHandOver(PrimaryTerm term, LinkTable links, Waiting
     {
         IsPending = false;
         IsSealed = false;
+        term.ReadLeases.Resume();
         term.Output.EndHandOver(_receiver, surrendered, details);
     }
 }

@@ -36,6 +36,6 @@ internal sealed partial class PrimaryLink
         };
     }
 
-    /// <summary>Returns the traits sent with every heartbeat.</summary>
+    /// <summary>Returns the offer of compression, which every heartbeat repeats.</summary>
     public static LinkTraits Offered(PrimaryOptions options) => options.Compress ? LinkTraits.OffersPacking : LinkTraits.None;
 }

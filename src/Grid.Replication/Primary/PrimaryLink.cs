@@ -128,6 +128,9 @@ internal sealed partial class PrimaryLink(AttachRequest request, long nowMs) : I
     /// <summary>The send time of the replica's latest acknowledgement, on the replica's clock.</summary>
     public long AskedAtMs { get; set; }
 
+    /// <summary>The latest request for a read lease: its send time on the replica's clock, and its arrival on the primary's.</summary>
+    public (long SentAtMs, long ReceivedAtMs)? ReadLeaseRequest { get; set; }
+
     /// <summary>Whether the log must keep the mutations that this link has not sent yet.</summary>
     public bool Pins => Phase is LinkPhase.Syncing or LinkPhase.Online;
 

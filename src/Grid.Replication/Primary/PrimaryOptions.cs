@@ -56,6 +56,12 @@ public sealed record PrimaryOptions
     /// <summary>The duration of a lease grant in milliseconds. The primary renews it four times per period.</summary>
     public int LeaseMs { get; init; } = 1000;
 
+    /// <summary>Whether the primary grants read leases to the replicas that ask for them.</summary>
+    internal bool ReadLeases { get; init; }
+
+    /// <summary>The shortest time in milliseconds for which a change that replicas could miss excludes its keyspace from read leases.</summary>
+    internal int ExclusionMs { get; init; } = 60_000;
+
     /// <summary>The gap between two ticks, in milliseconds, after which the primary assumes that it may have been deposed.</summary>
     internal int PauseMs { get; init; } = int.MaxValue;
 

@@ -28,6 +28,8 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
 
     public LockTable Locks { get; } = new(copy.Shard, inSync.Record.Epoch);
 
+    public ReadLeases ReadLeases => field ??= new ReadLeases(this);
+
     /// <summary>The backing stores, or null if no keyspace has one.</summary>
     public ShardStores? Stores { get; set; }
 

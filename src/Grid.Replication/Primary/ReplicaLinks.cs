@@ -66,6 +66,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
     {
         if (!_term.InSync.Alive.Contains(request.Copy.Silo) || request.Copy.Silo == _term.Copy.Name.Silo)
             return AttachAnswer.Later;
+        _term.ReadLeases.OnAttach(request);
         if (request.Attach <= _endedAttach.GetValueOrDefault(request.Copy.Silo))
             return AttachAnswer.Later;
         if (_term.InSync.IsSurplus(request.Copy))
@@ -117,6 +118,8 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         link.Applied = Math.Max(link.Applied, acknowledgement.Applied);
         link.Acknowledged = Math.Max(link.Acknowledged, acknowledgement.Offset);
         NoteDisk(link, acknowledgement);
+        if (acknowledgement.WantsReadLease)
+            _term.ReadLeases.OnRequested(link, acknowledgement, now);
 
         // A replica on a suspended silo goes online with its first acknowledgement after the suspension.
         if (link.Phase == LinkPhase.Syncing && (!_term.InSync.Alive.Contains(link.Silo) || !GoOnline(link, now)))
@@ -355,7 +358,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
             long silence = now.MonotonicMs - link.ReceivedAtMs;
             if (silence >= _term.Options.ReplicaTimeoutMs && (silence >= _term.Options.MaxSyncPauseMs || !MayPause(link)))
                 End(link, LinkEndReason.Silent, $"it has not responded for {silence} ms", now);
-            else if (link.Phase == LinkPhase.Online && _term.InSync.IsSurplus(link.Copy))
+            else if (link.Phase == LinkPhase.Online && _term.InSync.IsSurplus(link.Copy) && !_term.ReadLeases.IsHeldBy(link))
                 End(link, LinkEndReason.Surplus, "the shard already has enough copies", now);
             else if (link.Phase == LinkPhase.Online && link.Packer is { } packer && link.CodecBy(_term.Options) is { } codec && codec != packer.Codec)
                 End(link, LinkEndReason.SettingsChanged, "the codec changed; it resumes with a partial resync", now);

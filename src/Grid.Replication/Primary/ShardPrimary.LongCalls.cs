@@ -48,6 +48,8 @@ public sealed partial class ShardPrimary
     internal void ExtendLease(CopyName copy, long number, Instant now)
     {
         _inSync.Grant(copy, number);
+        if (_term.ReadLeases.OnGranted(copy, number))
+            _wake();
         _lease.NoteFreshness(now);
         _replies.ReleaseLeased(now);
     }

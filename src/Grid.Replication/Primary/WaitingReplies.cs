@@ -8,7 +8,8 @@ namespace Grid.Replication.Primary;
 
 /// <summary>
 /// Holds replies until they are safe to send. A reply waits for the disks if it is for a persisted write, then for the commit of everything
-/// that it observed, and then for the lease if its own commit does not prove that the term continues.
+/// that it observed, and then for the lease if its own commit does not prove that the term continues. A write that is
+/// not committed also waits for the replicas that may read its keyspace.
 /// </summary>
 /// <remarks>The primary requests a disk flush only while a reply waits for one. Other writes never wait for a disk.</remarks>
 internal sealed class WaitingReplies(PrimaryTerm term)
@@ -86,8 +87,8 @@ internal sealed class WaitingReplies(PrimaryTerm term)
         if (_unleased.Count == 0 || !term.HoldsLease(now))
             return;
         bool enough = term.InSync.IsEnough;
-        while (_unleased.TryDequeue(out PendingReply pending))
-            Answer(pending, enough);
+        while (_unleased.TryPeek(out PendingReply pending) && !AwaitsReaders(pending, now))
+            Answer(_unleased.Dequeue(), enough);
     }
 
     /// <summary>Fails, as indeterminate, the replies that have waited for a disk for the replica timeout.</summary>
@@ -125,11 +126,15 @@ internal sealed class WaitingReplies(PrimaryTerm term)
     /// </summary>
     private void Release(in PendingReply pending, bool enoughInSync, Instant now)
     {
-        if ((pending.NeedsLease || (pending.NeedsReplicas && term.InSync.IsAlone)) && !term.HoldsLease(now))
+        bool awaitsLease = (pending.NeedsLease || (pending.NeedsReplicas && term.InSync.IsAlone)) && !term.HoldsLease(now);
+        if (awaitsLease || AwaitsReaders(pending, now))
             _unleased.Enqueue(pending);
         else
             Answer(pending, enoughInSync);
     }
+
+    private bool AwaitsReaders(in PendingReply pending, Instant now) =>
+        pending.ReadersNeed != 0 && pending.ReadersNeed > term.ReadLeases.HeldByAll(now);
 
     private void Answer(in PendingReply pending, bool enoughInSync)
     {
@@ -177,4 +182,8 @@ internal sealed class WaitingReplies(PrimaryTerm term)
 }
 
 /// <summary>A reply that is waiting for a commit or the lease.</summary>
-internal readonly record struct PendingReply(object Token, PooledBuffer Reply, bool Writes, bool NeedsReplicas, bool NeedsLease);
+internal readonly record struct PendingReply(object Token, PooledBuffer Reply, bool Writes, bool NeedsReplicas, bool NeedsLease)
+{
+    /// <summary>The offset that every holder of a read lease must have, or 0.</summary>
+    public long ReadersNeed { get; init; }
+}

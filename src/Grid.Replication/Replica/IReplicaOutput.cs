@@ -1,5 +1,6 @@
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
+using Grid.Replication.Time;
 
 namespace Grid.Replication.Replica;
 
@@ -43,6 +44,9 @@ public interface IReplicaOutput
     void BeginDelta(long attach)
     {
     }
+
+    /// <summary>Returns whether the host has reads for its replicas, so that a read lease is worth its cost.</summary>
+    internal bool AreReadsWanted(Instant now) => false;
 
     /// <summary>Reports that the shard no longer needs this replica. The host frees the copy and deactivates the grain.</summary>
     void Dismiss();

@@ -43,6 +43,8 @@ internal sealed class IncomingLink(long attach, ReplicaCopies copies, IReplicaOu
 
     public LinkTraits Traits { get; private set; }
 
+    public ReadLeaseHolder ReadLease { get; } = new();
+
     /// <summary>Whether the settings of either side have changed since the compression was last checked.</summary>
     public bool IsRenegotiating { get; set; }
 
@@ -111,12 +113,15 @@ internal sealed class IncomingLink(long attach, ReplicaCopies copies, IReplicaOu
         {
             Persisted = persisted,
             Memory = copy.Store.Memory.Pressure,
+            WantsReadLease = ReadLease.IsWanted,
+            Reads = ReadLease.TakeReport(),
         });
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
+        ReadLease.End();
         Unpacker?.Dispose();
         Unpacker = null;
     }

@@ -58,6 +58,9 @@ public sealed record ReplicaOptions
     /// </summary>
     internal int MinAppliedTogether { get; init; } = 1;
 
+    /// <summary>Whether the replica may ask for read leases.</summary>
+    internal bool ReadLeases { get; init; }
+
     /// <summary>The maximum key size in a snapshot, in bytes.</summary>
     public int KeyBytesMax { get; init; } = 64 << 10;
 

@@ -96,7 +96,7 @@ public sealed partial class ShardReplica
                 TakeMutations(item, _link.Unpacker.Unpack(body), now);
                 break;
             case LinkItemKind.Heartbeat:
-                TakeHeartbeat(item, now);
+                TakeHeartbeat(item, body, now);
                 break;
             case var kind when !Enum.IsDefined(kind):
                 throw new LinkFormatException(PayloadFault.Incompatible, $"Item kind {(int)kind} is unknown to this version. Upgrade the older side.");
@@ -121,15 +121,20 @@ public sealed partial class ShardReplica
 
     /// <summary>
     /// Handles a heartbeat. A primary that holds its lease echoes the send time of the replica's last acknowledgement in <c>B</c>. Once all
-    /// committed mutations are applied, the copy is current as of that time.
+    /// committed mutations are applied, the copy is current as of that time. The body can be a read lease.
     /// </summary>
-    private void TakeHeartbeat(in LinkItem item, Instant now)
+    private void TakeHeartbeat(in LinkItem item, ReadOnlySpan<byte> body, Instant now)
     {
-        _link.NoteOffer((LinkTraits)item.C);
+        var offered = (LinkTraits)item.C;
+        bool mayRead = Phase == ReplicaPhase.Following && _options.ReadLeases && offered.HasFlag(LinkTraits.OffersReadLeases);
+        _link.NoteOffer(offered);
+        _link.ReadLease.OnHeartbeat(isWanted: mayRead && _output.AreReadsWanted(now));
         Advance(item.Committed, now);
         bool knows = Phase == ReplicaPhase.Following && MayServe && Copy.Applied >= item.Committed;
         if (knows && item.B > Copy.FreshAtMs)
             Copy.FreshAtMs = item.B;
+        if (knows && !body.IsEmpty)
+            _link.ReadLease.Accept(Copy, ReadLeaseGrant.Read(body));
     }
 
     /// <summary>Appends mutations to the log. During a load, they go to the loading copy's log.</summary>
@@ -150,6 +155,7 @@ public sealed partial class ShardReplica
         }
 
         target.Append(slice);
+        _link.ReadLease.OnAppended(slice);
         Advance(item.Committed, now, _options.MinAppliedTogether);
     }
 

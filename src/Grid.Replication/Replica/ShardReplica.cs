@@ -313,6 +313,7 @@ public sealed partial class ShardReplica : IDisposable
         }
 
         _copies.TrimBacklog(_options, now);
+        Copy.Sampler.Large.Prune(Copy.Store, now);
         _link.Unpacker?.ShrinkIfIdle(now.MonotonicMs);
 
         // Writes also perform maintenance. This finishes it after the last write.

@@ -47,7 +47,7 @@ internal sealed class CallPeers
             _peers.Add(peer = new Peer(shard));
         (peer.Kind, peer.Request, peer.Timer) = (kind, body, new ResendTimer(now, body.Length));
         Pending++;
-        Send(call, outbox, peer);
+        Send(call, outbox, peer, now);
     }
 
     /// <summary>Makes the participants without a request in this round unlock their keys, and answer when it is the call's turn.</summary>
@@ -67,7 +67,7 @@ internal sealed class CallPeers
             if (peer.Request is null || !peer.Timer.TryFire(now))
                 continue;
             silent.OnAwaited(peer.Shard, now);
-            Send(call, outbox, peer);
+            Send(call, outbox, peer, now);
         }
     }
 
@@ -115,9 +115,14 @@ internal sealed class CallPeers
         Pending = 0;
     }
 
-    private void Send(CrossShardCall call, Outbox outbox, Peer peer) => outbox.Send(
-        peer.Shard,
-        new TransactionMessage(peer.Kind, call.Id) { Round = Round, Flags = call.Flags, Argument = (ulong)call.StartedMs, Body = peer.Request });
+    private void Send(CrossShardCall call, Outbox outbox, Peer peer, Instant now)
+    {
+        TransactionMessage message = new(peer.Kind, call.Id) { Round = Round, Flags = call.Flags, Argument = (ulong)call.StartedMs, Body = peer.Request };
+        if (peer.Kind == TransactionMessageKind.Validate)
+            outbox.SendWhenVisible(peer.Shard, message, call.FollowsOffset, now);
+        else
+            outbox.Send(peer.Shard, message);
+    }
 
     private Peer? Find(int shard)
     {

@@ -4,6 +4,7 @@ using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Formats.Transactions;
+using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Sessions;
@@ -249,7 +250,8 @@ internal sealed partial class Coordinator(
         bool changesOthers = parts.Exists(static part => part.HasChanges);
         bool hasChanges = changesOthers || transaction.Entries.Exists(static entry => entry.IsChanged);
         ReadOnlySpan<byte> changes = [];
-        if (!TryAdmit(call, evaluation, hasChanges, changesOthers))
+        run.MustWait |= hasChanges && !TryExcludeFromReplicas(transaction, parts, run.Now);
+        if (run.MustWait || !TryAdmit(call, evaluation, hasChanges, changesOthers))
             return;
         if (hasChanges && !Commands.TryEncodePart(ref run, transaction, evaluation.Exemption, out changes))
         {
@@ -261,6 +263,7 @@ internal sealed partial class Coordinator(
 
         if (hasChanges)
             Commands.Pin(call);
+        call.FollowsOffset = changes.IsEmpty ? run.Observed : term.LogEnd;
         call.Batch.ReplyBytes += evaluation.Reply.Length - (call.Outcome.Reply?.Length ?? 0);
         long result = CommandExecutor.ResultOf(run.PlainWrite, call.OrderedKeys, evaluation.Reply);
         ulong version = transaction.Entries is [var first, ..] ? first.Version : 0;
@@ -268,6 +271,20 @@ internal sealed partial class Coordinator(
         call.Outcome = new CallOutcome(parts, changes.ToArray(), evaluation.Reply.ToArray(), result, version);
         if (calls.TryGrow(call, call.Outcome.Bytes - before))
             Request(call, changesOthers ? CallPhase.Preparing : CallPhase.Validating, run.Now);
+    }
+
+    /// <summary>A validation or a database's commit fixes the order of a call before the home's replicas know of its changes.</summary>
+    private bool TryExcludeFromReplicas(Transaction transaction, List<ShardPart> parts, Instant now)
+    {
+        bool isOrderedEarly = parts.Exists(static part => !part.HasChanges);
+        ulong keyspaces = 0;
+        foreach (Entry entry in transaction.Entries)
+        {
+            isOrderedEarly |= entry.IsChanged && term.Stores?.Find(entry.Keyspace) is not null;
+            keyspaces |= entry.IsChanged ? KeyspaceBits.Of(entry.Keyspace) : 0;
+        }
+
+        return !isOrderedEarly || term.ReadLeases.TryExclude(keyspaces, now);
     }
 
     /// <summary>Returns whether an outcome may be proposed now. Otherwise the call is rejected or must wait.</summary>

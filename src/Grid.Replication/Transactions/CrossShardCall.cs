@@ -110,6 +110,9 @@ internal sealed class CrossShardCall : LockOwner
     /// <summary>The result of the evaluation that is being prepared or validated.</summary>
     public CallOutcome Outcome { get; set; }
 
+    /// <summary>The last offset of the home that the outcome must follow, because it has read that state or overwrites it.</summary>
+    public long FollowsOffset { get; set; }
+
     public CallPeers Peers { get; } = new();
 
     /// <summary>The changes that are stored before the decision, or null.</summary>

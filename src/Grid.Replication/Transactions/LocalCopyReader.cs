@@ -1,4 +1,5 @@
 using Grid.Commands.Transactions;
+using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
 using Grid.Replication.Time;
 using Grid.Storage;
@@ -28,7 +29,7 @@ internal sealed class LocalCopyReader(Outbox outbox)
     /// <summary>Whether calls must fetch because of a recent conflict.</summary>
     public bool IsPaused => _remainingPauseCalls > 0;
 
-    /// <summary>Fills a new entry if its key is a small, unexpired and unlocked string in a local copy. It takes no lock.</summary>
+    /// <summary>Fills a new entry if its key is a small, committed, unexpired and unlocked string in a local copy. It takes no lock.</summary>
     public void Read(RemoteEntry entry, Instant now)
     {
         if (IsPaused || outbox.Messenger?.FindLocalCopy(entry.Shard) is not { } copy || !IsUsable(copy, now))
@@ -38,6 +39,10 @@ internal sealed class LocalCopyReader(Outbox outbox)
         if (keyspace.LookupShared(entry.Key, entry.Hash, out SharedEntry found) != SharedLookup.Found)
             return;
         if (found.IsExpiredAt(now.UnixMs) || found.Value.Length > MaxValueBytes)
+            return;
+
+        // The other replicas of that shard could still answer a later read with the previous value.
+        if (EntryVersion.Offset(found.Version) > copy.CommittedSeen)
             return;
         byte[] value = found.Value.ToArray();
 

@@ -34,15 +34,31 @@ internal sealed class Outbox(PrimaryTerm term, WaitingReplies replies)
     /// <param name="needsReplicas">Whether enough copies must be in sync when the offset commits.</param>
     public void SendWhenDurable(int shard, in TransactionMessage message, long offset, Instant now, bool needsReplicas = false)
     {
-        if (Messenger is null || replies.Count >= term.Options.RepliesWaitingMax)
+        if (Hold(shard, message, needsReplicas) is not { } pending)
             return;
-        PooledBuffer bytes = PooledBuffer.Rent(TransactionMessage.MaxHeadBytes + message.Body.Length);
-        (message with { Sender = term.Copy.Shard }).Write(bytes);
-        PendingReply pending = new(new Recipient(Messenger, shard), bytes, Writes: false, needsReplicas, NeedsLease: true);
         if (message.IsPersisted && CanPersist)
             replies.ReplyWhenPersisted(pending, offset, now);
         else
             replies.ReplyWhenCommitted(pending, offset, now);
+    }
+
+    /// <summary>Sends a message that leads to a validation, once no replica can answer a read without the mutations up to an offset.</summary>
+    public void SendWhenVisible(int shard, in TransactionMessage message, long offset, Instant now)
+    {
+        if (term.ReadLeases.TryRequire(offset, now))
+            Send(shard, message);
+        else if (Hold(shard, message, needsReplicas: false) is { } pending)
+            replies.ReplyWhenCommitted(pending, offset, now);
+    }
+
+    /// <summary>Encodes a message that must wait, or returns null if it is dropped.</summary>
+    private PendingReply? Hold(int shard, in TransactionMessage message, bool needsReplicas)
+    {
+        if (Messenger is null || replies.Count >= term.Options.RepliesWaitingMax)
+            return null;
+        PooledBuffer bytes = PooledBuffer.Rent(TransactionMessage.MaxHeadBytes + message.Body.Length);
+        (message with { Sender = term.Copy.Shard }).Write(bytes);
+        return new PendingReply(new Recipient(Messenger, shard), bytes, Writes: false, needsReplicas, NeedsLease: true);
     }
 
     /// <summary>The token of a message in <see cref="WaitingReplies"/>.</summary>

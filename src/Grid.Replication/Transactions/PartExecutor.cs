@@ -7,6 +7,7 @@ using Grid.Formats.Transactions;
 using Grid.Replication.Primary;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Time;
+using Grid.Storage;
 
 namespace Grid.Replication.Transactions;
 
@@ -32,10 +33,11 @@ internal sealed class PartExecutor(
             if (transaction.Misses is not null)
                 _answer.Clear();
             BatchRun run = BeginRun(owner, now);
+            TransactionMessage fetched = new(TransactionMessageKind.Fetched, owner.Id) { Round = owner.Round };
             if (term.Stores?.Gate.TryPassPart(ref run, transaction) is false)
                 Reject(owner, run);
             else
-                Answer(owner, TransactionMessageKind.Fetched, _answer.Buffer.Span);
+                outbox.SendWhenVisible(owner.Id.Home, fetched with { Body = _answer.Buffer.Span }, LastOffsetOf(transaction), now);
         }
         catch (OutOfMemoryException)
         {
@@ -48,6 +50,19 @@ internal sealed class PartExecutor(
         {
             End(now);
         }
+    }
+
+    /// <summary>Returns the highest offset that the result of a fetch may depend on.</summary>
+    private long LastOffsetOf(Transaction transaction)
+    {
+        long last = transaction.HasScanned ? term.LogEnd : 0;
+        foreach (Entry entry in transaction.Entries)
+        {
+            bool hasVersion = entry.StoredState == EntryState.Live && entry.Keyspace != StagingKeyspace.Name;
+            last = Math.Max(last, hasVersion ? EntryVersion.Offset(entry.Version) : term.LogEnd);
+        }
+
+        return last;
     }
 
     private void Serve(Transaction transaction, ReadOnlySpan<byte> request)

@@ -1,6 +1,7 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Mutations;
 using Grid.Formats.Transactions;
+using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Storage;
@@ -32,6 +33,9 @@ internal sealed class SuspendedCommits(PrimaryTerm term, Decisions decisions)
         LockOwner owner = new(commit.Id, startedMs: long.MinValue, now.MonotonicMs);
         keys.ForEach(key => term.Locks.Restore(owner, key.Keyspace, key.Hash, isWritten: true));
         _owners.Add(commit.Id, owner);
+
+        // No current lease covers these keys: either the call has excluded them, or the term has just begun.
+        _ = term.ReadLeases.TryExclude(keys.Aggregate(0UL, static (bits, key) => bits | KeyspaceBits.Of(key.Keyspace)), now);
     }
 
     /// <summary>Logs a transaction's changes and its decision. Returns false if there is no memory for that.</summary>

@@ -26,6 +26,8 @@ internal sealed class DirectRun
 
     private readonly Target[] _targets = new Target[DirectWindow.MaxCount];
     private readonly ReusableBuffer _result = new();
+    private LocalShards _shards = null!;
+    private ReplicaReads _replicas = null!;
     private DirectWindow _window = null!;
     private BackedKeyspace? _backed;
     private RespWriter _replies;
@@ -46,21 +48,24 @@ internal sealed class DirectRun
 
     /// <inheritdoc cref="ILocalPrimaries.Execute"/>
     public int Execute(
-        LocalShards shards, HasCallsFor hasCalls, KeyspaceRouting routing, DirectWindow window, RespWriter replies, Instant now)
+        LocalShards shards, ReplicaReads replicas, HasCallsFor hasCalls, KeyspaceRouting routing, DirectWindow window, RespWriter replies,
+        Instant now)
     {
+        _shards = shards;
+        _replicas = replicas;
         _backed = routing.FindBacked(window.Keyspace);
         _window = window;
         _replies = replies;
-        Locate(shards, now);
+        Locate(now);
         while (HasMore)
         {
-            ShardHost? host = _targets[_answered].Host is { } located && !WouldOvertake(hasCalls) ? located : null;
+            ref readonly Target target = ref _targets[_answered];
             if (window.Commands[_answered].Kind != OperationKind.Get)
             {
-                if (host is null || !TryStep(host, now))
+                if (target.Host is null || WouldOvertake(hasCalls) || !TryStep(target.Host, now))
                     break;
             }
-            else if (host is null || !TryGet(host, now))
+            else if (target.Read.Copy is null || WouldOvertake(hasCalls) || !TryGet(now))
             {
                 SkipGet();
             }
@@ -97,6 +102,8 @@ internal sealed class DirectRun
     {
         _targets.AsSpan(0, _window.Commands.Length).Clear();
         _result.Clear();
+        _shards = null!;
+        _replicas = null!;
         _answered = _unconfirmed = 0;
         _skippedShards = 0;
         _hasStepped = false;
@@ -122,7 +129,7 @@ internal sealed class DirectRun
         NoteReply(_replies.Buffer.Length, DirectReadReader.Declined);
     }
 
-    private void Locate(LocalShards shards, Instant now)
+    private void Locate(Instant now)
     {
         ReadOnlySpan<DirectCommand> commands = _window.Commands;
         Span<Target> targets = _targets.AsSpan(0, commands.Length);
@@ -135,12 +142,13 @@ internal sealed class DirectRun
                 continue;
             }
 
-            ShardHost? host = shards.Find(commands[i].Shard);
-            if (host is null || !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
+            bool isGet = commands[i].Kind == OperationKind.Get;
+            ReplicaReads replicas = isGet ? _replicas : ReplicaReads.None;
+            if (!DirectTarget.TryBegin(_shards, replicas, commands[i].Shard, _window.Keyspace, now, out target.Read) || isGet)
                 continue;
-            target.Host = host;
+            target.Host = _shards.Find(commands[i].Shard);
             if (commands[i].Kind == OperationKind.Set)
-                host.Copy.Log.PrefetchEnd(commands[i].End - commands[i].Start);
+                target.Read.Copy!.Log.PrefetchEnd(commands[i].End - commands[i].Start);
         }
 
         if (targets.Length > 1)
@@ -152,31 +160,32 @@ internal sealed class DirectRun
     private static void Prefetch(ReadOnlySpan<DirectCommand> commands, ReadOnlySpan<Target> targets)
     {
         for (int i = 0; i < targets.Length; i++)
-            targets[i].Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in commands[i].Hash));
+            targets[i].Read.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in commands[i].Hash));
         for (int i = 0; i < targets.Length; i++)
-            targets[i].Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in commands[i].Hash));
+            targets[i].Read.Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in commands[i].Hash));
     }
 
-    private bool TryGet(ShardHost host, Instant now)
+    private bool TryGet(Instant now)
     {
-        ref Target target = ref _targets[_answered];
-        if (_hasStepped && !host.TryBeginRead(_window.Keyspace, now, out target.Keyspace))
-            return false;
+        ref DirectTarget target = ref _targets[_answered].Read;
         ref readonly DirectCommand command = ref _window.Commands[_answered];
-        ReadOnlySpan<byte> key = _window.KeyOf(command);
-        OperationStatus status = LeasedRead.Find(host.Copy, target.Keyspace, _backed, key, command.Hash, now, out SharedEntry entry);
-        if (status == DirectReadReader.Declined)
+        if (_hasStepped && !DirectTarget.TryBegin(_shards, _replicas, command.Shard, _window.Keyspace, now, out target))
             return false;
+        ReadOnlySpan<byte> key = _window.KeyOf(command);
+        OperationStatus status = LeasedRead.Find(target.Copy!, target.Keyspace, _backed, key, command.Hash, now, out SharedEntry entry);
         int start = _replies.Buffer.Length;
         bool isFound = status == OperationStatus.Ok;
-        DirectCommands.WriteValue(_replies, isFound, entry.Value);
+        if (status != DirectReadReader.Declined)
+            DirectCommands.WriteValue(_replies, isFound, entry.Value);
         if (isFound && !entry.IsUnchanged)
         {
             _replies.Buffer.Truncate(start);
-            return false;
+            status = DirectReadReader.Declined;
         }
 
-        target.Keyspace?.CountSharedRead(command.Hash, isFound);
+        target.Count(command.Hash, status);
+        if (status == DirectReadReader.Declined)
+            return false;
         NoteReply(start, status);
         return true;
     }
@@ -267,9 +276,9 @@ internal sealed class DirectRun
 
     private struct Target
     {
-        /// <summary>The host of the command's shard, or null if the command is declined.</summary>
+        /// <summary>The primary for a command other than a get, or null if the command is declined.</summary>
         public ShardHost? Host;
-        public Keyspace? Keyspace;
+        public DirectTarget Read;
         public OperationStatus Status;
     }
 }

@@ -27,6 +27,9 @@ internal sealed class PortPrimaries(
     [ThreadStatic]
     private static DirectRun? _run;
 
+    /// <summary>The copies that answer the gets for primaries on other silos.</summary>
+    public ReplicaReads Replicas { get; init; } = ReplicaReads.None;
+
     public KeyspaceRouting Routing => layout().Routing;
 
     public bool IsEverything
@@ -45,6 +48,8 @@ internal sealed class PortPrimaries(
     public bool CanExecute(int shard, bool isWrite) =>
         shards.Find(shard) is { } host && (!isWrite || (!isPersisted && host.Primary.CommitsAlone));
 
+    public bool CanGet(int shard) => shards.Find(shard) is not null || Replicas.Find(shard)?.ReadLease is not null;
+
     public int Execute(DirectWindow window, RespWriter replies)
     {
         KeyspaceRouting routing = layout().Routing;
@@ -54,7 +59,7 @@ internal sealed class PortPrimaries(
         DirectRun run = _run ??= new DirectRun();
         try
         {
-            int executed = run.Execute(shards, hasCalls, routing, window, replies, clock());
+            int executed = run.Execute(shards, Replicas, hasCalls, routing, window, replies, clock());
             run.AddTo(ref tally, meter);
             if (tally.Count > 0)
                 meter.Count(tally, BatchStatus.Ok);

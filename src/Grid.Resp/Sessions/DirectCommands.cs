@@ -59,7 +59,7 @@ internal sealed class DirectCommands(RespSession session)
         KeyspaceRouting routing = _window?.Routing ?? server.Local.Routing;
         ulong hash = KeyHash.Compute(operation.Key);
         int shard = server.Data.ShardOf(routing, state.Keyspace, operation.Key, hash);
-        if ((!isGet || _window is null) && !server.Local.CanExecute(shard, isWrite))
+        if (isGet ? _window is null && !server.Local.CanGet(shard) : !server.Local.CanExecute(shard, isWrite))
             return false;
         if (waits)
         {

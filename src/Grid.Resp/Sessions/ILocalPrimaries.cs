@@ -16,6 +16,9 @@ internal interface ILocalPrimaries
     /// <summary>Returns whether <see cref="Execute"/> is likely to answer a command for a shard.</summary>
     bool CanExecute(int shard, bool isWrite);
 
+    /// <summary>Like <see cref="CanExecute"/>, for a get, which a replica can answer too.</summary>
+    bool CanGet(int shard) => CanExecute(shard, isWrite: false);
+
     /// <summary>Executes commands in order on this thread, up to the first one that is declined. A declined command has no effect.</summary>
     /// <remarks>It can instead skip a get by setting <see cref="DirectCommand.IsCall"/>, and continue with gets for other shards.</remarks>
     /// <param name="window">The commands. Each answered or skipped one gets its <see cref="DirectCommand.ReplyStart"/>.</param>

@@ -192,9 +192,26 @@ internal readonly record struct AcknowledgeCall(
     /// <summary><see cref="Acknowledgement.Memory"/>. Older versions send 0, which means no memory pressure.</summary>
     [Id(10)] public int Memory { get; init; }
 
-    public static AcknowledgeCall From(in Acknowledgement a) =>
-        new(a.Shard, a.Copy.Silo, a.Copy.CopyId, a.Epoch, a.Attach, a.Offset, a.Applied, a.Kept, a.SentAtMs) { PersistedBefore = a.Persisted + 1, Memory = (int)a.Memory };
+    /// <inheritdoc cref="Acknowledgement.WantsReadLease"/>
+    [Id(11)] public bool WantsReadLease { get; init; }
 
-    public Acknowledgement ToAcknowledgement() =>
-        new(Shard, new CopyName(Silo, CopyId), Epoch, Attach, Offset, Applied, Kept, SentAtMs) { Persisted = PersistedBefore - 1, Memory = (MemoryPressure)Memory };
+    /// <inheritdoc cref="Acknowledgement.Reads"/>
+    [Id(12)] public byte[]? Reads { get; init; }
+
+    public static AcknowledgeCall From(in Acknowledgement a) =>
+        new(a.Shard, a.Copy.Silo, a.Copy.CopyId, a.Epoch, a.Attach, a.Offset, a.Applied, a.Kept, a.SentAtMs)
+        {
+            PersistedBefore = a.Persisted + 1,
+            Memory = (int)a.Memory,
+            WantsReadLease = a.WantsReadLease,
+            Reads = a.Reads,
+        };
+
+    public Acknowledgement ToAcknowledgement() => new(Shard, new CopyName(Silo, CopyId), Epoch, Attach, Offset, Applied, Kept, SentAtMs)
+    {
+        Persisted = PersistedBefore - 1,
+        Memory = (MemoryPressure)Memory,
+        WantsReadLease = WantsReadLease,
+        Reads = Reads,
+    };
 }

@@ -1,3 +1,5 @@
+using Grid.Client.Contracts;
+
 namespace Grid.Silo.Contracts;
 
 /// <summary>Provides what the other silos have reported about themselves.</summary>
@@ -8,4 +10,7 @@ internal interface ISiloReports
 
     /// <summary>Returns the shards whose primaries are on a silo, or null if the silo has not reported them and must be polled.</summary>
     int[]? FindPrimaries(string silo);
+
+    /// <summary>Returns the zone and the readable replicas of a silo, which can be this one.</summary>
+    SiloReplicas ReplicasOf(string silo);
 }

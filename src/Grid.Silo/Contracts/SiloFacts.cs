@@ -60,6 +60,9 @@ internal readonly record struct SiloFacts(
     /// <summary>Whether the silo uses the application's own default grain directory; false before version 0.6.0.</summary>
     [Id(20)] public bool UsesApplicationDirectory { get; init; }
 
+    /// <summary>The shards of the replicas that can answer the reads of the silo's zone; null without a zone, and before 0.7.0.</summary>
+    [Id(21)] public int[]? ReadableReplicas { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.
@@ -74,6 +77,7 @@ internal readonly record struct SiloFacts(
         && Slowness == other.Slowness
         && Suspensions?.Silos.Contains(Silo) == other.Suspensions?.Silos.Contains(Silo)
         && Shards.AsSpan().SequenceEqual(other.Shards)
+        && ReadableReplicas.AsSpan().SequenceEqual(other.ReadableReplicas)
         && (Suspects ?? []).SequenceEqual(other.Suspects ?? []);
 
     public LayoutSilo ToLayout() => new(Silo, Zone, Weight, Draining) { Leaving = Leaving, Returns = Returns };

@@ -1,4 +1,5 @@
 using Grid.Client.Routing;
+using Grid.Commands;
 using Grid.Node;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
@@ -8,6 +9,7 @@ using Grid.Node.Primaries;
 using Grid.Node.Settings;
 using Grid.Node.Telemetry;
 using Grid.Node.Time;
+using Grid.Silo.Commands;
 using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
@@ -68,18 +70,21 @@ internal static class NodeServices
     private static GridNode CreateNode(IServiceProvider services)
     {
         SiloClock clock = SiloClock.Of(services.GetRequiredService<TimeProvider>());
+        CopyHost copies = services.GetRequiredService<CopyHost>();
+        Lazy<CommandHost> commands = new(() => services.GetRequiredService<SiloCommands>().Host);
         NodeEnvironment environment = new()
         {
             Now = () => clock.Now,
             Hash = ShardHash.Shard,
             Route = static (routing, keyspace, key, shardCount, hash) => routing.ShardOf(keyspace, key, shardCount, hash),
             Stores = services.GetRequiredService<RegisteredStores>().Node,
+            ReplicaReads = new ReplicaReads(shard => copies.Find(shard)?.Copy) { Commands = () => commands.Value },
             Meter = services.GetRequiredService<OperationMeter>(),
             Background = services.GetRequiredService<BackgroundThreads>(),
             Journal = services.GetRequiredService<CopyWriter>(),
             Checkpoints = services.GetRequiredService<CopyBases>(),
         };
-        return new GridNode(services.GetRequiredService<CopyHost>(), services.GetRequiredService<INodeSettings>(), environment);
+        return new GridNode(copies, services.GetRequiredService<INodeSettings>(), environment);
     }
 
     private static SnapshotFiles CreateSnapshotFiles(IServiceProvider services)

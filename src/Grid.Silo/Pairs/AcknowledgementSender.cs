@@ -31,8 +31,10 @@ internal sealed partial class AcknowledgementSender
     /// <summary>Sends an acknowledgement now or with the next call.</summary>
     public void Send(in AcknowledgeCall acknowledgement)
     {
+        // A report of reads is not cumulative, so an acknowledgement without one must not replace it.
+        int slot = acknowledgement.Reads is null ? acknowledgement.Shard : ~acknowledgement.Shard;
         if (_primaries.SiloOf(acknowledgement.Shard) is { } silo && silo != _membership.Local)
-            _calls.Add(silo, acknowledgement.Shard, acknowledgement);
+            _calls.Add(silo, slot, acknowledgement);
         else
             _ = _grains.GetGrain<IShardReplicationGrain>(acknowledgement.Shard).AcknowledgeAsync(acknowledgement);
     }

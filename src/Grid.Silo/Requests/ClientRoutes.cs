@@ -51,5 +51,6 @@ internal sealed class ClientRoutes
     private static bool AreEqual(FrontInfo left, FrontInfo right) =>
         left.Silos.AsSpan().SequenceEqual(right.Silos)
         && left.SiloOfShard.AsSpan().SequenceEqual(right.SiloOfShard)
-        && left == right with { Silos = left.Silos, SiloOfShard = left.SiloOfShard };
+        && (left.Replicas ?? []).SequenceEqual(right.Replicas ?? [])
+        && left == right with { Silos = left.Silos, SiloOfShard = left.SiloOfShard, Replicas = left.Replicas };
 }

@@ -15,8 +15,9 @@ internal sealed class InProcessShards(LocalShards shards, ReadExecutor reads) : 
 {
     public bool Contains(int shard) => shards.Find(shard) is not null;
 
-    public bool TryRead(int shard, string keyspace, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result) =>
-        reads.TryRead(shard, keyspace, key, kind, routingVersion, result);
+    public bool TryRead(int shard, string keyspace, in Operation read, long routingVersion, PooledBuffer result) => read.IsCommand
+        ? reads.TryReadCommand(shard, keyspace, read, routingVersion, result)
+        : reads.TryRead(shard, keyspace, read.Key, read.Kind, routingVersion, result);
 
     public SiloResult Query(SiloQuery query) => reads.Queries.Execute(query, Stopwatch.GetTimestamp());
 

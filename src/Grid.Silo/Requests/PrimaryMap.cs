@@ -1,4 +1,5 @@
 using Grid.Client.Contracts;
+using Grid.Client.Routes;
 using Grid.Node.Primaries;
 using Grid.Node.Requests;
 using Grid.Node.Time;
@@ -91,7 +92,9 @@ internal sealed partial class PrimaryMap(
         int[] map = new int[options.Value.ShardCount];
         for (int shard = 0; shard < map.Length; shard++)
             map[shard] = SiloOf(shard) is { } silo ? indexes.GetValueOrDefault(silo, -1) : -1;
-        return new FrontInfo(membership.Local, active, map);
+        SiloReplicas[] replicas = Array.ConvertAll(active, reports.ReplicasOf);
+        bool hasReplicas = Array.Exists(replicas, static silo => silo.Shards.Length > 0);
+        return new FrontInfo(membership.Local, active, map) { Replicas = hasReplicas ? replicas : null };
     }
 
     /// <summary>Polls the other silos now.</summary>
@@ -215,10 +218,23 @@ internal sealed partial class PrimaryMap(
             (string?[] map, string?[] nextHops) = _locations.Map(active, _isUsed.Length);
             Volatile.Write(ref _siloOfShard, map);
             Volatile.Write(ref _nextHops, nextHops);
-            transport.SetSilos(nextHops);
+            transport.SetSilos(nextHops, FindZoneReplicas());
         }
 
         Updated?.Invoke();
+    }
+
+    /// <summary>Returns the silos that answer the gets for the shards of which this silo has no copy. Called under the lock.</summary>
+    private string?[] FindZoneReplicas()
+    {
+        SiloReplicas own = reports.ReplicasOf(membership.Local);
+        if (own.Zone.Length == 0)
+            return [];
+        FrontInfo info = Describe();
+        string?[] nearest = Array.ConvertAll(ZoneReplicas.Choose(info, own.Zone), info.Silos.ElementAtOrDefault);
+        foreach (int shard in own.Shards)
+            nearest[shard] = null;
+        return Array.ConvertAll(nearest, silo => silo is null || silo == membership.Local || _locations.IsMissed(silo) ? null : silo);
     }
 
     [LoggerMessage(EventId = 2602, Level = LogLevel.Debug, Message = "Failed to poll silo {Silo} for its primaries: {Reason}")]

@@ -76,17 +76,19 @@ internal sealed class SiloTransport : IGridTransport
 
     public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _cluster.RaiseFormatLevelAsync(level);
 
-    /// <summary>Sets the silo of each shard's primary; null means unknown or local. Not thread-safe.</summary>
-    public void SetSilos(IReadOnlyList<string?> siloOfShard)
+    /// <summary>Sets the routes. Not thread-safe.</summary>
+    /// <param name="siloOfShard">The silo of each shard's primary; null means unknown or local.</param>
+    /// <param name="nearerReplicas">The silo of a replica that is nearer than the primary, or null.</param>
+    public void SetSilos(IReadOnlyList<string?> siloOfShard, IReadOnlyList<string?> nearerReplicas)
     {
-        _own.Set(siloOfShard);
-        _relayed.Set(siloOfShard);
+        _own.Set(siloOfShard, nearerReplicas);
+        _relayed.Set(siloOfShard, []);
     }
 
     /// <summary>Returns the silos to which requests were sent since the previous call. Not thread-safe.</summary>
     public HashSet<string> TakeUsedSilos() => [.. _own.TakeUsed(), .. _relayed.TakeUsed()];
 
-    public void Dispose() => SetSilos([]);
+    public void Dispose() => SetSilos([], []);
 
     /// <summary>The routes to the other silos. Without a way to create one, the table stays empty.</summary>
     private sealed class SiloRoutes(Func<string, SiloRoute>? create)
@@ -104,12 +106,12 @@ internal sealed class SiloTransport : IGridTransport
             return used;
         }
 
-        public void Set(IReadOnlyList<string?> siloOfShard)
+        public void Set(IReadOnlyList<string?> siloOfShard, IReadOnlyList<string?> nearerReplicas)
         {
             if (create is null)
                 return;
             NoteUsed();
-            HashSet<string?> needed = [.. siloOfShard];
+            HashSet<string?> needed = [.. siloOfShard, .. nearerReplicas];
             foreach ((string silo, SiloRoute route) in _routes)
             {
                 // A client does not resend a batch that its shard has received, so it must learn that the reply may be lost.
@@ -119,8 +121,11 @@ internal sealed class SiloTransport : IGridTransport
                     _routes.Remove(silo);
             }
 
-            SiloRoute?[] routes = [.. siloOfShard.Select(silo => silo is null ? null : _routes.GetValueOrDefault(silo) ?? (_routes[silo] = create(silo)))];
+            SiloRoute?[] routes = [.. siloOfShard.Select(RouteTo)];
             (Table.Routes, Table.PrimaryRoutes) = (routes, routes);
+            Table.ReplicaRoutes = [.. nearerReplicas.Select(RouteTo)];
+
+            SiloRoute? RouteTo(string? silo) => silo is null ? null : _routes.GetValueOrDefault(silo) ?? (_routes[silo] = create(silo));
         }
 
         private void NoteUsed()

@@ -18,6 +18,9 @@ namespace Grid.Silo.Shards;
 /// <remarks>Thread-safe. A failed call never blocks the next one, because primaries cannot serve without leases.</remarks>
 internal sealed partial class LeaseRenewals
 {
+    /// <summary>A call waits for as long as its leases last, but a revocation has no duration.</summary>
+    private const int MinTimeoutMs = 200;
+
     private readonly IGridSiloServiceClient _silos;
     private readonly CopyHost _host;
     private readonly FailureReporter _failureReports;
@@ -48,11 +51,16 @@ internal sealed partial class LeaseRenewals
         if (copy.Silo == _host.Silo)
             return;
         BatchedCalls<Renewal> calls = _direct?.IsAvailable(copy.Silo, FrameKind.Leases) == true ? _directCalls : _calls;
-        calls.Add(copy.Silo, request.Shard, new Renewal(request, copy, granted));
+
+        // A revocation and a renewal must not replace each other.
+        calls.Add(copy.Silo, request.LeaseMs == 0 ? ~request.Shard : request.Shard, new Renewal(request, copy, granted));
     }
 
-    private Task<bool[]> CallServiceAsync(string silo, LeaseCall[] calls) =>
-        _silos.At(silo).GrantAsync(calls).AsTask().WaitAsync(TimeSpan.FromMilliseconds(calls.Max(static call => call.LeaseMs)));
+    private Task<bool[]> CallServiceAsync(string silo, LeaseCall[] calls)
+    {
+        int timeoutMs = Math.Max(MinTimeoutMs, calls.Max(static call => call.LeaseMs));
+        return _silos.At(silo).GrantAsync(calls).AsTask().WaitAsync(TimeSpan.FromMilliseconds(timeoutMs));
+    }
 
     private async Task AskAsync(string silo, Renewal[] renewals, Func<string, LeaseCall[], Task<bool[]>> send)
     {

@@ -5,6 +5,7 @@ using Grid.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
+using Grid.Replication.Copies;
 using Grid.Replication.Time;
 using Grid.Resp.Scripting;
 using Grid.Silo;
@@ -274,8 +275,9 @@ public sealed class LongCallTests : IDisposable
         byte[] bytes = Encoding.UTF8.GetBytes(key);
         Instant now = _rig.Now;
         PooledBuffer reply = PooledBuffer.Rent(64);
-        if (!_rig.Host.TryBeginRead("ks", now, out Keyspace? keyspace)
-            || _rig.Host.Read(keyspace, backed: null, OperationKind.Get, bytes, KeyHash.Compute(bytes), now, reply) != OperationStatus.Ok)
+        if (!LeasedRead.TryBegin(_rig.Host.Copy, "ks", now, out Keyspace? keyspace)
+            || LeasedRead.Execute(_rig.Host.Copy, keyspace, backed: null, OperationKind.Get, bytes, KeyHash.Compute(bytes), now, reply)
+                != OperationStatus.Ok)
         {
             return null;
         }

@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Copies;
 using Grid.Replication.Fetching;
 using Grid.Replication.Stores;
 using Grid.Replication.Time;
@@ -217,7 +218,10 @@ internal sealed partial class BatchExecutor
         _term.Output.NoteExecuted(token, run.Appended ? _term.LogEnd : 0);
         bool needsReplicas = run.Writes && header.Durability != WriteDurability.Primary;
         bool needsLease = !(run.Appended && needsReplicas) && (run.MeansToWrite || !header.Committed);
-        PendingReply pending = new(token, reply, run.MayBeApplied, needsReplicas, needsLease);
+
+        // A reply before the commit also fixes the order of the earlier mutations, whatever their keyspaces.
+        bool mayBeMissed = run.Writes && !needsReplicas && !_term.ReadLeases.TryExclude(KeyspaceBits.All, now);
+        PendingReply pending = new(token, reply, run.MayBeApplied, needsReplicas, needsLease) { ReadersNeed = mayBeMissed ? _term.LogEnd : 0 };
         if (run.NeedsDisks)
             _replies.ReplyWhenPersisted(pending, run.Observed, now);
         else

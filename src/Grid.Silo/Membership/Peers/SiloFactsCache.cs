@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Grid.Client.Contracts;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
@@ -124,6 +125,11 @@ internal sealed partial class SiloFactsCache(
     /// <inheritdoc/>
     public int[]? FindPrimaries(string silo) => Find(silo)?.Shards;
 
+    /// <inheritdoc/>
+    public SiloReplicas ReplicasOf(string silo) => silo == host.Silo
+        ? new SiloReplicas(zone.Value.Zone, FindReadable() ?? [])
+        : new SiloReplicas(Find(silo)?.Zone ?? "", Find(silo)?.ReadableReplicas ?? []);
+
     /// <summary>Returns the facts that another silo has reported, or null if it has not responded yet.</summary>
     public SiloFacts? Find(string silo) => _known.TryGetValue(silo, out SiloFacts facts) ? facts : null;
 
@@ -139,7 +145,7 @@ internal sealed partial class SiloFactsCache(
     {
         lock (_reporting)
         {
-            SiloFacts current = Own with { Shards = shards.Shards(), Suspects = heartbeat.Plan.Suspects };
+            SiloFacts current = Own with { Shards = shards.Shards(), Suspects = heartbeat.Plan.Suspects, ReadableReplicas = FindReadable() };
             bool isSame = !isChanged && current.IsSameAs(_reported);
             _reported = current with { Revision = _reported.Revision + (isSame ? 0 : 1) };
             return _reported;
@@ -213,6 +219,13 @@ internal sealed partial class SiloFactsCache(
         }
 
         return (primaries, offered);
+    }
+
+    private int[]? FindReadable()
+    {
+        if (zone.Value.Zone.Length == 0 || !settings.Current.ReplicaReads || role.IsDraining || Demoted == host.Silo)
+            return null;
+        return [.. host.All.Where(static copy => copy.Replica is { Phase: ReplicaPhase.Following }).Select(static copy => copy.Shard)];
     }
 
     /// <summary>One more silo is polled in turn. It knows the suspensions even if the silo that changed them could not send them.</summary>
