@@ -29,6 +29,7 @@ public sealed class KeyMigrationResult
 public static class GridKeyExtensions
 {
     private const int MaxDuplicates = 1000;
+    private const int MaxRenamesInFlight = 16;
 
     /// <summary>Returns the bytes of a key, with which a procedure or an untyped call addresses the same entry.</summary>
     /// <typeparam name="TKey">The type of the keyspace's keys.</typeparam>
@@ -50,6 +51,7 @@ public static class GridKeyExtensions
     /// <param name="keyspace">The keyspace, with <see cref="KeyEncoding.Normalized"/>.</param>
     /// <param name="cancellationToken">A token to cancel the migration.</param>
     /// <exception cref="NotSupportedException">The keyspace has another encoding, or a backing store.</exception>
+    /// <exception cref="GridSerializationException">A key has no normal form. No entry was moved.</exception>
     public static async ValueTask<KeyMigrationResult> MigrateKeysAsync<TKey, TValue>(
         this IKeyspace<TKey, TValue> keyspace, CancellationToken cancellationToken = default)
         where TKey : notnull
@@ -64,24 +66,54 @@ public static class GridKeyExtensions
 
         Form<TKey> normalized = bytes.KeyFormOf<TKey>();
         Form<TKey> serialized = Form<TKey>.For(bytes.Serializer);
-        long moved = 0;
-        long unrecognized = 0;
-        List<GridKey> duplicates = [];
         CallOptions latest = new() { ReadMode = ReadMode.Linearizable };
-        await foreach (var entry in bytes.ScanAsync(new ScanOptions { KeysOnly = true }, latest, cancellationToken).ConfigureAwait(false))
+        ScanOptions keysOnly = new() { KeysOnly = true };
+
+        // Encode every key first, because no client could read all of a keyspace whose migration cannot finish.
+        long unrecognized = 0;
+        await foreach (var entry in bytes.ScanAsync(keysOnly, latest, cancellationToken).ConfigureAwait(false))
         {
-            byte[] from = entry.Key.ToArray();
-            if (normalized.TryReadKey(from, out _))
-                continue;
-            if (!serialized.TryReadKey(from, out TKey? key))
+            if (!TryFindTarget(entry.Key.ToArray(), out _))
                 unrecognized++;
-            else if (await TryRenameAsync(ClusterChannel.Of(bytes), from, normalized.Encode(key), cancellationToken).ConfigureAwait(false))
-                moved++;
-            else if (duplicates.Count < MaxDuplicates && await bytes.ExistsAsync(from, latest, cancellationToken).ConfigureAwait(false))
-                duplicates.Add(from);
         }
 
+        long moved = 0;
+        List<GridKey> duplicates = [];
+        ParallelOptions limit = new() { MaxDegreeOfParallelism = MaxRenamesInFlight, CancellationToken = cancellationToken };
+        await Parallel.ForEachAsync(
+            bytes.ScanAsync(keysOnly, latest, cancellationToken),
+            limit,
+            (entry, token) => MoveAsync(entry.Key.ToArray(), token)).ConfigureAwait(false);
         return new KeyMigrationResult { Moved = moved, Unrecognized = unrecognized, Duplicates = duplicates };
+
+        // Returns false for a key of another type. A key that is already normalized has no target.
+        bool TryFindTarget(byte[] from, out byte[]? to)
+        {
+            to = null;
+            if (normalized.TryReadKey(from, out _))
+                return true;
+            if (serialized.TryReadKey(from, out TKey? key))
+                to = CommandBuilder.SerializeKey(normalized, key);
+            return to is not null;
+        }
+
+        async ValueTask MoveAsync(byte[] from, CancellationToken token)
+        {
+            if (!TryFindTarget(from, out byte[]? to) || to is null)
+                return;
+            if (await TryRenameAsync(ClusterChannel.Of(bytes), from, to, token).ConfigureAwait(false))
+            {
+                Interlocked.Increment(ref moved);
+            }
+            else if (await bytes.ExistsAsync(from, latest, token).ConfigureAwait(false))
+            {
+                lock (duplicates)
+                {
+                    if (duplicates.Count < MaxDuplicates)
+                        duplicates.Add(from);
+                }
+            }
+        }
     }
 
     /// <returns>False if the target exists, or the entry has expired since the scan.</returns>

@@ -25,13 +25,45 @@ internal static class KeyContracts
         }
     }
 
-    /// <summary>Returns whether a type or one of its type arguments is declared by the application.</summary>
-    public static bool HasCustomPart(Type type) => KeyParts.IsCustom(type) || type.GenericTypeArguments.Any(HasCustomPart);
+    /// <summary>Returns whether a type, its element type or one of its type arguments is declared by the application.</summary>
+    public static bool HasCustomPart(Type type) =>
+        KeyParts.IsCustom(type) || type.GenericTypeArguments.Any(HasCustomPart) || (type.IsArray && HasCustomPart(type.GetElementType()!));
 
-    /// <summary>A getter stays if its type has a field that is not stored, because that field could identify the key.</summary>
-    private static bool IsComputed(JsonTypeInfo owner, JsonPropertyInfo property) =>
-        property is { Get: not null, Set: null, AssociatedParameter: null }
-        && KeyParts.FieldsOf(owner.Type).Length is > 0 and var fields && fields == owner.Properties.Count(IsStored);
+    /// <summary>Refuses a key that differs from its decoded copy, unless its type's equality cannot compare copies.</summary>
+    public static void RequireEqualCopy(object key, Func<object?> decode)
+    {
+        object? copy = decode();
+        if (!key.Equals(copy) && Equals(copy, decode()))
+            throw LostMember(key);
+    }
+
+    /// <summary>Refuses an instance of an undeclared derived type, of which JSON would write only the inherited members.</summary>
+    public static void RequireType(object key, Type declared)
+    {
+        if (key.GetType() != declared)
+        {
+            throw new NotSupportedException(
+                $"a {key.GetType().Name} would be stored as {declared.Name}, so different keys could share an entry. " +
+                $"Add [JsonDerivedType(typeof({key.GetType().Name}), \"name\")] to {declared.Name}.");
+        }
+    }
+
+    private static NotSupportedException LostMember(object key) => new(
+        $"{key.GetType().Name} has a member that is not stored and could identify the key. Give it a constructor parameter or a " +
+        "setter, and no [JsonIgnore]. If it is computed, declare it with => instead.");
+
+    /// <summary>Refuses a key if one of its ignored fields could distinguish it from another key.</summary>
+    private static void RequireStoredIdentity(object key, bool hasGetter)
+    {
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(key, key.GetType(), JsonSettings.Options);
+        if (hasGetter && !key.Equals(Decode()))
+            throw LostMember(key);
+        RequireEqualCopy(key, Decode);
+
+        object? Decode() => JsonSerializer.Deserialize(json, key.GetType(), JsonSettings.Options);
+    }
+
+    private static bool IsComputed(JsonPropertyInfo property) => property is { Get: not null, Set: null, AssociatedParameter: null };
 
     private static bool IsStored(JsonPropertyInfo property) =>
         property.Get is not null && (property.Set is not null || property.AssociatedParameter is not null);
@@ -50,8 +82,9 @@ internal static class KeyContracts
     {
         if (contract.Kind != JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(contract.Type) is not null)
             return;
-        foreach (JsonPropertyInfo computed in contract.Properties.Where(property => IsComputed(contract, property)).ToArray())
-            contract.Properties.Remove(computed);
+        if (!contract.Type.IsSealed)
+            contract.OnSerializing += key => RequireType(key, contract.Type);
+        OmitComputed(contract);
         List<Action<object, object?>> omittedIfNull = [];
         JsonPropertyInfo[] sorted = [.. contract.Properties.OrderBy(static property => property.Name, StringComparer.Ordinal)];
         foreach ((int order, JsonPropertyInfo property) in sorted.Index())
@@ -74,6 +107,17 @@ internal static class KeyContracts
         // An omitted member must be read as null, even if it has an initializer.
         if (omittedIfNull.Count > 0)
             contract.OnDeserializing += key => omittedIfNull.ForEach(set => set(key, null));
+    }
+
+    private static void OmitComputed(JsonTypeInfo contract)
+    {
+        // The fields of an opaque type are unknown, so any of its getters could identify the key.
+        int fields = KeyParts.FieldsOf(contract.Type).Length;
+        JsonPropertyInfo[] computed = fields == 0 ? [] : [.. contract.Properties.Where(IsComputed)];
+        foreach (JsonPropertyInfo property in computed)
+            contract.Properties.Remove(property);
+        if (fields > contract.Properties.Count(IsStored))
+            contract.OnSerializing += key => RequireStoredIdentity(key, hasGetter: computed.Length > 0);
     }
 
     private static object? DefaultOf(Type type) =>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Grid.Client.Serialization;
 
@@ -8,7 +9,14 @@ namespace Grid.Client.Serialization;
 /// <param name="hasStore">Returns whether the keyspace has a backing store, whose rows have the keys of the serializer.</param>
 internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) : Form<T>
 {
-    private static readonly JsonForm<T>? Json = KeyContracts.Find<T>() is { } contract ? new JsonForm<T>(contract) : null;
+    private static readonly JsonTypeInfo<T>? Contract = KeyContracts.Find<T>();
+    private static readonly JsonForm<T>? Json = Contract is null ? null : new JsonForm<T>(Contract);
+
+    /// <summary>The JSON form refuses them too, but its message suggests an Orleans codec, which normalized keys don't use.</summary>
+    private static readonly bool RefusesDerivedTypes =
+        !typeof(T).IsSealed && Contract is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null };
+
+    private volatile bool _isVerified = !KeyContracts.HasCustomPart(typeof(T));
 
     /// <summary>An empty hash tag. Without it, the text before the end of a nested object would select the shard.</summary>
     private static ReadOnlySpan<byte> JsonPrefix => "{}"u8;
@@ -17,14 +25,33 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
     {
         if (hasStore())
             throw new NotSupportedException("A keyspace with a backing store cannot have KeyEncoding.Normalized.");
-        KeyNormalizer<T>.TryNormalize(value, tracksReferences: Json is null, out T normal);
-        if (Json is not null)
-            destination.Write(JsonPrefix);
-        (Json ?? serialized).Write(normal, destination);
+        T normal = KeyNormalizer<T>.Normalize(value, tracksReferences: Json is null);
+        if (Json is null)
+        {
+            if (!_isVerified)
+                Verify(normal);
+            serialized.Write(normal, destination);
+            return;
+        }
+
+        if (RefusesDerivedTypes && normal is not null)
+            KeyContracts.RequireType(normal, typeof(T));
+        destination.Write(JsonPrefix);
+        Json.Write(normal, destination);
     }
 
     public override T Read(ReadOnlySpan<byte> source) =>
         Json is null ? serialized.Read(source)
         : source.Length > JsonPrefix.Length && source.StartsWith(JsonPrefix) ? Json.Read(source[JsonPrefix.Length..])
         : throw new FormatException("The key is not normalized. Call MigrateKeysAsync, or remove KeyspaceOptions.KeyEncoding.");
+
+    /// <summary>A member that neither format stores would otherwise switch a key from JSON to its codec, and hide its entries.</summary>
+    private void Verify(T key)
+    {
+        if (key is null)
+            return;
+        byte[] bytes = serialized.Encode(key);
+        KeyContracts.RequireEqualCopy(key, () => serialized.Read(bytes));
+        _isVerified = true;
+    }
 }

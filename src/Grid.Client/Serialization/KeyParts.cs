@@ -1,0 +1,252 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Linq.Expressions;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+
+namespace Grid.Client.Serialization;
+
+/// <summary>Visits the parts of tuples, arrays, lists and an application's types. Other types of .NET and Orleans are opaque.</summary>
+/// <remarks>The normal values are part of the data format, and never change.</remarks>
+internal sealed class KeyParts
+{
+    private const int MaxDepth = 16;
+    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+
+    private static readonly ConcurrentDictionary<Type, FieldInfo[]> Fields = new();
+    private static readonly ConcurrentDictionary<Type, Func<object, KeyParts, bool>> Checks = new();
+    private static readonly Func<object, object> Clone =
+        typeof(object).GetMethod(nameof(MemberwiseClone), Declared)!.CreateDelegate<Func<object, object>>();
+
+    [ThreadStatic]
+    private static KeyParts? _mine;
+
+    private readonly List<object> _seen = [];
+    private bool _tracksReferences;
+    private int _depth;
+
+    /// <summary>Returns this thread's visitor. A visit runs no application code, so it is never reentered.</summary>
+    public static KeyParts Take(bool tracksReferences)
+    {
+        KeyParts parts = _mine ??= new KeyParts();
+        parts._tracksReferences = tracksReferences;
+        return parts;
+    }
+
+    /// <summary>Returns whether a type is declared by the application.</summary>
+    public static bool IsCustom(Type type) => !type.IsEnum && !type.IsArray && !type.IsPointer && !type.IsFunctionPointer
+        && !IsIn(type, "System") && !IsIn(type, "Orleans.Runtime") && !IsIn(type, "Microsoft");
+
+    public static FieldInfo[] FieldsOf(Type type) => Fields.GetOrAdd(type, static type =>
+    {
+        bool isTuple = type.IsAssignableTo(typeof(ITuple)) || IsConstructedFrom(type, typeof(KeyValuePair<,>));
+        List<FieldInfo> fields = [];
+        for (Type? owner = type; owner is not null && (isTuple || IsCustom(owner) || IsList(owner)); owner = owner.BaseType)
+            fields.AddRange(owner.GetFields(Declared));
+        return [.. fields];
+    });
+
+    public static bool CanDiffer(Type type)
+    {
+        int references = 0;
+        return Visit(type, 0) || references > 1;
+
+        bool Visit(Type part, int depth)
+        {
+            part = Nullable.GetUnderlyingType(part) ?? part;
+            references += part.IsValueType || depth == 0 ? 0 : 1;
+            bool isOpen = part == typeof(object) || part.IsInterface || (!part.IsSealed && IsCustom(part));
+            return isOpen || depth == MaxDepth || CheckOf(part) is not null || IsOtherCollection(part)
+                || (part.IsArray && Visit(part.GetElementType()!, depth + 1))
+                || FieldsOf(part).Any(field => Visit(field.FieldType, depth + 1));
+        }
+    }
+
+    /// <summary>Compiles a function that returns whether a value of <paramref name="type"/> is normal.</summary>
+    public static Func<T, KeyParts, bool> Compile<T>(Type type)
+    {
+        ParameterExpression value = Expression.Parameter(typeof(T));
+        ParameterExpression parts = Expression.Parameter(typeof(KeyParts));
+        Expression typed = Expression.Convert(value, type);
+        bool isExact = typeof(T) != type || type.IsValueType;
+        return Expression.Lambda<Func<T, KeyParts, bool>>(isExact ? CheckContents(typed) : CheckPart(typed), value, parts).Compile();
+
+        Expression CheckPart(Expression part) => part.Type.IsValueType
+            ? CheckContents(part)
+            : Expression.Call(parts, nameof(IsNormalReference), null, Expression.Convert(part, typeof(object)));
+
+        Expression CheckContents(Expression part)
+        {
+            if (Nullable.GetUnderlyingType(part.Type) is not null)
+            {
+                Expression isNull = Expression.Not(Expression.Property(part, "HasValue"));
+                return Expression.OrElse(isNull, CheckPart(Expression.Property(part, "Value")));
+            }
+
+            if (CheckOf(part.Type) is { } check)
+                return Expression.Call(check, part);
+            if (IsOtherCollection(part.Type))
+                return Expression.Constant(false);
+            if (part.Type.IsArray && part.Type != typeof(byte[]))
+                return Expression.Call(parts, nameof(AreNormal), [part.Type.GetElementType()!], part);
+            return FieldsOf(part.Type).Where(IsVisited).Select(field => CheckPart(Expression.Field(part, field)))
+                .Aggregate((Expression)Expression.Constant(true), Expression.AndAlso);
+        }
+    }
+
+    /// <summary>Returns a copy that has only normal values, and no instance twice.</summary>
+    /// <exception cref="NotSupportedException">A part has no normal form.</exception>
+    public static object? Copy(object? value, int depth) => value switch
+    {
+        null => null,
+        string text => IsUnicode(text) ? new string(text) : throw new NotSupportedException(
+            "a string in the key has an unpaired surrogate, so different keys could share an entry. Pass valid UTF-16 text."),
+        DateTime time => DateTime.SpecifyKind(time, DateTimeKind.Utc),
+        DateTimeOffset time => time.ToUniversalTime(),
+        decimal number => WithoutTrailingZeros(number),
+        double number => Normalize(number),
+        float number => Normalize(number),
+        Half number => Normalize(number),
+        _ when IsOtherCollection(value.GetType()) => throw new NotSupportedException(
+            $"a {value.GetType().Name} in a key has no normal form. Use an array or a List, and sort it if its order doesn't matter."),
+        _ when depth == MaxDepth || IsOpaque(value.GetType()) => value,
+        byte[] bytes => bytes.Clone(),
+        Array array => CopyElements(array, depth),
+        _ => CopyFields(value, depth),
+    };
+
+    public void Return() => _seen.Clear();
+
+    public bool IsNormalReference(object? value)
+    {
+        // There is only one empty string, so its bytes never vary.
+        if (value is string text)
+            return text.Length == 0 || (IsUnicode(text) && IsFirst(text));
+        if (value is null || _depth == MaxDepth)
+            return true;
+        if (IsOpaque(value.GetType()) && CheckOf(value.GetType()) is null)
+            return !IsOtherCollection(value.GetType());
+        _depth++;
+        bool isNormal = IsFirst(value) && Checks.GetOrAdd(value.GetType(), Compile<object>)(value, this);
+        _depth--;
+        return isNormal;
+    }
+
+    public bool AreNormal<TElement>(TElement[] elements)
+    {
+        foreach (TElement element in elements)
+        {
+            if (!KeyNormalizer<TElement>.Check(element, this))
+                return false;
+        }
+
+        return true;
+    }
+
+    private static bool IsIn(Type type, string space) =>
+        type.Namespace is { } name && name.StartsWith(space, StringComparison.Ordinal)
+        && (name.Length == space.Length || name[space.Length] == '.');
+
+    private static bool IsConstructedFrom(Type type, Type definition) =>
+        type.IsGenericType && type.GetGenericTypeDefinition() == definition;
+
+    private static bool IsList(Type type) => IsConstructedFrom(type, typeof(List<>)) || IsConstructedFrom(type, typeof(ImmutableArray<>));
+
+    /// <summary>Returns whether a type is, or derives from, a collection of .NET whose order or elements cannot be normalized.</summary>
+    private static bool IsOtherCollection(Type type) =>
+        type.IsAssignableTo(typeof(IEnumerable)) && type != typeof(string) && !type.IsSZArray && !IsList(type)
+        && (!IsCustom(type) || (type.BaseType is { } parent && IsOtherCollection(parent)));
+
+    private static bool IsOpaque(Type type) => !type.IsArray && FieldsOf(type).Length == 0;
+
+    /// <summary>Serializers replace every unpaired surrogate with the same character.</summary>
+    private static bool IsUnicode(ReadOnlySpan<char> text)
+    {
+        while (text.IndexOfAnyInRange('\uD800', '\uDFFF') is >= 0 and int first)
+        {
+            if (!char.IsHighSurrogate(text[first]) || first + 1 == text.Length || !char.IsLowSurrogate(text[first + 1]))
+                return false;
+            text = text[(first + 2)..];
+        }
+
+        return true;
+    }
+
+    private static bool IsVisited(FieldInfo field) => !field.FieldType.IsPointer && !field.FieldType.IsFunctionPointer;
+
+    private static MethodInfo? CheckOf(Type type) =>
+        type == typeof(DateTime) ? new Func<DateTime, bool>(IsNormal).Method
+        : type == typeof(DateTimeOffset) ? new Func<DateTimeOffset, bool>(IsNormal).Method
+        : type == typeof(decimal) ? new Func<decimal, bool>(IsNormal).Method
+        : type == typeof(double) ? new Func<double, bool>(IsNormal).Method
+        : type == typeof(float) ? new Func<float, bool>(IsNormal).Method
+        : type == typeof(Half) ? new Func<Half, bool>(IsNormal).Method
+        : null;
+
+    private static bool IsNormal(DateTime time) => time.Kind == DateTimeKind.Utc;
+
+    private static bool IsNormal(DateTimeOffset time) => time.Offset == TimeSpan.Zero;
+
+    private static bool IsNormal(decimal number) =>
+        WithoutTrailingZeros(number) is var normal && normal.Scale == number.Scale
+        && decimal.IsNegative(normal) == decimal.IsNegative(number);
+
+    private static bool IsNormal(double number) =>
+        BitConverter.DoubleToInt64Bits(number) == BitConverter.DoubleToInt64Bits(Normalize(number));
+
+    private static bool IsNormal(float number) =>
+        BitConverter.SingleToInt32Bits(number) == BitConverter.SingleToInt32Bits(Normalize(number));
+
+    private static bool IsNormal(Half number) => BitConverter.HalfToInt16Bits(number) == BitConverter.HalfToInt16Bits(Normalize(number));
+
+    private static TNumber Normalize<TNumber>(TNumber number)
+        where TNumber : System.Numerics.IFloatingPointIeee754<TNumber> =>
+        TNumber.IsNaN(number) ? TNumber.NaN : TNumber.IsZero(number) ? TNumber.Zero : number;
+
+    private static decimal WithoutTrailingZeros(decimal number)
+    {
+        while (number.Scale > 0 && decimal.Round(number, number.Scale - 1) is var shorter && shorter == number)
+            number = shorter;
+        return number == 0 ? decimal.Zero : number;
+    }
+
+    private static Array CopyElements(Array array, int depth)
+    {
+        Array copy = (Array)array.Clone();
+        for (int i = 0; i < copy.Length; i++)
+            copy.SetValue(Copy(copy.GetValue(i), depth + 1), i);
+        return copy;
+    }
+
+    private static object CopyFields(object value, int depth)
+    {
+        object copy = Clone(value);
+        bool comparesFields = !IsList(value.GetType()) && value.Equals(copy);
+        foreach (FieldInfo field in FieldsOf(value.GetType()).Where(IsVisited))
+        {
+            object? original = field.GetValue(value);
+            field.SetValue(copy, Copy(original, depth + 1));
+
+            // The type's own equality can distinguish more than that of this member, or compare it by reference.
+            if (comparesFields && !value.Equals(copy))
+                field.SetValue(copy, original);
+        }
+
+        return copy;
+    }
+
+    private bool IsFirst(object value)
+    {
+        if (!_tracksReferences)
+            return true;
+        foreach (object earlier in _seen)
+        {
+            if (ReferenceEquals(earlier, value))
+                return false;
+        }
+
+        _seen.Add(value);
+        return true;
+    }
+}
