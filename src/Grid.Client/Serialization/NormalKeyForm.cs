@@ -9,12 +9,17 @@ namespace Grid.Client.Serialization;
 /// <param name="hasStore">Returns whether the keyspace has a backing store, whose rows have the keys of the serializer.</param>
 internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) : Form<T>
 {
+    private const int MaxRetainedBytes = 64 * 1024;
+
     private static readonly JsonTypeInfo<T>? Contract = KeyContracts.Find<T>();
     private static readonly JsonForm<T>? Json = Contract is null ? null : new JsonForm<T>(Contract);
 
     /// <summary>The JSON form refuses them too, but its message suggests an Orleans codec, which normalized keys don't use.</summary>
     private static readonly bool RefusesDerivedTypes =
         !typeof(T).IsSealed && Contract is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null };
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _idle;
 
     private volatile bool _isVerified = !KeyContracts.HasCustomPart(typeof(T));
 
@@ -25,19 +30,17 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
     {
         if (hasStore())
             throw new NotSupportedException("A keyspace with a backing store cannot have KeyEncoding.Normalized.");
+        if (value is null)
+            throw new ArgumentNullException(nameof(value), "A key cannot be null.");
         T normal = KeyNormalizer<T>.Normalize(value, tracksReferences: Json is null);
-        if (Json is null)
-        {
-            if (!_isVerified)
-                Verify(normal);
-            serialized.Write(normal, destination);
-            return;
-        }
 
-        if (RefusesDerivedTypes && normal is not null)
-            KeyContracts.RequireType(normal, typeof(T));
-        destination.Write(JsonPrefix);
-        Json.Write(normal, destination);
+        // A refused key must leave no bytes in the destination, which callers reuse for their next key.
+        ArrayBufferWriter<byte> buffer = _idle ?? new();
+        _idle = null;
+        WriteNormal(normal, buffer);
+        destination.Write(buffer.WrittenSpan);
+        buffer.ResetWrittenCount();
+        _idle = buffer.Capacity <= MaxRetainedBytes ? buffer : null;
     }
 
     public override T Read(ReadOnlySpan<byte> source) =>
@@ -45,13 +48,27 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
         : source.Length > JsonPrefix.Length && source.StartsWith(JsonPrefix) ? Json.Read(source[JsonPrefix.Length..])
         : throw new FormatException("The key is not normalized. Call MigrateKeysAsync, or remove KeyspaceOptions.KeyEncoding.");
 
+    private void WriteNormal(T key, IBufferWriter<byte> destination)
+    {
+        if (Json is null)
+        {
+            if (!_isVerified)
+                Verify(key);
+            serialized.Write(key, destination);
+            return;
+        }
+
+        if (RefusesDerivedTypes)
+            KeyContracts.RequireType(key!, typeof(T));
+        destination.Write(JsonPrefix);
+        Json.Write(key, destination);
+    }
+
     /// <summary>A member that neither format stores would otherwise switch a key from JSON to its codec, and hide its entries.</summary>
     private void Verify(T key)
     {
-        if (key is null)
-            return;
         byte[] bytes = serialized.Encode(key);
-        KeyContracts.RequireEqualCopy(key, () => serialized.Read(bytes));
+        KeyContracts.RequireEqualCopy(key!, () => serialized.Read(bytes));
         _isVerified = true;
     }
 }

@@ -58,6 +58,19 @@ public sealed class KeyPartTests : IAsyncDisposable
     }
 
     [Fact]
+    public void A_refused_key_does_not_change_the_next_key()
+    {
+        GridKey before = Encode(new Sku("north", 7));
+
+        Assert.Throws<GridSerializationException>(() => Encode(new Owner(new Dog("rex", 1))));
+
+        Assert.Equal(before, Encode(new Sku("north", 7)));
+    }
+
+    [Fact]
+    public void A_null_key_is_refused() => Assert.Throws<ArgumentNullException>(() => Encode<Sku>(null!));
+
+    [Fact]
     public async Task A_migration_moves_nothing_if_a_key_is_refused()
     {
         IKeyspace<Owner, int> earlier = _observed.Grid.GetKeyspace<Owner, int>("owners", new() { KeyEncoding = KeyEncoding.Serialized });
