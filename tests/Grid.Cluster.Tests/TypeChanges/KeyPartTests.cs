@@ -107,11 +107,13 @@ public sealed class KeyPartTests : IAsyncDisposable
         public string Label => _label;
     }
 
+#pragma warning disable ORLEANS0004 // The missing [Id] is the mistake under test.
     [GenerateSerializer]
     internal sealed record InitializedSku(string Store, int Product)
     {
         public string Label { get; } = $"{Store}/{Product}";
     }
+#pragma warning restore ORLEANS0004
 
     internal sealed record TenantKey([property: JsonIgnore] string Tenant, int Number);
 
