@@ -210,10 +210,14 @@ public static partial class GridClientExtensions
             Procedures = settings.FindSilosWithoutAsync,
             Audit = local is null ? null : provider.GetService<IAuditLog>(),
             NearCache = dispatcher.LocalCopies is null && options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null,
-            Topics = provider.GetService<ITopicBus>()
+            Topics = LocalTopics(provider, dispatcher)
                 ?? new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch),
         };
     }
+
+    private static ITopicBus? LocalTopics(IServiceProvider provider, OperationDispatcher dispatcher) => dispatcher.Cluster.SiloStart is { } start
+        ? new EarlyTopicBus(provider.GetRequiredService<ITopicBus>(), start, dispatcher)
+        : provider.GetService<ITopicBus>();
 
     private static FrontTransport Through(IServiceProvider provider, OwnClient? own, int maxBundles, IWorkQueue work, TimeProvider time)
     {

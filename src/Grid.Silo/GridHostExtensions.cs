@@ -11,7 +11,7 @@ public static class GridHostExtensions
     /// Makes this host a Grid silo and registers <see cref="IGrid"/>. Without configuration, the result is a single-silo cluster on this
     /// machine. The <c>Silo</c> section sets the silo's identity and endpoints, and the <c>Grid</c> section sets <see cref="GridOptions"/>.
     /// The <c>grid</c> connection string, such as <c>host:11111;cluster=grid</c>, lists the silo ports of any silos in the cluster to join.
-    /// Host startup waits for Grid to be ready.
+    /// Host startup waits for Grid to be ready. An earlier call of <see cref="IGrid"/> starts the silo.
     /// </summary>
     /// <remarks>
     /// If the application has already configured Orleans clustering and the <see cref="GridOptions.RecordStorage"/> grain storage, with

@@ -17,7 +17,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
 {
     public async ValueTask<KeyspaceSettings> GetAsync(string keyspace, CancellationToken cancellation)
     {
-        IKeyspaceSettingsGrain grain = await FindAsync<IKeyspaceSettingsGrain>().ConfigureAwait(false);
+        IKeyspaceSettingsGrain grain = await FindAsync<IKeyspaceSettingsGrain>(cancellation).ConfigureAwait(false);
         try
         {
             return await ReadAsync(() => grain.GetKeyspaceSettingsAsync(keyspace)).WaitAsync(timeout, cancellation).ConfigureAwait(false);
@@ -30,7 +30,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
 
     public async ValueTask<KeyspaceAnswer> SetAsync(string keyspace, KeyspaceSettings? settings, CancellationToken cancellation)
     {
-        IKeyspaceSettingsGrain grain = await FindAsync<IKeyspaceSettingsGrain>().ConfigureAwait(false);
+        IKeyspaceSettingsGrain grain = await FindAsync<IKeyspaceSettingsGrain>(cancellation).ConfigureAwait(false);
         KeyspaceAnswer answer;
         try
         {
@@ -64,7 +64,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
 
     public async ValueTask<IndexDefinition[]> GetIndexesAsync(string keyspace, CancellationToken cancellation)
     {
-        IIndexGrain grain = await FindAsync<IIndexGrain>().ConfigureAwait(false);
+        IIndexGrain grain = await FindAsync<IIndexGrain>(cancellation).ConfigureAwait(false);
         try
         {
             byte[][] definitions = await ReadAsync(() => grain.GetIndexesAsync(keyspace, withUniqueness: true))
@@ -90,7 +90,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
     /// <inheritdoc cref="Keyspaces.ProcedureSearch"/>
     public async ValueTask<string[]> FindSilosWithoutAsync(string procedure, CancellationToken cancellation)
     {
-        IProcedureGrain grain = await FindAsync<IProcedureGrain>().ConfigureAwait(false);
+        IProcedureGrain grain = await FindAsync<IProcedureGrain>(cancellation).ConfigureAwait(false);
         try
         {
             return await ReadAsync(() => grain.FindSilosWithoutAsync(procedure)).WaitAsync(timeout, cancellation).ConfigureAwait(false);
@@ -110,7 +110,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
 
     private async ValueTask<T> ChangeIndexAsync<T>(string keyspace, Func<IIndexGrain, Task<T>> change, CancellationToken cancellation)
     {
-        IIndexGrain grain = await FindAsync<IIndexGrain>().ConfigureAwait(false);
+        IIndexGrain grain = await FindAsync<IIndexGrain>(cancellation).ConfigureAwait(false);
         try
         {
             return await change(grain).WatchedBy(watch).WaitAsync(timeout, cancellation).ConfigureAwait(false);
@@ -136,11 +136,11 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
         }
     }
 
-    private async ValueTask<TGrain> FindAsync<TGrain>()
+    private async ValueTask<TGrain> FindAsync<TGrain>(CancellationToken cancellation)
         where TGrain : IGrainWithIntegerKey
     {
-        if (services.GetService<LocalSiloStart>() is { CanSend: false })
-            throw LocalSiloStart.CreateError();
+        if (services.GetService<LocalSiloStart>() is { IsOver: false })
+            await services.GetRequiredService<IGrid>().WaitUntilReadyAsync(timeout, cancellation).ConfigureAwait(false);
         if (own is not null)
             await own.ConnectForCallAsync().ConfigureAwait(false);
         try

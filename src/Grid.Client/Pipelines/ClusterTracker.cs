@@ -53,8 +53,10 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     {
         if (Interlocked.Exchange(ref _isOpening, 1) == 0)
             dispatcher.Work.Queue(new BackgroundWork(KeepOpeningAsync));
-        _ = ExpireIfBlockingStartupAsync();
     }
+
+    /// <summary>Returns how long a call that begins now can wait. The first call starts the silo of this process.</summary>
+    public int BeginCall(int timeoutMs) => SiloStart is { IsOver: false } start ? start.BeginCall(timeoutMs) : timeoutMs;
 
     /// <inheritdoc cref="OperationDispatcher.OpenAsync"/>
     public async ValueTask OpenAsync(int timeoutMs, CancellationToken token)
@@ -62,11 +64,9 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         if (_shards is not null)
             return;
         BeginOpening();
-        if (await ExpireIfBlockingStartupAsync().WaitAsync(token).ConfigureAwait(false))
-            throw LocalSiloStart.CreateError();
         try
         {
-            await _opened.Task.WaitAsync(TimeSpan.FromMilliseconds(timeoutMs), dispatcher.Clock.Time, token).ConfigureAwait(false);
+            await _opened.Task.WaitAsync(TimeSpan.FromMilliseconds(BeginCall(timeoutMs)), dispatcher.Clock.Time, token).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -149,8 +149,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     /// <summary>Creates the error for a call that timed out before the cluster was known.</summary>
     public GridUnavailableException NotResponding(int timeoutMs)
     {
-        if (SiloStart is { CanSend: false })
-            return LocalSiloStart.CreateError();
+        if (SiloStart is { IsOver: false } start)
+            return start.CreateError();
         Exception? fault = _lastFault;
         return new GridUnavailableException(
             $"The cluster did not respond within {timeoutMs} ms, so nothing was sent. Check that a silo with AddGrid() is running and " +
@@ -170,13 +170,23 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         : throw new GridException(
             $"The cluster (version {info.Version}) reports {info.ShardCount} shards; the valid range is 1 to {ClusterInfo.ShardCountMax}.");
 
-    /// <summary>Fails the queued calls and returns true if the caller keeps the local silo from starting.</summary>
-    private Task<bool> ExpireIfBlockingStartupAsync() =>
-        SiloStart?.IsBlockedByCallerAsync(dispatcher.Admission.ExpireAll) ?? Task.FromResult(false);
+    private async Task FailWithSiloAsync(LocalSiloStart start)
+    {
+        await start.Failed.ConfigureAwait(false);
+        _opened.TrySetException(start.CreateError());
+        _ = _opened.Task.Exception;
+        dispatcher.Admission.ExpireAll();
+    }
 
     /// <summary>Queries the cluster, with backoff, until it responds or the client is disposed.</summary>
     private async Task KeepOpeningAsync()
     {
+        if (SiloStart is { } start)
+        {
+            _ = FailWithSiloAsync(start);
+            await start.CanSend.ConfigureAwait(false);
+        }
+
         for (int attempt = 1; !dispatcher.IsClosed; attempt++)
         {
             try

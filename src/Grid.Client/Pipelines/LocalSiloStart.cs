@@ -1,90 +1,58 @@
-using Microsoft.Extensions.Logging;
+using System.Diagnostics;
 
 namespace Grid.Client.Pipelines;
 
-/// <summary>Tracks the startup of the silo in this process, to fail a call that keeps that silo from starting. Thread-safe.</summary>
-/// <remarks>
-/// The host does not reveal which service makes a call. Once a service of the application has started, a call may be its background work,
-/// which can wait for the silo. Such a call only causes a warning.
-/// </remarks>
-internal sealed partial class LocalSiloStart
+/// <summary>Starts the silo of this process at the first call, and lets calls wait for the cluster during the startup. Thread-safe.</summary>
+/// <param name="start">Starts the silo unless the host has done that, and completes when the startup is over.</param>
+/// <param name="limit">How long after the first call the calls can wait, even if their own timeouts are shorter.</param>
+internal sealed class LocalSiloStart(Func<Task> start, TimeSpan limit)
 {
-    /// <summary>How long a call waits for the startup to advance, because the caller may await the call only later.</summary>
-    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(1);
+    private readonly TaskCompletionSource _canSend = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _firstCall;
+    private volatile bool _isOver;
 
-    private readonly AsyncLocal<bool> _isInHost = new();
-    private readonly Step _beforeHost = new(hasBackgroundWork: false);
-    private readonly ILogger _logger;
-    private volatile Step? _current;
-    private volatile bool _canSend;
+    /// <summary>Whether the silo has started, and the host no longer waits for Grid.</summary>
+    public bool IsOver => _isOver;
 
-    public LocalSiloStart(ILogger<LocalSiloStart> logger)
+    /// <summary>Completes when the silo can send messages.</summary>
+    public Task CanSend => _canSend.Task;
+
+    /// <summary>Completes if the silo has failed to start.</summary>
+    public Task Failed => _failure.Task;
+
+    public void OnCanSend() => _canSend.TrySetResult();
+
+    public void OnOver() => _isOver = true;
+
+    /// <summary>Starts the silo if necessary, and returns how long a call with the given timeout can wait.</summary>
+    public int BeginCall(int timeoutMs)
     {
-        _logger = logger;
-        _current = _beforeHost;
-    }
-
-    /// <summary>Whether the silo can send messages.</summary>
-    public bool CanSend => _canSend;
-
-    public static GridUnavailableException CreateError() => new(
-        "Grid was used before the silo of this application has started, so nothing was sent. Move the code after " +
-        "'await app.StartAsync()', or into StartAsync of a hosted service that is registered after UseOrleans() and AddGrid().");
-
-    /// <summary>Marks the caller's execution context as that of the host, which passes it on to its services.</summary>
-    public void OnHostBegun()
-    {
-        _isInHost.Value = true;
-        _current = null;
-    }
-
-    /// <summary>Records that the host is starting services that precede the silo.</summary>
-    public void OnEarlierServices(bool hasBackgroundWork) => _current = new Step(hasBackgroundWork);
-
-    public void OnSiloStarting() => _current = null;
-
-    public void OnCanSend()
-    {
-        _current = null;
-        _canSend = true;
-    }
-
-    /// <summary>Returns whether the silo cannot start until the caller continues.</summary>
-    /// <param name="onBlocked">Runs if so, once for all concurrent callers.</param>
-    public Task<bool> IsBlockedByCallerAsync(Action onBlocked)
-    {
-        if (_current is not { } step || (step != _beforeHost && !_isInHost.Value))
-            return Task.FromResult(false);
-        lock (step)
-            return step.Check ??= CheckAsync(step, onBlocked);
-    }
-
-    private async Task<bool> CheckAsync(Step step, Action onBlocked)
-    {
-        await Task.Delay(GracePeriod).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        if (_current != step)
-            return false;
-        if (step.HasBackgroundWork)
+        if (Interlocked.CompareExchange(ref _firstCall, Stopwatch.GetTimestamp(), 0) == 0)
         {
-            LogWaiting();
-            return false;
+            // The silo outlives the caller, so it must not inherit the caller's activity, scope or transaction.
+            ThreadPool.UnsafeQueueUserWorkItem(static self => _ = self.StartAsync(), this, preferLocal: false);
         }
 
-        lock (step)
-            step.Check = null;
-        onBlocked();
-        return true;
+        TimeSpan left = limit - Stopwatch.GetElapsedTime(Volatile.Read(ref _firstCall));
+        return Failed.IsCompleted ? 0 : Math.Max(timeoutMs, (int)left.TotalMilliseconds);
     }
 
-    [LoggerMessage(EventId = 1290, Level = LogLevel.Warning,
-        Message = "A Grid call is waiting for the silo, which starts after another hosted service. If that service awaits the call, it " +
-            "will time out: register the service after UseOrleans() and AddGrid()")]
-    private partial void LogWaiting();
+    /// <summary>Creates the error for a call that has not reached the cluster during the startup.</summary>
+    public GridUnavailableException CreateError() => Failed.IsCompleted
+        ? new($"The silo of this application has not started, so nothing was sent. {_failure.Task.Result.Message}", _failure.Task.Result)
+        : new($"The silo of this application has not joined its cluster within {limit.TotalSeconds:0.#} s, so nothing was sent. Start " +
+            "the other instances, or raise Silo:StartWaitSeconds.");
 
-    private sealed class Step(bool hasBackgroundWork)
+    private async Task StartAsync()
     {
-        public bool HasBackgroundWork => hasBackgroundWork;
-
-        public Task<bool>? Check { get; set; }
+        try
+        {
+            await start().ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            _failure.SetResult(failure);
+        }
     }
 }

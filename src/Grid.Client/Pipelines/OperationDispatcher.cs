@@ -264,7 +264,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         if (!_hasWritten && operation.IsWrite)
             _hasWritten = true;
         _timer.EnsureRunning();
-        operation.DeadlineMs = Clock.NowMs + operation.Settings.TimeoutMs;
+        operation.DeadlineMs = Clock.NowMs + Cluster.BeginCall(operation.Settings.TimeoutMs);
         Order.Stamp(operation, scope);
     }
 

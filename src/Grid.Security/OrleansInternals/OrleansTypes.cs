@@ -25,7 +25,7 @@ internal static class OrleansTypes
     /// <summary>Gets what this class assumes, with the effect of each assumption being false.</summary>
     public static IReadOnlyList<OrleansAssumption> Assumptions =>
     [
-        new("hosted service", SiloService is not null, "calls during the host's start cannot tell whether the silo is starting"),
+        new("hosted service", SiloService is not null, "an early call does not start the silo"),
         new("membership manager", MembershipManager is not null, "every restart logs a warning"),
         new("development clustering", DevelopmentTable is not null, "Grid does not recognize UseLocalhostClustering"),
         new("tracing filter", TracingFilter is not null, "traces omit Grid's internal grain calls"),

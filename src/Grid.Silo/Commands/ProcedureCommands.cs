@@ -10,6 +10,7 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
+using Grid.Silo.Contracts;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -71,7 +72,7 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
         {
             Guard = new TypeGuard(client.StrictTypes, services),
         };
-        ProcedureCatalog.Load(services, settings.Current.ProcedureAssemblies, serializer).ForEach(commands.Add);
+        ProcedureCatalog.Load(ApplicationServices.Of(services), settings.Current.ProcedureAssemblies, serializer).ForEach(commands.Add);
         return commands;
     }
 

@@ -24,8 +24,8 @@ internal sealed class EmbeddedSiloSection : SiloSection
     public override int GatewayPort { get; set; } = Client.Hosting.ConnectionText.GatewayPort;
 
     /// <summary>
-    /// How long host startup waits for Grid to be ready, in seconds; 0 to not wait. After that, startup continues and calls wait.
+    /// How long host startup and early calls wait for Grid to be ready, in seconds; 0 to not wait. After that, startup continues.
     /// </summary>
     [Setting(Least = 1, Most = 3600, OrZero = true)]
-    public int StartWaitSeconds { get; set; } = 30;
+    public int StartWaitSeconds { get; set; } = (int)HostSettings.DefaultStartWait.TotalSeconds;
 }

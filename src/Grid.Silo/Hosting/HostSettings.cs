@@ -19,6 +19,9 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
     /// <summary>The time allowed for shutdown in addition to the drain. It is the default of a .NET host.</summary>
     public static readonly TimeSpan ShutdownTimeAfterDrain = TimeSpan.FromSeconds(30);
 
+    /// <summary>The default of <see cref="StartWait"/>, and the limit for early calls if the host does not wait.</summary>
+    public static readonly TimeSpan DefaultStartWait = TimeSpan.FromSeconds(30);
+
     /// <summary>The <c>Silo</c> section, with dynamic ports resolved. An empty cluster ID or service ID is not configured.</summary>
     public required SiloSection Silo { get; init; }
 

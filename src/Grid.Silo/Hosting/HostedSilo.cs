@@ -3,6 +3,7 @@ using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -40,9 +41,11 @@ internal static class HostedSilo
         IServiceCollection services = silo.Services;
         if (SiloSetup.Find(services) is not { } setup)
         {
-            setup = Register(silo, SettingsSource.Read);
-            services.AddHostedService<HostedStart>();
-            services.AddHostedService<HostedStop>();
+            setup = Register(silo, ReadSettings);
+            SiloService.AddTo(services);
+            services.AddSingleton<HostedStart>().AddHostedService(static provider => provider.GetRequiredService<HostedStart>());
+            services.AddSingleton<FirstUse>().AddSingleton(static provider => provider.GetRequiredService<FirstUse>().Calls);
+            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<FirstUse>());
             services.AddHostedService<HostedSettings>();
             services.AddHostedService<PersistenceHint>();
             services.AddSingleton<IConfigurationValidator, SafeguardValidator>();
@@ -50,7 +53,6 @@ internal static class HostedSilo
             services.AddSingleton<CallReadiness>();
             services.AddSingleton<MetadataScope>();
             services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinWarmUp>();
-            StartProgress.AddTo(services);
             ApplicationCallFilters.AddTo(services);
         }
 
@@ -62,13 +64,20 @@ internal static class HostedSilo
     public static void AddTo(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings) =>
         SettingsBinding.Prefer(silo.Services, Register(silo, readSettings));
 
+    private static HostSettings ReadSettings(IServiceProvider services)
+    {
+        SiloSetup setup = services.GetRequiredService<SiloSetup>();
+        IConfiguration configuration = services.GetService<IConfiguration>() ?? new ConfigurationBuilder().Build();
+        return setup.IsManual ? ManualSilo.Read(services, configuration) : new EmbeddedSettings(configuration).Read(setup.HasWebTestServer);
+    }
+
     private static SiloSetup Register(ISiloBuilder silo, Func<IServiceProvider, HostSettings> readSettings)
     {
         IServiceCollection services = silo.Services;
         SiloSetup setup = new(services);
         services.AddSingleton(setup);
         services.AddSingleton(readSettings);
-        SettingsBinding.AddDefaults(services, setup);
+        SettingsBinding.AddTo(services, setup);
         MembershipDefaults.AddTo(services, () => setup.IsTableWrapped);
         services.TryAddKeyedSingleton(GridConstants.RecordStorage, (provider, _) => CreateDefaultStorage(provider, setup));
         if (!setup.HadClustering)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using Grid.Client;
+using Grid.Client.Pipelines;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.Hosting;
@@ -10,11 +11,10 @@ using Orleans.Configuration;
 
 namespace Grid.Silo.Hosting;
 
-/// <summary>
-/// Runs around the startup of an embedded silo. It reports problems early that would otherwise fail late or obscurely, and completes when
-/// Grid is ready for the application's first call.
-/// </summary>
+/// <summary>Starts an application's silo in three steps. Each runs once, for the host or for the first call. Thread-safe.</summary>
 internal sealed partial class HostedStart(
+    HostedStart.OrleansService orleans,
+    LocalSiloStart calls,
     HostSettings settings,
     SiloSetup setup,
     SetupWarnings warnings,
@@ -25,15 +25,63 @@ internal sealed partial class HostedStart(
     IOptions<GridSecurityOptions> security,
     IOptions<GridOptions> options,
     ClusterBootstrap bootstrap,
-    SupersededSilo superseded,
     IGrid grid,
     KeyspaceSharding sharding,
-    ILogger<HostedStart> logger) : IHostedLifecycleService
+    ILogger<HostedStart> logger) : IHostedService, IDisposable
 {
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(3);
 
+    private readonly CancellationTokenSource _abort = new();
+    private readonly Dictionary<string, Task> _steps = [];
+
+    /// <summary>Reports problems early that would otherwise fail late or obscurely.</summary>
     /// <exception cref="GridException">A port is in use, or the first silo is unreachable.</exception>
-    public async Task StartingAsync(CancellationToken cancellationToken)
+    public Task CheckAsync(CancellationToken cancellation) => RunOnceAsync(nameof(CheckAsync), CheckSetupAsync, cancellation);
+
+    /// <summary>Starts Orleans, including the application's startup tasks.</summary>
+    public async Task JoinAsync(CancellationToken cancellation)
+    {
+        await CheckAsync(cancellation);
+        await RunOnceAsync(nameof(JoinAsync), abort => orleans.Service?.StartAsync(abort) ?? Task.CompletedTask, cancellation);
+    }
+
+    /// <summary>Completes when Grid is ready, or at the time limit, because calls wait on their own and other silos may start later.</summary>
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        await JoinAsync(cancellationToken);
+        await RunOnceAsync(nameof(StartAsync), FinishAsync, cancellationToken);
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Stops Orleans, even if it is still starting.</summary>
+    public Task LeaveAsync(CancellationToken cancellation)
+    {
+        Dispose();
+        return orleans.Service?.StopAsync(cancellation) ?? Task.CompletedTask;
+    }
+
+    /// <summary>Aborts an incomplete startup. A startup task may have kept the token of a complete one.</summary>
+    public void Dispose()
+    {
+        if (!calls.IsOver)
+            _abort.Cancel();
+    }
+
+    private async Task RunOnceAsync(string name, Func<CancellationToken, Task> run, CancellationToken cancellation)
+    {
+        Task? step;
+        lock (_steps)
+        {
+            if (!_steps.TryGetValue(name, out step))
+                _steps[name] = step = Task.Run(() => run(_abort.Token), _abort.Token);
+        }
+
+        await using (cancellation.Register(_abort.Cancel))
+            await step;
+    }
+
+    private async Task CheckSetupAsync(CancellationToken cancellationToken)
     {
         foreach (string warning in settings.Warnings.Concat(warnings.BeforeJoining()))
             LogWarning(warning);
@@ -53,30 +101,16 @@ internal sealed partial class HostedStart(
             await WaitForFirstSiloAsync(first, cancellationToken);
     }
 
-    /// <summary>
-    /// Runs after the silo has joined. Startup continues if Grid is not ready in time, because calls wait on their own and other silos may
-    /// start later.
-    /// </summary>
-    public async Task StartAsync(CancellationToken cancellationToken)
+    private async Task FinishAsync(CancellationToken cancellationToken)
     {
         if (settings.StartWait > TimeSpan.Zero)
             await WaitUntilServedAsync(settings.StartWait, cancellationToken);
+        calls.OnOver();
         if (warnings.AfterJoining() is { } warning)
             LogWarning(warning);
         EndpointOptions own = endpoints.Value;
         LogUp(name.Value.SiloName, own.AdvertisedIPAddress, own.SiloPort, own.GatewayPort, cluster.Value.ClusterId);
     }
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>Fails the application if the silo has stopped it, so that a process manager does not take that for a normal exit.</summary>
-    /// <exception cref="GridException">The silo's cluster has yielded to another cluster of the same name.</exception>
-    public Task StoppedAsync(CancellationToken cancellationToken) =>
-        superseded.Reason is { } reason ? Task.FromException(new GridException(reason)) : Task.CompletedTask;
 
     private async Task WaitUntilServedAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -168,4 +202,7 @@ internal sealed partial class HostedStart(
     [LoggerMessage(EventId = 1907, Level = LogLevel.Information,
         Message = "{Name} is ready: silo endpoint {Address}:{SiloPort}, gateway port {GatewayPort}, cluster '{Cluster}'")]
     private partial void LogUp(string name, IPAddress address, int siloPort, int gatewayPort, string cluster);
+
+    /// <summary>Orleans' hosted service, whose creation validates the silo. Null in a version of Orleans that has another one.</summary>
+    internal sealed record OrleansService(IHostedService? Service);
 }

@@ -28,7 +28,7 @@ internal sealed class SetupWarnings(
     {
         foreach (string risk in setup.IsTableWrapped ? MembershipDefaults.FindRisks(orleans.Value) : [])
             yield return risk;
-        foreach (string ignored in setup.IsManual ? FindIgnoredKeys() : [])
+        foreach (string ignored in setup.IsManual ? ManualSilo.FindIgnoredKeys(settings, grid.Value, cluster.Value, endpoints.Value) : [])
             yield return ignored;
         if (embeddedStore is { Silos.Count: > 0 } && grid.Value is { Profile: GridProfile.Cache, DataDirectory.Length: 0 })
             yield return TokensCanDecrease;
@@ -52,22 +52,6 @@ internal sealed class SetupWarnings(
             ? null
             : "The cluster has fewer than three instances so far, and stores its metadata itself. Two instances don't survive a crash: " +
                 "the other one can stop serving until an operator acts. Run three, or configure an Orleans clustering provider.";
-    }
-
-    private IEnumerable<string> FindIgnoredKeys()
-    {
-        (string Key, object Configured, object Used, string Options)[] keys =
-        [
-            ("Grid:ShardCount", settings.Grid.ShardCount, grid.Value.ShardCount, nameof(GridOptions)),
-            ("Grid:RecordStorage", settings.Grid.RecordStorage, grid.Value.RecordStorage, nameof(GridOptions)),
-            ("Silo:ClusterId", settings.Silo.ClusterId, cluster.Value.ClusterId, nameof(ClusterOptions)),
-            ("Silo:ServiceId", settings.Silo.ServiceId, cluster.Value.ServiceId, nameof(ClusterOptions)),
-            ("Silo:SiloPort", settings.Silo.SiloPort, endpoints.Value.SiloPort, nameof(EndpointOptions)),
-        ];
-        return keys
-            .Where(key => settings.Configuration[key.Key] is { Length: > 0 } && !key.Configured.Equals(key.Used))
-            .Select(static key => $"{key.Key} is ignored, and the silo uses '{key.Used}'. With silo.AddGrid() and your own clustering, " +
-                $"set it in code, in {key.Options}.");
     }
 
     private static string DescribeReplacedId(string key, string replaced, string purpose) =>

@@ -17,6 +17,12 @@ internal sealed class SiloSetup(IServiceCollection services)
     private readonly ServiceDescriptor? _hostTable = LastTable(services);
     private ServiceDescriptor? _gridTable;
 
+    /// <summary>The application's registrations, which are not those of a silo that has its own container.</summary>
+    public IServiceCollection Application { get; set; } = services;
+
+    /// <summary>The registrations that apply the configuration to options.</summary>
+    public List<ServiceDescriptor> SettingSteps { get; } = [];
+
     /// <summary>Whether the host had clustering before it added Grid.</summary>
     public bool HadClustering => _hostTable is not null;
 
@@ -36,7 +42,7 @@ internal sealed class SiloSetup(IServiceCollection services)
     public bool UsesEmbeddedStore =>
         IsTableWrapped && (_hostTable is null || _hostTable.ImplementationType == typeof(RegisterMembershipTable));
 
-    /// <summary>Whether the application builds the whole silo in code. Grid then leaves its IDs and its startup as they are.</summary>
+    /// <summary>Whether the application builds the whole silo in code, which selects the rules of <see cref="ManualSilo"/>.</summary>
     public bool IsManual => !PrefersConfiguration && ClustersItself;
 
     /// <summary>Whether the effective table is Orleans' development table, whose registration directly follows that of its type.</summary>
@@ -44,7 +50,7 @@ internal sealed class SiloSetup(IServiceCollection services)
 
     /// <summary>Whether the application runs in <c>WebApplicationFactory</c>.</summary>
     /// <remarks><c>UseTestServer()</c> registers the server by type, and the factory registers it by a method.</remarks>
-    public bool HasWebTestServer => _services.Any(static service =>
+    public bool HasWebTestServer => Application.Any(static service =>
         !service.IsKeyedService
         && (service.ImplementationType ?? service.ImplementationFactory?.Method.ReturnType)?.FullName == WebTestServer);
 

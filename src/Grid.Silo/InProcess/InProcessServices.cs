@@ -1,8 +1,10 @@
 using System.Reflection;
 using Grid.Client;
 using Grid.Client.Hosting;
+using Grid.Client.Pipelines;
 using Grid.Node.Copies;
 using Grid.Silo.Hosting;
+using Grid.Silo.Separate;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -23,6 +25,12 @@ internal static class InProcessServices
         RemoveHostedServices(services, typeof(IGrid).Assembly);
         if (services.Any(static service => service.ServiceType == typeof(CopyHost)))
             DisableSilo(services);
+        if (SeparateSiloSetup.Find(services) is { } separate)
+        {
+            separate.LastStep = DisableSilo;
+            Disconnect(services);
+        }
+
         services.AddOptions();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridOptions>, GridOptionsValidator>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<GridClientOptions>, GridClientOptionsValidator>());
@@ -44,14 +52,21 @@ internal static class InProcessServices
 
     private static void DisableSilo(IServiceCollection services)
     {
-        RemoveHostedServices(services, GridSilo);
+        Disconnect(services);
         RemoveHostedServices(services, typeof(Orleans.Runtime.Silo).Assembly);
+        services.RemoveAll<LocalSiloStart>();
 
         // Read only the Grid section. The silo's other settings would resolve host names and look for free ports.
         services.Replace(ServiceDescriptor.Singleton(static provider => new EmbeddedSettings(
             new ConfigurationBuilder()
                 .AddInMemoryCollection(provider.GetRequiredService<IConfiguration>().GetSection(GridConstants.ConfigurationSection).AsEnumerable())
                 .Build()).Read()));
+    }
+
+    /// <summary>Keeps the host from starting the silo, and from checking its health.</summary>
+    private static void Disconnect(IServiceCollection services)
+    {
+        RemoveHostedServices(services, GridSilo);
         services.PostConfigure<HealthCheckServiceOptions>(static health =>
         {
             foreach (HealthCheckRegistration check in health.Registrations.Where(static check => check.Factory.Method.Module.Assembly == GridSilo))
@@ -68,7 +83,7 @@ internal static class InProcessServices
         {
             if (services[i] is { IsKeyedService: false } service
                 && service.ServiceType == typeof(IHostedService)
-                && service.ImplementationType?.Assembly == assembly)
+                && (service.ImplementationType ?? service.ImplementationFactory?.Method.ReturnType)?.Assembly == assembly)
             {
                 services.RemoveAt(i);
             }

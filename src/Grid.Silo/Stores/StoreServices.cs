@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Silo.Contracts;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -19,13 +20,14 @@ internal static class StoreServices
     /// <summary>The node depends on the result, so no primary can start without knowing of the registrations.</summary>
     private static RegisteredStores CreateStores(IServiceProvider services)
     {
+        IServiceProvider application = ApplicationServices.Of(services);
         RegisteredStores stores = new(
             services.GetRequiredService<GridSettings>(),
-            services,
+            application,
             services.GetRequiredService<IGrid>,
             services.GetRequiredService<TimeProvider>(),
             services.GetRequiredService<StoreInstruments>().OnCall);
-        foreach (StoreRegistration registration in services.GetServices<StoreRegistration>())
+        foreach (StoreRegistration registration in application.GetServices<StoreRegistration>())
             stores.Add(registration);
         return stores;
     }

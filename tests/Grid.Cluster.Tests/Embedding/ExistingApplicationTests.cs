@@ -207,22 +207,14 @@ public sealed class ExistingApplicationTests
     }
 
     [Fact]
-    public async Task A_call_before_the_start_fails_with_the_remedy_and_later_calls_work()
+    public async Task A_call_before_the_start_starts_the_silo()
     {
         using IHost host = Build(static silo => silo.AddGrid());
-        Func<Task>[] calls =
-        [
-            () => CartsOf(host).SetAsync("a", "tea", options: new CallOptions { Timeout = TimeSpan.FromDays(1) }).AsTask(),
-            () => EmbeddedHost.GridOf(host).GetKeyspaceSettingsAsync("carts").AsTask(),
-        ];
-        foreach (Func<Task> call in calls)
-        {
-            GridException early = await Assert.ThrowsAsync<GridUnavailableException>(() => call().WaitAsync(Until.Limit, Token));
-            Assert.Contains("await app.StartAsync()", early.Message);
-        }
+        await EmbeddedHost.GridOf(host).GetKeyspaceSettingsAsync("carts", Token);
+        await CartsOf(host).SetAsync("a", "tea", cancellationToken: Token);
 
         await host.StartAsync(Token);
-        await Task.WhenAll(calls.Select(static call => call()));
+        Assert.Equal("tea", (await CartsOf(host).GetAsync("a", cancellationToken: Token)).Value);
         await host.StopAsync(Token);
     }
 

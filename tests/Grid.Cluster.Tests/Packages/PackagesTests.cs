@@ -1,5 +1,7 @@
 using System.IO.Compression;
 using System.Net;
+using System.Reflection;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Grid.Cluster.Tests.Deploy;
 using Grid.Cluster.Tests.Server;
@@ -92,6 +94,23 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         Assert.Equal(VersionOf("Microsoft.IdentityModel.JsonWebTokens"), VersionOf("Microsoft.IdentityModel.Protocols.OpenIdConnect"));
 
         string VersionOf(string id) => security.Descendants().Single(one => one.Attribute("id")?.Value == id).Attribute("version")!.Value;
+    }
+
+    /// <summary>With an older compiler than its common package, Razor's runtime compilation fails.</summary>
+    [Fact]
+    public void The_compiler_of_an_application_is_raised_with_the_compiler_packages_of_Orleans()
+    {
+        XElement compiler = FindDependency(Directory.GetFiles(workshop.Packages, "Grid.Client.*.nupkg").Single(), "CSharp");
+        string version = typeof(IClusterClient).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion;
+        string folder = Path.Combine(workshop.Folder("others"), "microsoft.orleans.core", Regex.Match(version, @"^[\d.]*\d").Value);
+        XElement common = FindDependency(Directory.GetFiles(folder, "*.nupkg").Single(), "Common");
+
+        Assert.Equal(common.Attribute("version")!.Value, compiler.Attribute("version")!.Value);
+        Assert.Contains("Runtime", compiler.Attribute("exclude")!.Value, StringComparison.Ordinal);
+
+        static XElement FindDependency(string package, string name) => Metadata(package).Descendants()
+            .Where(static group => group.Attribute("targetFramework")?.Value == "net10.0").Elements()
+            .Single(one => one.Attribute("id")?.Value == $"Microsoft.CodeAnalysis.{name}");
     }
 
     [Theory]

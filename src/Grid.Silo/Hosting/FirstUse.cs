@@ -1,0 +1,67 @@
+using System.Reflection;
+using Grid.Client.Pipelines;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Grid.Silo.Hosting;
+
+/// <summary>Starts the silo for a call that precedes it. If the host never starts, this class also stops the silo. Thread-safe.</summary>
+internal sealed class FirstUse : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    private readonly IServiceProvider _services;
+    private Owner _owner;
+
+    public FirstUse(IServiceProvider services, HostSettings settings)
+    {
+        _services = services;
+        Calls = new LocalSiloStart(StartAsync, settings.StartWait > TimeSpan.Zero ? settings.StartWait : HostSettings.DefaultStartWait);
+    }
+
+    private enum Owner { None, FirstUse, Host }
+
+    public LocalSiloStart Calls { get; }
+
+    /// <summary>Returns whether a tool has built the host only to use its services, as <c>dotnet ef</c> and its bundles do.</summary>
+    internal Func<bool> IsDesignTime { get; set; } = static () =>
+        Assembly.GetEntryAssembly()?.GetName().Name is "ef" or "dotnet-aspnet-codegenerator-design"
+        || Type.GetType("Microsoft.EntityFrameworkCore.EF, Microsoft.EntityFrameworkCore")?.GetProperty("IsDesignTime")?.GetValue(null) is true;
+
+    public void OnHostStarting() => Dispose();
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(FirstUse), ServiceLifecycleStage.RuntimeServices, _ =>
+        {
+            Calls.OnCanSend();
+            return Task.CompletedTask;
+        });
+
+    public void Dispose()
+    {
+        Interlocked.Exchange(ref _owner, Owner.Host);
+        AppDomain.CurrentDomain.ProcessExit -= Stop;
+    }
+
+    private Task StartAsync()
+    {
+        bool precedesHost = Interlocked.CompareExchange(ref _owner, Owner.FirstUse, Owner.None) == Owner.None;
+        if (precedesHost && IsDesignTime())
+            throw new InvalidOperationException("A design-time tool never joins a cluster. Run this code in the application instead.");
+        HostedStart start = _services.GetRequiredService<HostedStart>();
+        if (precedesHost)
+        {
+            AppDomain.CurrentDomain.ProcessExit += Stop;
+            _services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(() => Stop(null, EventArgs.Empty));
+        }
+
+        return start.StartAsync(CancellationToken.None);
+    }
+
+    private void Stop(object? sender, EventArgs arguments)
+    {
+        if (Interlocked.Exchange(ref _owner, Owner.Host) != Owner.FirstUse)
+            return;
+        using CancellationTokenSource limit = new(HostSettings.StopTime(_services.GetRequiredService<HostSettings>().Grid));
+        Task stop = Task.Run(() => _services.GetRequiredService<HostedStart>().LeaveAsync(limit.Token));
+        stop.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+    }
+}
