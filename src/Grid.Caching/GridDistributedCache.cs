@@ -1,5 +1,6 @@
 using System.Buffers;
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -68,7 +69,11 @@ internal sealed partial class GridDistributedCache(
 
     public void Refresh(string key) => RefreshAsync(key).GetAwaiter().GetResult();
 
-    public Task RefreshAsync(string key, CancellationToken token = default) => ReadAsync(key, mustExtend: true, token);
+    /// <remarks>
+    /// The session middleware calls this for every request. Skipping it while an optional grid is down can only shorten an entry's life.
+    /// </remarks>
+    public Task RefreshAsync(string key, CancellationToken token = default) =>
+        key is not null && Keyspace.OutagesOf(_entries) is { RejectsAll: true } ? Task.CompletedTask : ReadAsync(key!, mustExtend: true, token);
 
     public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
 

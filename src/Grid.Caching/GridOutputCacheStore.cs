@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Microsoft.AspNetCore.OutputCaching;
 using Microsoft.Extensions.Options;
 
@@ -24,6 +25,9 @@ internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheO
 
     private readonly IKeyspace<byte[], Guid> _tags =
         grid.GetKeyspace<byte[], Guid>($"{settings.Value.Keyspace}.tags", settings.Value.KeyspaceOptions);
+
+    /// <summary>Whether an optional grid is down. Pages are then generated and not stored, but an eviction still throws.</summary>
+    private bool IsBypassed => Keyspace.OutagesOf(_pages.Bytes) is { RejectsAll: true };
 
     public async ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>
         await FindAsync(key, cancellationToken).ConfigureAwait(false) is { } page ? page.ToArray() : null;
@@ -53,6 +57,8 @@ internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheO
             return;
         }
 
+        if (IsBypassed)
+            return;
         GetOrAddResult<Guid>[] marks = await Task.WhenAll(tags.ToArray().Select(tag =>
             _tags.GetOrAddAsync(KeyOf(tag), Guid.NewGuid(), TagLifetime, cancellationToken: cancellationToken).AsTask())).ConfigureAwait(false);
         using MemoryStream entry = new();
@@ -82,6 +88,8 @@ internal sealed class GridOutputCacheStore(IGrid grid, IOptions<GridOutputCacheO
     /// <summary>Returns the content of a page, or null if there is no page or one of its tags was evicted.</summary>
     private async ValueTask<ReadOnlyMemory<byte>?> FindAsync(string key, CancellationToken cancellationToken)
     {
+        if (IsBypassed)
+            return null;
         GridValue<byte[]> found = await _pages.GetAsync(KeyOf(key), cancellationToken: cancellationToken).ConfigureAwait(false);
         if (!found.TryGet(out byte[]? entry))
             return null;

@@ -25,8 +25,8 @@ namespace Grid.Client;
 /// <summary>Extension methods that register <see cref="IGrid"/> and wait for the cluster.</summary>
 public static partial class GridClientExtensions
 {
-    /// <summary>An unused keyspace. Reading its statistics is a cheap way to contact every shard, and needs no permission.</summary>
-    internal const string ReadyKeyspace = "grid-ready";
+    /// <inheritdoc cref="OutageTracker.ProbeKeyspace"/>
+    internal const string ReadyKeyspace = OutageTracker.ProbeKeyspace;
 
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(30);
 
@@ -140,6 +140,8 @@ public static partial class GridClientExtensions
             throw new GridUnavailableException($"The grid was not ready within {limit.TotalSeconds:0.#} s: {what}", missing) { Shard = missing.Shard };
         }
 
+        Keyspaces.Keyspace.OutagesOf(grid.GetKeyspace(ReadyKeyspace))?.MarkUp(shard: null);
+
         // A client that connected before the bootstrap lacks the cluster's first routing, and its batches would take a slower path.
         if (grid.GetKeyspace(ReadyKeyspace) is Keyspaces.Keyspace { Calls.Dispatcher: var client }
             && client.Routing == KeyspaceRouting.Initial)
@@ -202,17 +204,24 @@ public static partial class GridClientExtensions
             TypeGuard = new TypeGuard(options.StrictTypes, provider),
         };
         dispatcher.Cluster.SiloStart = provider.GetService<LocalSiloStart>();
+        dispatcher.Outages.IsOptional = options.Optional && local is null;
+        dispatcher.Outages.OnChanged = logger is null ? null : cause => LogOutage(logger, cause);
         Serializer serializer = provider.GetService<Serializer>() ?? orleans.GetRequiredService<Serializer>();
-        KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch);
+        KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch) { Outages = dispatcher.Outages };
         OrleansGridSerializer standard = new(() => serializer) { Contracts = [.. provider.GetServices<KeyspaceContract>()] };
         return new GridClient(dispatcher, options.Serializer ?? standard, transport, settings)
         {
             Procedures = settings.FindSilosWithoutAsync,
             Audit = local is null ? null : provider.GetService<IAuditLog>(),
             NearCache = dispatcher.LocalCopies is null && options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null,
-            Topics = LocalTopics(provider, dispatcher)
-                ?? new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch),
+            Topics = LocalTopics(provider, dispatcher) ?? CreateRemoteTopics(),
         };
+
+        ITopicBus CreateRemoteTopics()
+        {
+            RemoteTopicBus bus = new(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch);
+            return options.Optional ? new FailFastTopicBus(bus, dispatcher.Outages) : bus;
+        }
     }
 
     private static ITopicBus? LocalTopics(IServiceProvider provider, OperationDispatcher dispatcher) => dispatcher.Cluster.SiloStart is { } start
@@ -235,6 +244,21 @@ public static partial class GridClientExtensions
             Zone = provider.GetService<IOptions<GridClientOptions>>()?.Value.Zone,
         };
     }
+
+    private static void LogOutage(ILogger logger, string? cause)
+    {
+        if (cause is null)
+            LogAvailable(logger);
+        else
+            LogUnavailable(logger, cause);
+    }
+
+    [LoggerMessage(EventId = 1208, Level = LogLevel.Warning,
+        Message = "The grid is unavailable; caches bypass it until the client has reconnected. {Cause}")]
+    private static partial void LogUnavailable(ILogger logger, string cause);
+
+    [LoggerMessage(EventId = 1209, Level = LogLevel.Information, Message = "The grid is available again")]
+    private static partial void LogAvailable(ILogger logger);
 
     [LoggerMessage(EventId = 1207, Level = LogLevel.Warning,
         Message = "Elements that were popped from keyspace '{Keyspace}' but not returned to the caller may be lost: {Reason}")]

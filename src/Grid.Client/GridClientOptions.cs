@@ -113,9 +113,17 @@ public sealed class GridClientOptions
 
     /// <summary>
     /// The time that host startup waits for a silo to respond and for every shard to be ready, after which startup fails. The default is 30
-    /// s; the range is 100 ms to 1 day. Ignored if the application configures its own Orleans client or silo.
+    /// s; the range is 100 ms to 1 day. Ignored if the application configures its own Orleans client or silo. An <see cref="Optional"/>
+    /// client waits at most for <see cref="Timeout"/>, and then continues.
     /// </summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// Whether the application can run without the grid, as one that only caches can. The host then starts even if no silo responds. Once
+    /// a shard has not responded for <see cref="Timeout"/>, its calls throw <see cref="GridUnavailableException"/> immediately, until the
+    /// client has reconnected in the background. The default is false, with which each call waits for its timeout. Ignored in a silo.
+    /// </summary>
+    public bool Optional { get; set; }
 
     /// <summary>
     /// The serializer for keys and values that have no built-in encoding. If null, Grid uses the Orleans serializer for types that have a

@@ -29,6 +29,14 @@ public class GridException : Exception
     [field: NonSerialized]
     internal bool IsCongestion { get; init; }
 
+    /// <summary>Whether the call timed out because no primary of its shard answered it.</summary>
+    [field: NonSerialized]
+    internal bool IsUnanswered { get; init; }
+
+    /// <summary>Whether the call was not sent, because its shard is known to be down.</summary>
+    [field: NonSerialized]
+    internal bool IsRejected { get; init; }
+
     /// <summary>Whether the call is a pop with an unknown outcome, and the client puts back any elements that it has removed.</summary>
     [field: NonSerialized]
     internal bool PutsElementsBack { get; init; }

@@ -68,6 +68,7 @@ internal sealed partial class GridBackplane(IKeyspace messages, ILogger<GridBack
     private async Task ListenAsync(Subscription subscription, CancellationToken ending)
     {
         MessageDispatcher dispatcher = new(subscription.Options.CacheInstanceId, message => DeliverAsync(subscription, message), ending);
+        bool hasLoggedFailure = false;
         for (bool isFirst = true; !ending.IsCancellationRequested; isFirst = false)
         {
             try
@@ -78,6 +79,7 @@ internal sealed partial class GridBackplane(IKeyspace messages, ILogger<GridBack
                 if (subscription.Options.ConnectHandlerAsync is { } onConnected)
                     await onConnected(new BackplaneConnectionInfo(!isFirst)).ConfigureAwait(false);
                 subscription.FirstAttempt.TrySetResult();
+                hasLoggedFailure = false;
                 WatchOptions watch = new() { Prefix = subscription.Prefix, WithValues = true, Position = now };
                 await foreach (GridChange<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> change in
                     messages.WatchAsync(watch, ending).ConfigureAwait(false))
@@ -95,7 +97,9 @@ internal sealed partial class GridBackplane(IKeyspace messages, ILogger<GridBack
             }
             catch (Exception failure) when (failure is not OutOfMemoryException)
             {
-                LogNotifyFailed(failure, subscription.Options.CacheName);
+                if (!hasLoggedFailure)
+                    LogNotifyFailed(failure, subscription.Options.CacheName);
+                hasLoggedFailure = true;
             }
 
             subscription.FirstAttempt.TrySetResult();

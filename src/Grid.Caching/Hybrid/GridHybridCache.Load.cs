@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Pipelines;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.Logging;
 
@@ -68,7 +69,8 @@ internal sealed partial class GridHybridCache
         }
         catch (GridException unreachable)
         {
-            LogNoTurn(unreachable, key);
+            if (!OutageTracker.IsRejection(unreachable))
+                LogNoTurn(unreachable, key);
         }
 
         try
@@ -107,8 +109,11 @@ internal sealed partial class GridHybridCache
         {
             if (policy.Has(HybridCacheEntryFlags.DisableUnderlyingData))
                 throw;
-            LogWithoutGrid(unreachable, key);
-            CachedEntry local = await create([], token).ConfigureAwait(false);
+
+            // The client logs a known outage once.
+            if (!OutageTracker.IsRejection(unreachable))
+                LogWithoutGrid(unreachable, key);
+            CachedEntry local = await create(_unknownTags, token).ConfigureAwait(false);
             TimeSpan lifetime = policy.LocalLifetime(policy.Expiration < MaxSilence ? policy.Expiration : MaxSilence);
             _entries.PutUnwatched(key, before, local, 0, SizeOf(local), lifetime);
             return local;

@@ -1,4 +1,6 @@
 using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Client.Pipelines;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Caching.Hybrid;
@@ -59,7 +61,8 @@ internal sealed partial class GridHybridCache
             }
             catch (Exception failure) when (failure is not OutOfMemoryException)
             {
-                LogNotifyFailed(failure);
+                if (!OutageTracker.IsRejection(failure))
+                    LogNotifyFailed(failure);
             }
             finally
             {
@@ -71,7 +74,10 @@ internal sealed partial class GridHybridCache
     }
 
     /// <summary>Waits for the first attempt to start the watch. A value that was loaded before it could not be cached locally.</summary>
-    private Task WaitForWatchAsync(CancellationToken token) => _started.Task.WaitAsync(token);
+    private Task WaitForWatchAsync(CancellationToken token) =>
+        _started.Task.IsCompleted || Keyspace.OutagesOf(_grid.All) is not { RejectsAll: true }
+            ? _started.Task.WaitAsync(token)
+            : Task.CompletedTask;
 
     private void SetWatching(bool isWatching)
     {
@@ -94,7 +100,7 @@ internal sealed partial class GridHybridCache
         (bool isTag, string name) = CacheKeyspace.Read(change.Key.Span);
         if (isTag)
         {
-            _tags.OnChanged(name, change.Version);
+            InvalidateTag(name, change.Version);
             return;
         }
 
@@ -110,6 +116,12 @@ internal sealed partial class GridHybridCache
     {
         _entries.OnChanged(key, version);
         _loads.Forget(key);
+    }
+
+    private void InvalidateTag(string tag, ulong version)
+    {
+        _tags.OnChanged(tag, version);
+        _unknownTags = CreateUnknownTags();
     }
 
     private void InvalidateAll()

@@ -38,6 +38,12 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     private readonly ILogger<GridHybridCache> _logger;
     private readonly TimeProvider _time;
 
+    /// <summary>
+    /// The tags of the entries that were created without the grid, and so without marks. Any change of a tag replaces this array, which
+    /// invalidates them all.
+    /// </summary>
+    private volatile TagMark[] _unknownTags = CreateUnknownTags();
+
     public GridHybridCache(
         IGrid grid, IOptions<GridHybridCacheOptions> options, IServiceProvider services, ILogger<GridHybridCache> logger, TimeProvider? time = null)
     {
@@ -141,7 +147,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
 
         tag = CacheKeyspace.StoredTag(tag);
         await _grid.RemoveTagAsync(tag, cancellationToken).ConfigureAwait(false);
-        _tags.OnChanged(tag, ulong.MaxValue);
+        InvalidateTag(tag, ulong.MaxValue);
         _loads.Clear();
     }
 
@@ -150,7 +156,9 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     {
         if (!_entries.TryGet(key, out entry))
             return false;
-        foreach (TagMark tag in entry!.Tags)
+        if (entry!.Tags is [{ Tag: "" }])
+            return entry.Tags == _unknownTags;
+        foreach (TagMark tag in entry.Tags)
         {
             // Removing the wildcard tag clears the local cache, so its mark need not be checked.
             if (tag.Tag != AllEntries && (!_tags.TryGet(tag.Tag, out Guid mark) || mark != tag.Mark))
@@ -176,6 +184,8 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
             return false;
         }
     }
+
+    private static TagMark[] CreateUnknownTags() => [new TagMark("", Guid.Empty)];
 
     private static long SizeOf(CachedEntry entry) => EntryOverhead + (entry.Value?.Length ?? 0);
 

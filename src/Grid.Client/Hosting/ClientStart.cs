@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Grid.Client.Keyspaces;
 using Grid.Client.Routes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -22,7 +23,14 @@ internal sealed class ClientStart(IServiceProvider host) : IHostedLifecycleServi
         if (BuildTools.IsHost || !NeedsOwnClient(services))
             return;
         OwnClient client = services.GetRequiredService<OwnClient>();
-        TimeSpan timeout = services.GetRequiredService<IOptions<GridClientOptions>>().Value.ConnectTimeout;
+        GridClientOptions options = services.GetRequiredService<IOptions<GridClientOptions>>().Value;
+        if (options.Optional)
+        {
+            await StartOptionalAsync(client, options, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        TimeSpan timeout = options.ConnectTimeout;
         long began = Stopwatch.GetTimestamp();
         Task connected = client.ConnectAsync();
         try
@@ -49,4 +57,36 @@ internal sealed class ClientStart(IServiceProvider host) : IHostedLifecycleServi
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     private static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Waits for a cluster that responds, so that the first requests find it. Only an error in the configuration is thrown.</summary>
+    private async Task StartOptionalAsync(OwnClient client, GridClientOptions options, CancellationToken cancellation)
+    {
+        IGrid grid = host.GetRequiredService<IGrid>();
+        TimeSpan timeout = options.Timeout < options.ConnectTimeout ? options.Timeout : options.ConnectTimeout;
+        long began = Stopwatch.GetTimestamp();
+        Task connected = client.ConnectAsync();
+        Task attempt = Task.WhenAny(connected, client.FirstFailure);
+        await attempt.WaitAsync(timeout, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+        client.RetryRefusals();
+        if (!connected.IsCompleted)
+        {
+            MarkDown(client.Missing(waited: null));
+            return;
+        }
+
+        await connected.ConfigureAwait(false);
+        try
+        {
+            TimeSpan rest = timeout - Stopwatch.GetElapsedTime(began);
+            await grid.WaitUntilReadyAsync(rest > ShortestWait ? rest : ShortestWait, cancellation).ConfigureAwait(false);
+        }
+        catch (GridUnavailableException missing)
+        {
+            MarkDown(missing);
+        }
+
+        void MarkDown(GridException cause) =>
+            Keyspace.OutagesOf(grid.GetKeyspace(GridClientExtensions.ReadyKeyspace))?.MarkDown(shard: null, cause.Message);
+    }
 }

@@ -15,6 +15,9 @@ namespace Grid.Client.Hosting;
 internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient? own, TimeSpan timeout, GatewayWatch? watch = null)
     : IKeyspaceSettingsStore
 {
+    /// <summary>The client's outages, or null if calls always wait.</summary>
+    public OutageTracker? Outages { private get; init; }
+
     public async ValueTask<KeyspaceSettings> GetAsync(string keyspace, CancellationToken cancellation)
     {
         IKeyspaceSettingsGrain grain = await FindAsync<IKeyspaceSettingsGrain>(cancellation).ConfigureAwait(false);
@@ -139,6 +142,8 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
     private async ValueTask<TGrain> FindAsync<TGrain>(CancellationToken cancellation)
         where TGrain : IGrainWithIntegerKey
     {
+        if (Outages is { RejectsAll: true })
+            throw Outages.CreateRejection();
         if (services.GetService<LocalSiloStart>() is { IsOver: false })
             await services.GetRequiredService<IGrid>().WaitUntilReadyAsync(timeout, cancellation).ConfigureAwait(false);
         if (own is not null)

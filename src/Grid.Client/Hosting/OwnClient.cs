@@ -19,6 +19,7 @@ namespace Grid.Client.Hosting;
 internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RefusalPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CallConnectWait = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(2);
 
@@ -30,8 +31,11 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     private readonly ILogger<OwnClient> _logger;
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _lock = new();
+    private readonly TaskCompletionSource _firstFailure = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _connected;
+    private volatile bool _retriesRefusals;
     private bool _reported;
+    private string? _lastRefusal;
     private volatile string _failureReason = "no response yet";
 
     /// <summary>Builds the client without connecting.</summary>
@@ -82,6 +86,12 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     /// <summary>Whether the <see cref="FailureReason"/> is a certificate.</summary>
     public bool HasCertificateProblem => _query.CertificateProblem is not null;
 
+    /// <summary>Completes when a connection attempt has failed for a reason that is not permanent.</summary>
+    public Task FirstFailure => _firstFailure.Task;
+
+    /// <summary>Retries after permanent errors too, because the host has started without a connection and cannot report them.</summary>
+    public void RetryRefusals() => _retriesRefusals = true;
+
     /// <summary>Connects, retrying as needed. Fails on a permanent error, such as a gateway of another cluster.</summary>
     public Task ConnectAsync()
     {
@@ -114,12 +124,23 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
     public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
     {
         if (await _query.ExplainAsync(exception, cancellationToken).ConfigureAwait(false) is { } reason)
-            throw reason;
+        {
+            if (!_retriesRefusals)
+                throw reason;
+            string refusal = reason.Message.TrimEnd('.');
+            if (refusal != _lastRefusal)
+                LogWaiting(_clusterId, _where, refusal);
+            _failureReason = _lastRefusal = refusal;
+            await Task.Delay(RefusalPause, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+
         if (!ClusterQuery.LacksCause(exception))
             _failureReason = _query.CertificateProblem ?? Root(exception).Message.TrimEnd('.');
         if (!_reported)
             LogWaiting(_clusterId, _where, _failureReason);
         _reported = true;
+        _firstFailure.TrySetResult();
         await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
         return true;
     }

@@ -71,6 +71,9 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
             "decorator, return the keyspace that it wraps; in a mock, return a keyspace of an InProcessGrid.");
     }
 
+    /// <summary>Returns the outages of a keyspace's client, or null if the keyspace is not backed by one of Grid's own.</summary>
+    public static OutageTracker? OutagesOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.Outages;
+
     /// <summary>Like <see cref="Of"/>, but returns null if the keyspace is not backed by one of Grid's own.</summary>
     public static Keyspace? TryOf(IKeyspace? keyspace)
     {

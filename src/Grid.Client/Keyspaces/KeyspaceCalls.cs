@@ -277,8 +277,11 @@ internal sealed class KeyspaceCalls
         CallSettings settings = Settings(options);
         token.ThrowIfCancellationRequested();
 
-        // A clear must take its place among the calls before the caller starts the next one, even if the shards are not known yet.
-        if (kind != OperationKind.Clear)
+        // A wait for readiness must outlast an outage. A clear must take its place among the calls before the caller starts the next one,
+        // even if the shards are not known yet.
+        if (Name == OutageTracker.ProbeKeyspace)
+            await Dispatcher.Cluster.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
+        else if (kind != OperationKind.Clear)
             await Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
         long untilMs = Dispatcher.Clock.NowMs + settings.TimeoutMs;
         while (true)

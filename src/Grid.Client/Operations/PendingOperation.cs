@@ -128,6 +128,8 @@ internal abstract class PendingOperation
     {
         if (_began != 0 || error is not null)
             _calls!.Meter.OnOver(Keyspace, Kind, IsOfManyKeys, _began, error);
+        if (error is GridException failure)
+            _calls!.OnFailed?.Invoke(failure, Settings.TimeoutMs);
         EndSpan(error);
     }
 

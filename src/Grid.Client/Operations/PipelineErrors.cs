@@ -29,7 +29,7 @@ internal static class PipelineErrors
             return new GridIndeterminateException(
                 $"{what} was sent, but no reply arrived {within}, so it may have taken effect. Read the entry before retrying." +
                 Cause(failureReason, " Last error: "), failureReason?.Fault)
-            { Shard = shard, Keyspace = operation.Keyspace };
+            { Shard = shard, Keyspace = operation.Keyspace, IsUnanswered = true };
         }
 
         return failureReason?.Status switch
@@ -43,7 +43,7 @@ internal static class PipelineErrors
             _ => new GridUnavailableException(
                 $"{what} found no available primary {within}{Unchanged(operation)}. Run `grid status` to see the shard's state." +
                 Cause(failureReason, " Last error: "), failureReason.Fault)
-            { Shard = shard, Keyspace = operation.Keyspace },
+            { Shard = shard, Keyspace = operation.Keyspace, IsUnanswered = true },
         };
 
         // Omit the last error: it concerns other operations and would mislead the caller.
@@ -51,6 +51,7 @@ internal static class PipelineErrors
         {
             Shard = shard,
             Keyspace = operation.Keyspace,
+            IsUnanswered = true,
         };
     }
 

@@ -38,7 +38,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         Settings = PipelineSettings.From(options);
         Clock = new MonotonicClock(time);
         HeldLocks = new HeldLockTimes(Clock);
-        Calls = new ClientCalls(work, meter ?? ClientMeter.Off);
+        Outages = new OutageTracker(this);
+        Calls = new ClientCalls(work, meter ?? ClientMeter.Off) { OnFailed = Outages.OnCallFailed };
         Capacity = new OutstandingCapacity(options.OperationsOutstandingMax, options.BytesOutstandingMax, capacityStripes);
         Admission = new AdmissionQueue(this, Capacity, options.OperationsWaitingMax);
         Cluster = new ClusterTracker(this, source, random);
@@ -63,6 +64,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     public AdmissionQueue Admission { get; }
 
     public ClusterTracker Cluster { get; }
+
+    public OutageTracker Outages { get; }
 
     public RoutingTracker Rerouting { get; }
 
@@ -118,7 +121,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
 
     /// <summary>Waits until the shard count is known.</summary>
     /// <exception cref="GridUnavailableException">The cluster did not respond within <paramref name="timeoutMs"/>.</exception>
-    public ValueTask OpenAsync(int timeoutMs, CancellationToken token) => Cluster.OpenAsync(timeoutMs, token);
+    public ValueTask OpenAsync(int timeoutMs, CancellationToken token) => Outages.OpenAsync(timeoutMs, token);
 
     /// <inheritdoc cref="FormatLevelGate.HasSilosBelowAsync"/>
     public ValueTask<bool> HasSilosBelowAsync(int level, CancellationToken token) => FormatLevel.HasSilosBelowAsync(level, token);
@@ -163,6 +166,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     {
         if (Router.HasLocalShards && LeasedReads.Allows(operation, data) && TryReadLocally(operation, data))
             return;
+        if (Outages.TryReject(operation, data.Key))
+            return;
         bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);
         if (isAdmitted)
@@ -174,6 +179,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Starts a multi-key call. Operations on the same key keep their order.</summary>
     public void StartMany(PendingOperation operation, in KeyOperations keys)
     {
+        if (Outages.TryReject(operation, keys))
+            return;
         bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(keys.Count, keys.Bytes);
         BeginCall(operation, OperationScope.Key);
         if (isAdmitted)
@@ -185,6 +192,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Starts an operation on a specific shard, regardless of its key.</summary>
     public void StartOn(ShardPipeline shard, PendingOperation operation, in Operation data)
     {
+        if (Outages.TryRejectOn(shard, operation))
+            return;
         bool isAdmitted = TryAdmitShardBound(operation, 1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);
         if (isAdmitted)
@@ -196,6 +205,8 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Starts an operation on every shard, and resizes the call to their number. That number need not be known yet.</summary>
     public void StartOnAll<T>(ManyOperation<T> operation, in Operation data)
     {
+        if (Outages.TryRejectOn(shard: null, operation))
+            return;
         ShardPipeline[] pipelines = Cluster.Shards?.Pipelines ?? [];
         bool isAdmitted = TryAdmitShardBound(operation, pipelines.Length, pipelines.Length * (long)Batch.SizeOf(data));
         BeginCall(operation, data.Scope);

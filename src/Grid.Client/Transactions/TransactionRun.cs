@@ -52,7 +52,8 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
                     return result;
                 }
             }
-            catch (GridUnavailableException failure) when (failure.IsOutage && MayRetry && Elapsed < _dispatcher.Options.Timeout)
+            catch (GridUnavailableException failure)
+                when (failure is { IsOutage: true, IsRejected: false } && MayRetry && Elapsed < _dispatcher.Options.Timeout)
             {
                 // A failover can fail a request early, without an effect, to keep the client's order.
                 await BackOffAsync(_attempts);
