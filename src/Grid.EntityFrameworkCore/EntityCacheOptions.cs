@@ -39,6 +39,13 @@ public sealed class EntityCacheOptions
     /// </summary>
     public Func<DbContext, string>? SessionKey { get; set; }
 
+    /// <summary>
+    /// Gets the entity types to cache, with their derived types. Lookups and saves of other tables do not use Grid. If the set is empty,
+    /// all types are cached.
+    /// </summary>
+    /// <remarks>Every application that writes a table must include its type before any instance looks it up.</remarks>
+    public ISet<Type> IncludedTypes { get; } = new HashSet<Type>();
+
     /// <summary>Gets the entity types whose tables are not cached, so that their saves do not depend on Grid.</summary>
     /// <remarks>A writer must not exclude a type that another instance caches.</remarks>
     public ISet<Type> ExcludedTypes { get; } = new HashSet<Type>();

@@ -34,6 +34,7 @@ public static class GridEntityCacheExtensions
         return services
             .AddSingleton(root => new EntityCache<TContext>(root, options))
             .AddSingleton(new RegisteredCache(options.Keyspace))
+            .AddSingleton(root => new ContextTables(root, typeof(TContext), options, CreateContext<TContext>))
             .AddSingleton<IHostedService>(static root => root.GetRequiredService<EntityCache<TContext>>())
             .ConfigureDbContext<TContext>(static (root, builder) => builder.UseGridEntityCache<TContext>(root), ServiceLifetime.Singleton);
     }
@@ -60,7 +61,7 @@ public static class GridEntityCacheExtensions
     /// <remarks>It reads the database in a transaction, while Grid is unavailable, and if the row cannot be cached safely.</remarks>
     /// <typeparam name="TEntity">The entity type.</typeparam>
     /// <param name="set">The set.</param>
-    /// <param name="keyValues">The values of the primary key.</param>
+    /// <param name="keyValues">The values of the primary key, optionally followed by a cancellation token.</param>
     /// <param name="cancellationToken">A token to cancel the lookup.</param>
     /// <returns>The entity, or null if there is none.</returns>
     /// <exception cref="InvalidOperationException">The context has no cache.</exception>
@@ -86,4 +87,7 @@ public static class GridEntityCacheExtensions
         DbContext context = set.GetService<ICurrentDbContext>().Context;
         return context.RequireInterceptor<WriteInterceptor>().Writes.InvalidateAsync(context, set.EntityType);
     }
+
+    private static DbContext? CreateContext<TContext>(IServiceProvider scope)
+        where TContext : DbContext => scope.GetService<IDbContextFactory<TContext>>()?.CreateDbContext() ?? scope.GetService<TContext>();
 }

@@ -48,7 +48,7 @@ public sealed class EntityCaching : IDisposable
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
         builder.AddGrid();
         builder.Services.AddDbContext<ShopContext>(options => options.UseSqlite(builder.Configuration.GetConnectionString("shop")));
-        builder.Services.AddGridEntityCache<ShopContext>();
+        builder.Services.AddGridEntityCache<ShopContext>(cache => cache.IncludedTypes.Add(typeof(Product)));
         WebApplication app = builder.Build();
 
         app.MapGet("/products/{id}", async (int id, ShopContext shop) =>

@@ -48,6 +48,11 @@ internal sealed partial class CacheTelemetry(ILoggerFactory? loggers, IMeterFact
         "Failed to evict committed changes from keyspace '{Keyspace}'; retrying. Until then, it can serve old rows. {Error}")]
     public partial void LogNotEvicted(string keyspace, string error);
 
+    [LoggerMessage(EventId = 6609, Level = LogLevel.Warning, Message =
+        "Failed to create a {Context} outside a request. Until its first lookup, other contexts invalidate only the tables that they "
+        + "cache themselves. {Error}")]
+    public partial void LogUnknownModel(string context, string error);
+
     [LoggerMessage(EventId = 6607, Level = LogLevel.Warning, Message =
         "Lookups of {Entity} read the database, because {Reason}.")]
     private partial void LogUncached(string entity, string reason);

@@ -23,9 +23,11 @@ internal sealed class EntityCache<TContext> : IHostedLifecycleService, IDisposab
         // A silo's entity stores resolve contexts while the grid is being created.
         Lazy<IGrid> grid = new(services.GetRequiredService<IGrid>, LazyThreadSafetyMode.PublicationOnly);
         CacheTelemetry telemetry = CacheTelemetry.Of(services);
-        TableCatalog tables = new(options.ExcludedTypes);
+        ContextTables[] contexts = [.. services.GetServices<ContextTables>().Where(context => context.Keyspace == options.Keyspace)];
+        ContextTables own = contexts.Single(static context => context.ContextType == typeof(TContext));
+        TableCatalog tables = new([.. contexts.Where(context => context != own)], own);
         _services = services;
-        _rows = new RowCache(grid, options, telemetry);
+        _rows = new RowCache(grid, options, telemetry) { FailsFast = true };
         _stores = new StoreEvictions(grid, [.. services.GetServices<IStoreKeyspace>()], options, telemetry);
         Interceptors =
             [new LookupInterceptor(_rows, tables, options, telemetry), new WriteInterceptor(new WriteTracker(_rows, tables, _stores))];
@@ -48,7 +50,11 @@ internal sealed class EntityCache<TContext> : IHostedLifecycleService, IDisposab
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StartedAsync(CancellationToken cancellationToken)
+    {
+        _rows.OnHostStarted();
+        return Task.CompletedTask;
+    }
 
     /// <summary>Releases the leases while the grid is certain to be running.</summary>
     public Task StoppingAsync(CancellationToken cancellationToken) => _stores.ReleaseLeasesAsync();

@@ -1,4 +1,6 @@
 using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Client.Pipelines;
 using Microsoft.EntityFrameworkCore;
 
 namespace Grid.EntityFrameworkCore.Caching;
@@ -24,6 +26,9 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     /// <summary>The expiry of a table's token invalidates all of its rows at once, so it is rare.</summary>
     private static readonly TimeSpan TableTimeToLive = TimeSpan.FromDays(7);
 
+    /// <summary>A migration often runs before the host starts, when a call can wait for the startup of a silo.</summary>
+    private static readonly TimeSpan MaxMigrationWait = TimeSpan.FromSeconds(10);
+
     private readonly CallOptions _lookup = new() { Timeout = options.LookupTimeout };
     private readonly Lock _lock = new();
 
@@ -33,15 +38,17 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     private volatile bool _expectsRows;
     private long _bypassUntil = long.MinValue;
 
+    /// <summary>Whether calls fail immediately while Grid is known to be down.</summary>
+    public bool FailsFast { private get; init; }
+
     private TimeProvider Time => grid.Value.TimeProvider;
 
-    private IKeyspace<string, byte[]> Entries => field ??= grid.Value.GetKeyspace<string, byte[]>(options.Keyspace, new KeyspaceOptions
-    {
-        // A failover must not bring a deleted token back.
-        Durability = grid.Value.DefaultDurability == Durability.Primary ? Durability.Replicated : null,
-        ReadMode = options.MaxStaleness is null ? ReadMode.Linearizable : ReadMode.Local,
-        MaxStaleness = options.MaxStaleness,
-    });
+    private IKeyspace<string, byte[]> Entries => field ??= OpenKeyspace();
+
+    private DurableDelete Deletes => field ??= new DurableDelete(DeleteManyAsync, Time);
+
+    /// <summary>Stops waiting for an embedded silo during outages. Until now, its silence could have been its startup.</summary>
+    public void OnHostStarted() => Keyspace.OutagesOf(Entries.Bytes)?.FailFastOn(options.Keyspace);
 
     public async ValueTask<CacheRead> ReadAsync(RowAddress address, CancellationToken cancellation)
     {
@@ -103,18 +110,24 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     /// <summary>Deletes tokens. The caller has changed their rows, and must not commit if this fails.</summary>
     /// <param name="tokens">The keys of the tokens.</param>
     /// <param name="tables">The keys of their tables' tokens.</param>
+    /// <param name="isMigration">Whether the change commits even without Grid, which design-time tools never reach.</param>
     /// <exception cref="DbUpdateException">Grid is unavailable.</exception>
-    public async Task InvalidateAsync(string[] tokens, IEnumerable<string> tables)
+    public async Task InvalidateAsync(string[] tokens, IEnumerable<string> tables, bool isMigration = false)
     {
-        if (tokens.Length == 0 || TryPostpone(tables, cause: null))
+        bool mayPostpone = isMigration || options.AllowSavesDuringOutage;
+        if (tokens.Length == 0 || (mayPostpone && TryPostpone(tables, cause: null)))
             return;
         try
         {
-            await DeleteAsync(tokens).ConfigureAwait(false);
+            await DeleteAsync(tokens).WaitAsync(isMigration ? MaxMigrationWait : Timeout.InfiniteTimeSpan).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (isMigration && failure is not OutOfMemoryException)
+        {
+            _ = TryPostpone(tables, failure);
         }
         catch (Exception failure) when (IsOutage(failure))
         {
-            if (failure.GetBaseException() is not GridAccessDeniedException && TryPostpone(tables, failure))
+            if (mayPostpone && failure.GetBaseException() is not GridAccessDeniedException && TryPostpone(tables, failure))
                 return;
             throw new DbUpdateException(
                 $"Failed to invalidate cached rows in keyspace '{options.Keyspace}', so the change must not commit. {failure.Message} "
@@ -127,12 +140,33 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     /// <summary>A client whose host is not running can also throw an <see cref="InvalidOperationException"/>.</summary>
     public static bool IsOutage(Exception failure) => failure is GridException or InvalidOperationException;
 
+    private IKeyspace<string, byte[]> OpenKeyspace()
+    {
+        IKeyspace<string, byte[]> entries = grid.Value.GetKeyspace<string, byte[]>(options.Keyspace, new KeyspaceOptions
+        {
+            // A failover must not bring a deleted token back.
+            Durability = grid.Value.DefaultDurability == Durability.Primary ? Durability.Replicated : null,
+            ReadMode = options.MaxStaleness is null ? ReadMode.Linearizable : ReadMode.Local,
+            MaxStaleness = options.MaxStaleness,
+        });
+
+        // A save holds a connection and its row locks while it waits.
+        if (FailsFast && Keyspace.TryOf(entries.Bytes)?.Calls.Dispatcher is { LocalCopies: null } external)
+            external.Outages.FailFastOn(options.Keyspace);
+        return entries;
+    }
+
     private async Task DeleteAsync(string[] tokens)
+    {
+        await CallerContext.LeaveAsync();
+        await Deletes.RunAsync(tokens).ConfigureAwait(false);
+    }
+
+    private async Task DeleteManyAsync(string[] tokens, Durability? durability)
     {
         try
         {
-            await CallerContext.LeaveAsync();
-            await Entries.DeleteManyAsync(tokens).ConfigureAwait(false);
+            await Entries.DeleteManyAsync(tokens, new CallOptions { Durability = durability }).ConfigureAwait(false);
         }
         catch (GridManyException many)
         {
@@ -145,6 +179,10 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
 
     private void OnLookupFailed(Exception failure)
     {
+        // The client logs a known outage, and detects its end.
+        if (OutageTracker.IsRejection(failure))
+            return;
+
         // A full keyspace refuses writes at once, and still serves hits.
         if (failure is GridOverloadedException)
         {
@@ -160,8 +198,6 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     /// <summary>Leaves an invalidation to the background if an outage is known, or has just caused a failure.</summary>
     private bool TryPostpone(IEnumerable<string> tables, Exception? cause)
     {
-        if (!options.AllowSavesDuringOutage)
-            return false;
         lock (_lock)
         {
             if (_postponed is null && cause is not null)
@@ -187,7 +223,7 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
             catch (Exception failure) when (failure is not OutOfMemoryException)
             {
                 _ = TryPostpone(tables, failure);
-                await Task.Delay(RetryDelay, Time).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, grid.IsValueCreated ? Time : TimeProvider.System).ConfigureAwait(false);
             }
         }
     }

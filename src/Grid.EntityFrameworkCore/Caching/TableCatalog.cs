@@ -6,14 +6,25 @@ using Microsoft.EntityFrameworkCore.Migrations;
 namespace Grid.EntityFrameworkCore.Caching;
 
 /// <summary>Maps entity types to the tables that hold them. A context type can have several models. Thread-safe.</summary>
-internal sealed class TableCatalog(IEnumerable<Type> excluded)
+/// <param name="others">The declarations of the host's other contexts that share the keyspace.</param>
+/// <param name="own">Those of the context type, or null to treat every table as cached.</param>
+internal sealed class TableCatalog(ContextTables[] others, ContextTables? own = null)
 {
-    private readonly HashSet<Type> _excluded = [.. excluded];
     private readonly ConditionalWeakTable<IEntityType, RowMapping[]> _mappings = [];
 
     public RowMapping[] MappingsOf(IEntityType type) => _mappings.GetOrAdd(type, static (type, own) => own.Map(type), this);
 
-    public bool IsCached(ITable table) => !table.EntityTypeMappings.Any(mapping => _excluded.Contains(mapping.TypeBase.ClrType));
+    /// <summary>The tables of the other contexts, which raw SQL can name too.</summary>
+    public IEnumerable<(ITable Table, ContextTables Owner)> OtherTables =>
+        others.SelectMany(static other => other.Tables, static (other, table) => (table, other));
+
+    /// <summary>Returns whether a table of this context is cached, also if only another context has declared it.</summary>
+    public bool IsCached(ITable table) => own is null || own.Caches(table) || (!own.Excludes(table) && IsCachedByOther(table));
+
+    public bool IsExcluded(ITable table) => own?.Excludes(table) is true;
+
+    /// <summary>Makes a context's model known to the other contexts.</summary>
+    public void AddModel(DbContext context) => own?.AddModel(context);
 
     /// <summary>Returns the tables whose rows the database can delete or change when a row is deleted.</summary>
     public static HashSet<ITable> CascadesOf(ITable table)
@@ -31,6 +42,9 @@ internal sealed class TableCatalog(IEnumerable<Type> excluded)
 
         return reached;
     }
+
+    private bool IsCachedByOther(ITable table) => OtherTables.Any(other =>
+        string.Equals(other.Table.Name, table.Name, StringComparison.OrdinalIgnoreCase) && other.Owner.Caches(other.Table));
 
     private RowMapping[] Map(IEntityType type)
     {
@@ -57,7 +71,7 @@ internal sealed class TableCatalog(IEnumerable<Type> excluded)
 /// <param name="Table">The table.</param>
 /// <param name="Key">The entity's property for each column of the table's primary key, or null where it has none.</param>
 /// <param name="OwnsRow">Whether adding or removing the entity inserts or deletes the row. Otherwise it updates another entity's.</param>
-/// <param name="IsCached">Whether the application has not excluded the table.</param>
+/// <param name="IsCached">Whether the application caches the table.</param>
 internal sealed record RowMapping(ITable Table, IProperty?[] Key, bool OwnsRow, bool IsCached)
 {
     /// <inheritdoc cref="TableCatalog.CascadesOf"/>

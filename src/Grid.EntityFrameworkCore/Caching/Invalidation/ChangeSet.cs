@@ -15,6 +15,14 @@ internal sealed class ChangeSet(TableCatalog tables, IStoreKeyspace[] stores, st
     /// <summary>The names of the changed rows for the token of each table, or null for all rows.</summary>
     private readonly Dictionary<string, HashSet<string>?> _rows = [];
 
+    private readonly HashSet<ITable> _changed = [];
+
+    /// <summary>Whether the statement belongs to a migration, which must also run without Grid.</summary>
+    public bool IsMigration { get; init; }
+
+    /// <summary>The tables that have tokens.</summary>
+    public IEnumerable<ITable> Tables => _changed;
+
     public bool HasTokens => _rows.Count > 0;
 
     public bool IsEmpty => _rows.Count + Evictions.Count == 0;
@@ -44,17 +52,29 @@ internal sealed class ChangeSet(TableCatalog tables, IStoreKeyspace[] stores, st
             AddChange(mapping, Array.ConvertAll(mapping.Key, part => part is null ? null : entry.Property(part).CurrentValue), state);
     }
 
-    /// <summary>Adds every table whose name occurs in a statement.</summary>
+    /// <summary>Adds every table whose name occurs in a statement, also those of the host's other contexts.</summary>
+    /// <remarks>Any statement of a migration counts as a delete, because it can also create a table again or rename one.</remarks>
     public void AddStatement(IModel model, string sql)
     {
-        bool onlyInserts = !SqlText.CanChangeRows(sql);
+        bool canDelete = IsMigration || SqlText.CanDeleteRows(sql);
+        bool onlyInserts = !canDelete && !SqlText.CanChangeRows(sql);
         foreach (ITable table in model.GetRelationalModel().Tables.Where(table => SqlText.Mentions(sql, table.Name)))
         {
             if (onlyInserts)
                 Evictions.AddRange(EvictionsOf(table, key: null));
             else
-                AddTables(SqlText.CanDeleteRows(sql) ? [table, .. TableCatalog.CascadesOf(table)] : [table]);
+                AddTables(ReachedFrom(table));
         }
+
+        if (onlyInserts)
+            return;
+        foreach ((ITable named, ContextTables owner) in tables.OtherTables.Where(other => SqlText.Mentions(sql, other.Table.Name)))
+        {
+            foreach (ITable table in ReachedFrom(named).Where(owner.Caches))
+                AddRow(table, row: null);
+        }
+
+        ITable[] ReachedFrom(ITable table) => canDelete ? [table, .. TableCatalog.CascadesOf(table)] : [table];
     }
 
     public void AddTables(IEnumerable<ITable> changed)
@@ -63,7 +83,7 @@ internal sealed class ChangeSet(TableCatalog tables, IStoreKeyspace[] stores, st
         {
             Evictions.AddRange(EvictionsOf(table, key: null));
             if (tables.IsCached(table))
-                _rows[CacheKeys.OfTable(database, table.Name)] = null;
+                AddRow(table, row: null);
         }
     }
 
@@ -91,7 +111,7 @@ internal sealed class ChangeSet(TableCatalog tables, IStoreKeyspace[] stores, st
     {
         Evictions.AddRange(EvictionsOf(mapping.Table, () => key));
         if (mapping.IsCached)
-            AddRow(CacheKeys.OfTable(database, mapping.Table.Name), RowMapping.NameOf(mapping.ToProvider(key)));
+            AddRow(mapping.Table, RowMapping.NameOf(mapping.ToProvider(key)));
         if (state == EntityState.Deleted && mapping.OwnsRow)
             AddTables(mapping.Cascades);
     }
@@ -99,8 +119,11 @@ internal sealed class ChangeSet(TableCatalog tables, IStoreKeyspace[] stores, st
     private IEnumerable<Eviction> EvictionsOf(ITable table, Func<object?[]>? key) =>
         stores.Where(store => store.HasRowsOf(table)).Select(store => new Eviction(store, key));
 
-    private void AddRow(string table, string? row)
+    /// <summary>Adds a row by its name, or all rows for null.</summary>
+    private void AddRow(ITable changed, string? row)
     {
+        string table = CacheKeys.OfTable(database, changed.Name);
+        _changed.Add(changed);
         _rows.TryAdd(table, []);
         if (row is not null && _rows[table] is { Count: < MaxRows } rows)
             rows.Add(row);

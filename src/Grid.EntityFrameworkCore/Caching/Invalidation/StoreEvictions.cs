@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Microsoft.EntityFrameworkCore.Metadata;
 
 namespace Grid.EntityFrameworkCore.Caching.Invalidation;
@@ -63,6 +64,8 @@ internal sealed class StoreEvictions(Lazy<IGrid> grid, IStoreKeyspace[] stores, 
             bool isAll = keys.Length > ChangeSet.MaxRows || keys.Contains(null);
             object?[][]? values = isAll ? null : Array.ConvertAll(keys, static key => key!());
             await CallerContext.LeaveAsync();
+            if (Keyspace.OutagesOf(grid.Value.GetKeyspace<string, byte[]>(options.Keyspace).Bytes) is { IsClusterDown: true } outages)
+                throw outages.CreateRejection(store.Keyspace);
             await store.RefreshAsync(grid.Value, values, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)

@@ -43,7 +43,7 @@ internal sealed class StoreInvalidations
     public async Task RunAsync(DbContext context, Func<Task> save)
     {
         ChangeSet changes = new(_tables, stores: [], CacheKeys.OfDatabase(context.Database.GetDbConnection()));
-        bool hasCache = context.GetService<IDbContextOptions>().Interceptors().OfType<WriteInterceptor>().Any();
+        WriteInterceptor? ownCache = context.GetService<IDbContextOptions>().Interceptors().OfType<WriteInterceptor>().FirstOrDefault();
         Running.AddOrUpdate(context, changes);
         context.ChangeTracker.StateChanged += OnStateChanged;
         try
@@ -57,6 +57,7 @@ internal sealed class StoreInvalidations
 
         try
         {
+            bool hasCache = ownCache is not null && changes.Tables.Any(ownCache.Writes.Tables.IsCached);
             foreach (RowCache cache in changes.HasTokens ? _caches : [])
             {
                 if (await cache.HasRowsOfAsync([.. changes.TableTokens], isExpected: hasCache).ConfigureAwait(false))

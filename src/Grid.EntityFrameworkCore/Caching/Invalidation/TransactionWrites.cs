@@ -58,7 +58,9 @@ internal sealed class TransactionWrites(RowCache cache, StoreEvictions stores)
         try
         {
             string[] tokens = [.. _uninvalidated.SelectMany(static changes => changes.Tokens).Distinct()];
-            await cache.InvalidateAsync(tokens, _uninvalidated.SelectMany(static changes => changes.TableTokens)).ConfigureAwait(false);
+            IEnumerable<string> tables = _uninvalidated.SelectMany(static changes => changes.TableTokens);
+            bool isMigration = _uninvalidated.All(static changes => changes.IsMigration);
+            await cache.InvalidateAsync(tokens, tables, isMigration).ConfigureAwait(false);
             _uninvalidated.Clear();
             HasFailed = false;
         }

@@ -20,6 +20,8 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
     private readonly ConditionalWeakTable<DbTransaction, TransactionWrites> _transactions = [];
     private readonly ConditionalWeakTable<DbCommand, Statement> _statements = [];
 
+    public TableCatalog Tables => tables;
+
     public void OnSaving(DbContext context) => _contexts.GetOrCreateValue(context).Save = null;
 
     public Task OnSavedAsync(DbContext context)
@@ -62,7 +64,8 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
 
         DbTransaction? own = null;
         bool isAutocommit = open is null;
-        if (open is null && changes.HasTokens && (!IsRaw(data.CommandSource) || SqlText.CanRunInTransaction(command.CommandText)))
+        bool canBegin = !IsRaw(data.CommandSource) || (!changes.IsMigration && SqlText.CanRunInTransaction(command.CommandText));
+        if (open is null && changes.HasTokens && canBegin)
         {
             own = await BeginAsync(command.Connection!, data, changes, cancellation).ConfigureAwait(false);
             isAutocommit = own is not null;
@@ -158,7 +161,8 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
             await writes.EvictAsync().ConfigureAwait(false);
     }
 
-    private static bool IsRaw(CommandSource source) => source is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery;
+    private static bool IsRaw(CommandSource source) =>
+        source is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery or CommandSource.Migrations;
 
     /// <summary>Returns null if the application has begun a transaction on the connection without passing it to EF Core.</summary>
     /// <remarks>
@@ -191,7 +195,8 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
     private ChangeSet? ChangesOf(DbContext context, DbCommand command, CommandSource source)
     {
         bool isBulk = source is CommandSource.ExecuteUpdate or CommandSource.ExecuteDelete;
-        bool isStatement = isBulk || (IsRaw(source) && SqlText.CanWrite(command.CommandText));
+        bool isMigration = source == CommandSource.Migrations;
+        bool isStatement = isBulk || isMigration || (IsRaw(source) && SqlText.CanWrite(command.CommandText));
         if (StoreInvalidations.Running.TryGetValue(context, out ChangeSet? ofStore))
         {
             if (isStatement)
@@ -205,7 +210,11 @@ internal sealed class WriteTracker(RowCache cache, TableCatalog tables, StoreEvi
 
         ChangeSet Collect()
         {
-            ChangeSet changes = new(tables, stores.Keyspaces, CacheKeys.OfDatabase(command.Connection!));
+            // A store cannot reload its entries while their table is being migrated.
+            ChangeSet changes = new(tables, isMigration ? [] : stores.Keyspaces, CacheKeys.OfDatabase(command.Connection!))
+            {
+                IsMigration = isMigration,
+            };
             if (source == CommandSource.SaveChanges)
                 changes.AddEntries(context);
             else

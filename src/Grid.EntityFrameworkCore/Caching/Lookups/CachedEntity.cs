@@ -14,10 +14,11 @@ internal sealed record CachedEntity(string Name, RowMapping Mapping, RowCodec Co
     {
         if (!context.Database.IsRelational())
             return Decline("the database is not relational");
+        tables.AddModel(context);
         if (tables.MappingsOf(type) is not [var mapping] || !mapping.Key.SequenceEqual(type.FindPrimaryKey()!.Properties))
             return Decline("the type is not mapped to exactly one table with a key");
         if (!mapping.IsCached)
-            return null;
+            return tables.IsExcluded(mapping.Table) ? null : Decline($"the type is not in {nameof(EntityCacheOptions.IncludedTypes)}");
         ITable table = mapping.Table;
         SqlDialect dialect = new(context);
         if (table.Columns.FirstOrDefault(static column => !RowCodec.Supports(column)) is { } unsupported)

@@ -21,6 +21,13 @@ internal sealed class LookupInterceptor(RowCache cache, TableCatalog tables, Ent
         DbContext context, DbSet<TEntity> set, object?[] key, CancellationToken cancellation)
         where TEntity : class
     {
+        // As in FindAsync, a token can follow the values of the key.
+        if (key is [.., CancellationToken last] && key.Length == set.EntityType.FindPrimaryKey()?.Properties.Count + 1)
+        {
+            key = key[..^1];
+            cancellation = last;
+        }
+
         CachedEntity? entity = _entities.GetOrAdd(
             set.EntityType, static (type, state) => CachedEntity.Create(state.context, type, state.tables, state.telemetry),
             (context, tables, telemetry));
