@@ -19,6 +19,8 @@ internal sealed class GridGrainStorage(
 
     public IGrainStorageSerializer Serializer => serializer;
 
+    public static byte[] KeyOf(string stateName, GrainId grain) => Encoding.UTF8.GetBytes(EntryNames.KeyOf(grain, stateName));
+
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
@@ -92,8 +94,6 @@ internal sealed class GridGrainStorage(
             throw Conflict(stateName, grainId, grainState.ETag);
         Reset(grainState);
     }
-
-    private static byte[] KeyOf(string stateName, GrainId grain) => Encoding.UTF8.GetBytes(EntryNames.KeyOf(grain, stateName));
 
     private static ulong VersionOf(string stateName, GrainId grain, string tag) =>
         EntryNames.TryReadTag(tag, out ulong version) ? version : throw Conflict(stateName, grain, tag);

@@ -54,6 +54,7 @@ public static class GridProvidersExtensions
             IPostConfigureOptions<GridGrainStorageOptions>, DefaultStorageProviderSerializerOptionsConfigurator<GridGrainStorageOptions>>());
         services.TryAddSingleton<IAttributeToFactoryMapper<OutboxStateAttribute>, OutboxStateMapper>();
         services.AddGrainStorage(name, CreateStorage);
+        StatePlacement.AddTo(services);
         services.AddSingleton(silo => new GrainKeyspace(KeyspaceOf(OptionsOf(silo, name), name)));
         return builder;
     }

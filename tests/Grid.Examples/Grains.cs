@@ -3,7 +3,9 @@ using Grid.OrleansProviders;
 using Grid.Silo;
 #endregion
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Storage;
 using Xunit;
 
 namespace Grid.Examples;
@@ -19,6 +21,11 @@ public sealed class Grains
         Assert.Equal("2", await (await http.PostAsync("/baskets/ada/milk", null)).Content.ReadAsStringAsync());
         (await http.PostAsync("/baskets/bob/milk", null)).EnsureSuccessStatusCode();
         Assert.Equal(["ada"], await FindOwnersAsync(host.Services));
+
+        await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IProductGrain>("tea").SellAsync();
+        GrainState<int> stock = new();
+        await host.Services.GetRequiredService<IGrainStorage>().ReadStateAsync("stock", GrainId.Create("product", "tea"), stock);
+        Assert.Equal(-1, stock.State);
     });
 
     private static async Task<List<string>> FindOwnersAsync(IServiceProvider services)
@@ -74,5 +81,25 @@ public class Basket
 {
     [Id(0)]
     public List<string> Products { get; set; } = [];
+}
+#endregion
+
+public interface IProductGrain : IGrainWithStringKey
+{
+    Task<decimal> SellAsync();
+}
+
+#region placed-grains
+[PlaceWithState("stock")]                                                   // The name is optional if the grain has one state.
+public class ProductGrain(
+    [PersistentState("stock")] IPersistentState<int> stock,
+    [PersistentState("price")] IPersistentState<decimal> price) : Grain, IProductGrain
+{
+    public async Task<decimal> SellAsync()
+    {
+        stock.State--;
+        await stock.WriteStateAsync();                                      // The primary is in this process.
+        return price.State;
+    }
 }
 #endregion
