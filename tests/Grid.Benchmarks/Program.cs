@@ -5,6 +5,7 @@ using Grid.Benchmarks.DurableStreams;
 using Grid.Benchmarks.Formats;
 using Grid.Benchmarks.Grains;
 using Grid.Benchmarks.Jobs;
+using Grid.Benchmarks.Pages;
 using Grid.Benchmarks.Registers;
 using Grid.Benchmarks.Replication;
 
@@ -38,6 +39,10 @@ else if (args is [GrainFloor.CommandName, string grid, .. string[] floor])
     await GrainFloor.RunAsync(grid, floor);
 else if (args is [FloorCluster.SiloArgument, string firstPort, string index])
     await FloorCluster.RunOrleansSiloAsync(firstPort, index);
+else if (args is [PageCost.CommandName, ..])
+    Environment.ExitCode = await PageCost.RunAsync(args[1..]);
+else if (args is [PageApplication.CommandName, .. string[] settings])
+    await PageApplication.RunAsync(settings);
 else if (args is [StreamCost.CommandName, .. string[] streams])
     await StreamCost.RunAsync(streams);
 else

@@ -14,6 +14,9 @@ internal sealed record BenchCertificates(string Folder)
 
     public string Client => Path.Combine(Folder, "client.crt");
 
+    /// <summary>The arguments with which <c>valkey-benchmark</c> or <c>redis-benchmark</c> connects.</summary>
+    public string[] BenchmarkToolArguments => ["--tls", "--cert", Client, "--key", KeyOf(Client), "--cacert", Authority];
+
     private string Authority => Path.Combine(Folder, "ca.crt");
 
     public static async Task<BenchCertificates> CreateAsync(string folder)

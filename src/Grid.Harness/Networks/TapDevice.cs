@@ -37,11 +37,29 @@ internal sealed partial class TapDevice : IDisposable
 
     public string Name { get; }
 
+    /// <summary>Waits until any device has a frame, with a timeout that is finer than a millisecond.</summary>
+    /// <param name="devices">The devices.</param>
+    /// <param name="timeout">The longest wait.</param>
+    /// <param name="hasFrame">Receives for each device whether <see cref="Receive(Span{byte})"/> can be called.</param>
+    public static void WaitForAny(ReadOnlySpan<TapDevice> devices, TimeSpan timeout, Span<bool> hasFrame)
+    {
+        Span<PollRequest> requests = stackalloc PollRequest[devices.Length];
+        for (int i = 0; i < devices.Length; i++)
+            requests[i] = new((int)devices[i]._file.DangerousGetHandle(), Readable, 0);
+        (long seconds, long ticks) = Math.DivRem(Math.Max(timeout.Ticks, 0), TimeSpan.TicksPerSecond);
+        _ = PollPrecisely(requests, (nuint)requests.Length, [seconds, ticks * TimeSpan.NanosecondsPerTick], signalMask: 0);
+        for (int i = 0; i < devices.Length; i++)
+            hasFrame[i] = (requests[i].ReturnedEvents & Readable) != 0;
+    }
+
+    /// <summary>Waits for a frame without a timeout, and returns its length, or 0 if the read has failed.</summary>
+    public int Receive(Span<byte> frame) => (int)Math.Max(Read(_file, frame, frame.Length), 0);
+
     /// <summary>Waits for a frame, and returns its length, or 0 if none has arrived in time.</summary>
     public int Receive(Span<byte> frame, int timeoutMs)
     {
         PollRequest request = new((int)_file.DangerousGetHandle(), Readable, 0);
-        return Poll(ref request, 1, timeoutMs) > 0 ? (int)Math.Max(Read(_file, frame, frame.Length), 0) : 0;
+        return Poll(ref request, 1, timeoutMs) > 0 ? Receive(frame) : 0;
     }
 
     /// <summary>Sends a frame. It is lost if the interface is down.</summary>
@@ -54,6 +72,9 @@ internal sealed partial class TapDevice : IDisposable
 
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
+
+    [LibraryImport("libc", EntryPoint = "ppoll")]
+    private static partial int PollPrecisely(Span<PollRequest> requests, nuint count, ReadOnlySpan<long> timeout, nint signalMask);
 
     [LibraryImport("libc", EntryPoint = "read")]
     private static partial nint Read(SafeFileHandle file, Span<byte> buffer, nint length);

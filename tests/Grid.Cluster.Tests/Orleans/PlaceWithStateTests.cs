@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.OrleansProviders;
 
-/// <summary>Tests which state <see cref="PlaceWithStateAttribute"/> selects. The classes are abstract or no grains, so no silo has them.</summary>
+/// <summary>Tests which state the attribute selects. The classes are abstract or not grains, so no silo loads them.</summary>
 public sealed class PlaceWithStateTests
 {
     [Theory]

@@ -13,7 +13,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.OrleansProviders;
 
-/// <summary>Three silos whose primaries move only on request. The default placement is the caller's silo, so a test can recognize it.</summary>
+/// <summary>Three silos whose primaries move only on request. The default placement chooses the caller's silo.</summary>
 public sealed class PlacementSilos : IAsyncLifetime
 {
     internal const int Shards = 6;
@@ -67,8 +67,8 @@ public sealed class PlacementSilos : IAsyncLifetime
     private Task StartAsync(params string[] settings)
     {
         string[] common =
-            ["Silo:SiloPort=0", "Silo:GatewayPort=0", $"Grid:ShardCount={Shards}", "Grid:Replicas=2", "Grid:Rebalance=false", EmbeddedHost.LongTimeout];
-        _hosts.Add(EmbeddedHost.Build(Configure, [.. common, .. settings]));
+            ["Silo:SiloPort=0", "Silo:GatewayPort=0", $"Grid:ShardCount={Shards}", "Grid:Replicas=2", "Grid:Rebalance=false"];
+        _hosts.Add(EmbeddedHost.Build(Configure, [.. common, EmbeddedHost.LongTimeout, .. settings]));
         return _hosts[^1].StartAsync(TestContext.Current.CancellationToken);
     }
 

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.OrleansProviders;
 
-/// <summary>Tests <see cref="PlaceWithStateAttribute"/>. The first silo makes the calls, and shard N has its primary on silo N mod 3.</summary>
+/// <summary>Tests where grains are activated. The first silo makes the calls, and shard N has its primary on silo N mod 3.</summary>
 public sealed class StatePlacementTests(PlacementSilos silos) : IClassFixture<PlacementSilos>
 {
     [Theory]

@@ -70,6 +70,12 @@ internal static class FigureTables
         return table;
     }
 
+    public static Table<JsonElement> Page(JsonElement[] reports) =>
+        Requests(reports.Single(), ("page", "Ten reads"), ("empty", "Empty page"));
+
+    public static Table<JsonElement> Placement(JsonElement[] reports) =>
+        Requests(reports.Single(), ("grain", "Default placement"), ("placed-grain", "`[PlaceWithState]`"));
+
     public static Table<JsonElement> Grains(JsonElement[] reports)
     {
         Table<JsonElement> table = new("Microseconds, no TLS", Columns(reports.Single().Items(), static round => round.Text("api")));
@@ -89,6 +95,20 @@ internal static class FigureTables
             ("Grid, embedded", rounds.Of("grid-embedded")),
             ("Valkey", rounds.Of("valkey")),
             ("Valkey, `WAIT 2`", rounds.Of("valkey-wait")));
+        foreach ((string calls, Func<JsonElement, bool> filter) in Workloads(report))
+            table.Add(calls, static round => round.Number("value") / 1000, filter);
+        return table;
+    }
+
+    public static Table<JsonElement> SameClient(JsonElement[] reports)
+    {
+        JsonElement report = reports.Single();
+        JsonElement[] rounds = report.Items("measurements");
+        Table<JsonElement> table = new(
+            $"Thousand calls/s, {Security(report)}", ("Grid, Redis port", rounds.Of("grid")), ("Valkey", rounds.Of("valkey")))
+        {
+            Ratios = [("Grid / Valkey", 0, 1)],
+        };
         foreach ((string calls, Func<JsonElement, bool> filter) in Workloads(report))
             table.Add(calls, static round => round.Number("value") / 1000, filter);
         return table;
@@ -136,6 +156,30 @@ internal static class FigureTables
             Columns(report.Items("runs"), static run => run.Text("indexes")));
         table.Add("Backup, s", static run => run.Number("backupMs") / 1000);
         table.Add("Restore with `--exact`, s", static run => run.Number("restoreMs") / 1000);
+        return table;
+    }
+
+    /// <summary>Builds a table of some routes of the web application.</summary>
+    private static Table<JsonElement> Requests(JsonElement report, params (string Route, string Label)[] routes)
+    {
+        JsonElement[] rounds = report.Items("rounds");
+        string rate = Report.Number(report.Number("requestsPerSecond"));
+        Table<JsonElement> table = new(
+            $"{rate} requests/s, hosts {Report.Number(report.Number("roundTripMs"))} ms apart, no TLS",
+            ("Grid, embedded", rounds.Of("grid")),
+            ("Valkey", rounds.Of("valkey")))
+        {
+            Ratios = [("Grid / Valkey", 0, 1)],
+        };
+        foreach ((string route, string label) in routes)
+        {
+            table.Add($"{label}: p50, ms", static round => round.Number("p50Us") / 1000, HasRoute);
+            table.Add($"{label}: p99, ms", static round => round.Number("p99Us") / 1000, HasRoute);
+            table.Add($"{label}: CPU, % of a core", static round => 100 * round.Number("serverCores"), HasRoute);
+
+            bool HasRoute(JsonElement round) => round.Text("route") == route;
+        }
+
         return table;
     }
 

@@ -85,6 +85,15 @@ public sealed class PeersOptionsTests
     }
 
     [Fact]
+    public void Same_client_rows_use_the_benchmark_tool_with_TLS_and_are_not_production_rows()
+    {
+        IReadOnlyList<PeersRow> rows = PeersRow.Choose("same-client");
+        Assert.Equal(["set", "set", "get", "get"], rows.Select(static row => row.Command));
+        Assert.All(rows, static row => Assert.True(row.SupportsTls));
+        Assert.Empty(rows.Intersect(PeersRow.Choose("production,resp")));
+    }
+
+    [Fact]
     public void A_variable_overrides_the_path_of_a_program()
     {
         const string Program = "some-server-of-a-test";

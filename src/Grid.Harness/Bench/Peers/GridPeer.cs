@@ -23,7 +23,7 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup, ClientApi ap
 
     public ILoadDriver? Driver => setup.Load switch
     {
-        PeersLoad.RespBenchmark => field ??= new RespBenchmarkDriver(RespPort),
+        PeersLoad.RespBenchmark => field ??= new RespBenchmarkDriver(RespPort, setup.Certificates),
         PeersLoad.Applications => _applications,
         PeersLoad.BullMq => _jobs ??= new BullMqDriver(RespPort),
         _ => null,

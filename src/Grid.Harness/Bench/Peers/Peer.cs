@@ -36,7 +36,7 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
             [
                 PeersSetup.One, PeersSetup.Three, PeersSetup.Replicated, PeersSetup.ReplicatedOnDisk, PeersSetup.Persisted,
                 PeersSetup.Collections, PeersSetup.Resp, PeersSetup.RespThree, PeersSetup.Embedded, PeersSetup.EmbeddedThree,
-                PeersSetup.Production, PeersSetup.ProductionJobs,
+                PeersSetup.Production, PeersSetup.ProductionJobs, PeersSetup.ProductionResp,
             ],
             GridPeer.StartAsync),
 
@@ -92,7 +92,7 @@ internal sealed record Peer(string Name, string? Program, IReadOnlyList<PeersSet
         program,
         [
             PeersSetup.One, PeersSetup.Replicated, PeersSetup.Persisted, PeersSetup.Collections, PeersSetup.Resp,
-            PeersSetup.Production, PeersSetup.ProductionJobs,
+            PeersSetup.Production, PeersSetup.ProductionJobs, PeersSetup.ProductionResp,
         ],
         (setup, folder, cancellation) => RedisPeer.StartAsync(
             program,

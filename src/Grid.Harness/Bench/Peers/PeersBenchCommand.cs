@@ -15,7 +15,7 @@ internal static class PeersBenchCommand
         Option<string?> rows = command.AddOption<string?>(
             "--rows",
             $"The rows to measure, separated by commas: {string.Join(", ", PeersRow.All.Select(static row => row.Name))}, " +
-            "or the groups production, collections, resp and embedded. Default: all rows outside these groups.")
+            "or the groups production, same-client, collections, resp and embedded. Default: all rows outside these groups.")
             .WithHelpName("NAME,...");
         Option<string?> peers = PeerSelection.AddOption(command, Peer.All);
         Option<int> rounds = command.AddOption(
@@ -34,13 +34,13 @@ internal static class PeersBenchCommand
             "--keys", "The number of keys per server. Default: 1000000, or 200000 for production and 100000 for resp and embedded rows.")
             .Limit(1, 100_000_000);
         Option<bool> tls = command.AddOption<bool>(
-            "--tls", "Connect the clients and replicas of every server with mutual TLS. Only for the production rows of gets and sets.");
+            "--tls", "Connect the clients and replicas of every server with mutual TLS. Only for gets and sets with three copies.");
         return command.Runs(async run =>
         {
             IReadOnlyList<PeersRow> wanted = PeersRow.Choose(run.Get(rows));
             PeersOptions standard = PeersOptions.For(await BullMqDriver.KeepRunnableAsync(wanted));
             bool usesTls = run.Get(tls);
-            if (usesTls && standard.Rows.FirstOrDefault(static row => row.Setup != PeersSetup.Production) is { } plain)
+            if (usesTls && standard.Rows.FirstOrDefault(static row => !row.SupportsTls) is { } plain)
                 throw new CommandException(ExitCode.Usage, $"the row {plain.Name} does not support --tls. Select others with --rows.");
             PeerSelection selection = PeerSelection.Choose(run.Get(peers), [.. Peer.All.Where(peer => peer.SupportsTls || !usesTls)]);
             PeersOptions options = standard with

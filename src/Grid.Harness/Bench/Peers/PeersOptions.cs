@@ -24,7 +24,7 @@ internal sealed record PeersOptions
     /// <summary>The number of keys that each server is loaded with. Default: 1,000,000.</summary>
     public int Keys { get; init; } = 1_000_000;
 
-    /// <summary>Whether clients and replicas connect with mutual TLS. Only <see cref="PeersSetup.Production"/> supports it.</summary>
+    /// <summary>Whether clients and replicas connect with mutual TLS. Only rows with <see cref="PeersRow.SupportsTls"/> can.</summary>
     public bool UsesTls { get; init; }
 
     /// <summary>Returns the defaults for some rows. Runs of only production, resp and embedded rows are shorter and have fewer keys.</summary>

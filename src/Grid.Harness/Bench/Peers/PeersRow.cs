@@ -71,6 +71,10 @@ internal sealed record PeersRow(
         InProduction("get", Gets, 50, 1),
         InProduction("get", Gets, 10, 25),
         new("production-bullmq", "three copies, BullMQ jobs", PeersSetup.ProductionJobs, Sets, 1, 10),
+        WithSameClient("set", pipeline: 1),
+        WithSameClient("set", pipeline: 25),
+        WithSameClient("get", pipeline: 1),
+        WithSameClient("get", pipeline: 25),
     ];
 
     /// <summary>The rows that run unless others are named.</summary>
@@ -79,6 +83,7 @@ internal sealed record PeersRow(
     /// <summary>The name for <c>--rows</c> that selects this row and similar ones, or null for a default row.</summary>
     public string? Group => Setup switch
     {
+        { IsProduction: true, Load: PeersLoad.RespBenchmark } => "same-client",
         { IsProduction: true } => "production",
         { HasCollections: true } => "collections",
         { Load: PeersLoad.RespBenchmark } => "resp",
@@ -88,6 +93,12 @@ internal sealed record PeersRow(
 
     /// <summary>The test of <c>valkey-benchmark</c>, which replaces <see cref="Mix"/>, or null for a row with .NET clients.</summary>
     public string? Command { get; init; }
+
+    /// <summary>The size of the values of <see cref="Command"/>, in bytes. Default: 3, as in the tool.</summary>
+    public int CommandValueBytes { get; init; } = 3;
+
+    /// <summary>Whether the row's clients can connect with TLS.</summary>
+    public bool SupportsTls => Setup == PeersSetup.Production || Setup == PeersSetup.ProductionResp;
 
     /// <summary>The operation on collections, which replaces <see cref="Mix"/>, or null for a row on strings.</summary>
     public CollectionWorkload? Workload { get; init; }
@@ -138,6 +149,16 @@ internal sealed record PeersRow(
         mix,
         clients,
         outstanding);
+
+    private static PeersRow WithSameClient(string command, int pipeline)
+    {
+        string what = $"three copies, {command.ToUpperInvariant()}, 10 x {pipeline}";
+        return new($"same-client-{command}-10x{pipeline}", what, PeersSetup.ProductionResp, Gets, 10, pipeline)
+        {
+            Command = command,
+            CommandValueBytes = 100,
+        };
+    }
 
     private static PeersRow OnRespPort(string name, string command, PeersSetup setup, int pipeline)
     {

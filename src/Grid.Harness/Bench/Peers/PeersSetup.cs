@@ -47,6 +47,9 @@ internal sealed record PeersSetup(int Servers, bool OnDisk, Durability Durabilit
     /// <summary>Like <see cref="Production"/>, but BullMQ calls the Redis port of the first server. A Redis server has one replica.</summary>
     public static PeersSetup ProductionJobs { get; } = Production with { Load = PeersLoad.BullMq };
 
+    /// <summary>Like <see cref="Production"/>, but <c>valkey-benchmark</c> calls the Redis port of the first server.</summary>
+    public static PeersSetup ProductionResp { get; } = Production with { Load = PeersLoad.RespBenchmark };
+
     /// <summary>Whether this is <see cref="Production"/> or one of its variants.</summary>
     public bool IsProduction { get; init; }
 

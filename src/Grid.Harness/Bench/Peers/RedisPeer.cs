@@ -59,7 +59,7 @@ internal sealed class RedisPeer(IPEndPoint primary, int awaitedReplicas, BenchCe
         {
             Driver = setup.Load switch
             {
-                PeersLoad.RespBenchmark => new RespBenchmarkDriver(endpoints[0]),
+                PeersLoad.RespBenchmark => new RespBenchmarkDriver(endpoints[0], setup.Certificates),
                 PeersLoad.BullMq => new BullMqDriver(endpoints[0]),
                 _ => null,
             },

@@ -7,7 +7,7 @@ using StackExchange.Redis;
 namespace Grid.Harness.Bench.Peers;
 
 /// <summary>Generates load on a Redis port with <c>valkey-benchmark</c> or <c>redis-benchmark</c>.</summary>
-internal sealed class RespBenchmarkDriver(IPEndPoint port) : ILoadDriver
+internal sealed class RespBenchmarkDriver(IPEndPoint port, BenchCertificates? certificates) : ILoadDriver
 {
     private const int PreloadKeysPerCall = 1000;
 
@@ -25,14 +25,16 @@ internal sealed class RespBenchmarkDriver(IPEndPoint port) : ILoadDriver
         ?? throw new CommandException(ExitCode.Failed, "the resp rows need valkey-benchmark or redis-benchmark. Install one, or specify " +
             $"its path, as in {InstalledProgram.VariableOf("valkey-benchmark")}=/path/to/valkey-benchmark.");
 
-    /// <summary>Writes the keys that the tool reads, with values of its default size.</summary>
+    /// <summary>Writes the keys that the tool reads.</summary>
     public async Task PreloadAsync(PeersRow row, int keys, CancellationToken cancellation)
     {
         ConfigurationOptions options = new() { EndPoints = { port }, ConnectTimeout = TimeoutMs, AsyncTimeout = TimeoutMs };
+        certificates?.Apply(options);
+        string value = new('x', row.CommandValueBytes);
         await using ConnectionMultiplexer connection = await ConnectionMultiplexer.ConnectAsync(options).WaitAsync(cancellation);
         IDatabase database = connection.GetDatabase();
         foreach (int[] numbers in Enumerable.Range(0, keys).Chunk(PreloadKeysPerCall))
-            await Task.WhenAll(numbers.Select(number => database.StringSetAsync($"key:{number:D12}", "xxx"))).WaitAsync(cancellation);
+            await Task.WhenAll(numbers.Select(number => database.StringSetAsync($"key:{number:D12}", value))).WaitAsync(cancellation);
     }
 
     /// <summary>Repeats the tool until a run lasts at least half the duration, and reports the rate and latencies of that run.</summary>
@@ -72,8 +74,10 @@ internal sealed class RespBenchmarkDriver(IPEndPoint port) : ILoadDriver
         string program = FindProgram();
         string arguments = string.Create(
             CultureInfo.InvariantCulture,
-            $"-h {port.Address} -p {port.Port} -c {row.Clients} -P {row.Outstanding} -n {requests} -r {load.Keys} -t {row.Command} --csv");
-        await using LoggedProcess tool = LoggedProcess.Start([program, .. arguments.Split(' ')], TextWriter.Null);
+            $"-h {port.Address} -p {port.Port} -c {row.Clients} -P {row.Outstanding} -n {requests} -r {load.Keys} -t {row.Command} " +
+            $"-d {row.CommandValueBytes} --csv");
+        string[] command = [program, .. arguments.Split(' '), .. certificates?.BenchmarkToolArguments ?? []];
+        await using LoggedProcess tool = LoggedProcess.Start(command, TextWriter.Null);
         await tool.UntilReadyAsync((4 * load.Duration) + TimeSpan.FromMilliseconds(TimeoutMs), cancellation);
 
         // The tool exits at the first error reply, without a result.
