@@ -1,14 +1,12 @@
 using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 using Grid.Commands;
-using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
-using Grid.Storage;
 using Grid.Transport;
 
 namespace Grid.Node.Primaries;

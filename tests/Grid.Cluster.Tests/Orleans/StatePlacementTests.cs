@@ -1,7 +1,6 @@
 using System.Text;
 using Grid.Client.Routing;
 using Grid.Cluster.Tests.Embedding;
-using Grid.OrleansProviders;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Requests;
 using Microsoft.Extensions.DependencyInjection;
