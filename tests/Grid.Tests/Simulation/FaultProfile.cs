@@ -20,7 +20,7 @@ internal static partial class FaultProfile
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
         PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
         PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica, RedisChains,
-        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth,
+        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth, ReplicaReads,
     ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
@@ -292,6 +292,7 @@ internal static partial class FaultProfile
             Primary = plan.Primary with { ReplicaTimeoutMs = 3000, HeartbeatMs = 250, LeaseMs = 1000, EarlyMs = Ticks.EveryMs / 2 },
             Replica = plan.Replica with { ReplicaTimeoutMs = 3000 },
         }),
+        .. ReadLeaseProfiles,
     ];
 
     /// <summary>The first name of each profile that has no test of its own.</summary>
@@ -304,6 +305,8 @@ internal static partial class FaultProfile
     /// <summary>Applies a mutant's profile to a plan. The plan's parameters are unchanged if the mutant has no profile.</summary>
     public static SimPlan For(string name, SimPlan plan)
     {
+        if (name.Split('+') is [ReplicaReads, var other])
+            return WithReaders(For(other, plan)) with { FaultProfile = name };
         plan = ByName.FirstOrDefault(profile => profile.Names.Contains(name)).Change?.Invoke(plan) ?? plan;
 
         // A shard that can never have enough replicas would never become writable.

@@ -33,6 +33,8 @@ internal sealed class ListWorkload(World world, SimClient client)
             CallProcedure(steps, options);
         else if (steps is [{ Element: null, Key: var key }] && ListHistory.IsString(key))
             Get(steps, options);
+        else if (steps is [{ Element: null }] && world.Plan.Replica.ReadLeases)
+            ReadList(steps, options);
         else
             RunBatch(steps, options);
     }
@@ -68,6 +70,12 @@ internal sealed class ListWorkload(World world, SimClient client)
 
     private void Get(ListStep[] steps, CallOptions options) => client.Track(
         [Begin(steps, options)], _strings.GetAsync(steps[0].Key, options), text => steps[0] = ListHistory.Read(steps[0].Key, text.OrElse("")));
+
+    /// <summary>Unlike a batch, a single command can run on a replica.</summary>
+    private void ReadList(ListStep[] steps, CallOptions options) => client.Track(
+        [Begin(steps, options)],
+        _strings.Bytes.GetList<string>(steps[0].Key).RangeAsync(options: options),
+        elements => steps[0] = ListHistory.Read(steps[0].Key, string.Concat(elements)));
 
     private void CallProcedure(ListStep[] steps, CallOptions options)
     {

@@ -137,6 +137,7 @@ internal sealed partial class Nemesis(World world)
                 break;
             case Fault.ClockJump:
                 victim.ClockSkewMs = _random.Between(-20_000, 20_000);
+                victim.ClockJumpedAtMs = world.NowMs;
                 world.Note($"the wall clock of {victim.Name} jumps, and is wrong by {victim.ClockSkewMs} ms");
                 break;
             case Fault.Orphan:

@@ -38,6 +38,8 @@ internal sealed partial class Oracle
     /// <summary>Checks that no primary of a lower epoch holds a usable lease when an epoch commits or replies.</summary>
     private void CheckLeases(long epoch, string what)
     {
+        if (world.Plan.Replica.ReadLeases)
+            CheckNoReaders(epoch - 1, "L2", $"of epoch {epoch} {what}");
         foreach (SimSilo silo in world.HostsOf(shard))
         {
             Slot slot = silo.Slot(shard);

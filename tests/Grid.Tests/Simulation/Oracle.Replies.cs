@@ -130,6 +130,7 @@ internal sealed partial class Oracle
         Require(call.Header.Durability == WriteDurability.Primary || effect is null || effect.At.Offset <= committed, $"9: result {i} of {call} tells of {effect?.At}, only {committed} is committed");
         Require(result.Version == 0 || result.Version == effect!.Version, $"10: result {i} of {call} shows version {result.Version:x}, its effect is {effect?.At}");
         Require(result.Number == effect?.Result || effect is null or { Reply: not "" }, $"10: result {i} of {call} is {result.Number}, it was {effect?.Result} at first");
+        term.Readers.Reveal(effect?.At.Offset ?? 0);
         Require(effect is not { Reply: not "" } || result.Value == effect.Reply, $"19: result {i} of {call} is not the element that it popped");
         return effect;
     }

@@ -22,7 +22,11 @@ internal sealed partial class Oracle
         Require(primary.Copy.State == Grid.Replication.Copies.CopyState.Complete, $"13: {primary.Copy.Name} became primary and is {primary.Copy.State}");
         // The primary may have been deposed while it waited for its grant to expire.
         Require(_committed.Epoch > epoch || IsAbandoned(primary.Core.Record.Lineage) || Holds(primary.Copy, _committed), $"1: {primary.Copy.Name} at {primary.Copy.Position} begins epoch {epoch} without the committed {_committed}");
-        Term term = new(epoch, [.. primary.Copy.History.Starts], primary.Copy.Log.EndOffset) { LogBegan = primary.Copy.Log.FirstOffset };
+        Term term = new(epoch, [.. primary.Copy.History.Starts], primary.Copy.Log.EndOffset)
+        {
+            LogBegan = primary.Copy.Log.FirstOffset,
+            Readers = new ReaderModel(primary.Silo),
+        };
         for (long offset = 1; offset <= term.End; offset++)
             term.Model.Apply(_truth[new LogPosition(term.EpochAt(offset), offset)]);
         _terms.Add(epoch, term);
@@ -45,6 +49,7 @@ internal sealed partial class Oracle
         CheckPrimary(primary);
         Term term = _terms[primary.Core.Epoch];
         term.Surrendered = true;
+        CheckNoReaders(term.Epoch, "L3", "surrenders");
         Require(primary.Core.Committed == term.End, $"hand-over: epoch {term.Epoch} surrenders at {term.End}, only {primary.Core.Committed} is committed");
         if (world.Find(receiver.Silo)?.Slot(shard).Copy is { } copy && copy.Name == receiver)
             Require(Holds(copy, new LogPosition(term.EpochAt(term.End), term.End)), $"hand-over: epoch {term.Epoch} surrenders at {term.End} to {receiver}, which is at {copy.Position}");
@@ -75,6 +80,7 @@ internal sealed partial class Oracle
             Commit(term, core.Committed, IsAbandoned(core.Record.Lineage));
         if (core.IsDown || !primary.Copy.IsOwnedBy(primary.Token))
             return;
+        term.Readers.Update(core.Transactions.Calls, term.End);
         CheckRequired(core);
         CheckSeal(primary, term);
         CheckSessions(primary);
@@ -194,6 +200,8 @@ internal sealed partial class Oracle
         public long LogBegan { get; init; }
 
         public long Committed { get; set; }
+
+        public required ReaderModel Readers { get; init; }
 
         /// <summary>Whether the term was handed over.</summary>
         public bool Surrendered { get; set; }

@@ -34,6 +34,9 @@ internal sealed partial class Oracle
                 foreach (ModelPrepare resolved in log.Prepares.Values.Where(one => one.Id == id && one.IsApplied))
                     RequireDurable(resolved.ResolvedAt!.Value, resolved.IsPersisted);
                 break;
+            case TransactionMessageKind.Validate when world.Plan.Replica.ReadLeases:
+                OnValidate(primary, term, receiver, message);
+                break;
             case TransactionMessageKind.Validated:
                 Require(primary.Core.HoldsLease(primary.Now), $"T3: it validates {id} without a lease");
                 break;

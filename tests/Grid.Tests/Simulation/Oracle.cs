@@ -49,6 +49,10 @@ internal sealed partial class Oracle(World world, int shard)
             CheckLeasedRead(silo, slot, copy);
         }
 
+        // The primaries come first, because they add to the ground truth.
+        if (world.Plan.Replica.ReadLeases)
+            CheckReadLeases();
+
         CheckRecord(world.Store.Current(shard), "the record");
         foreach (ShardRecord record in world.Store.MayLand(shard))
         {

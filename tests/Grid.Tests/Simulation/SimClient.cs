@@ -207,7 +207,7 @@ internal sealed class SimClient : IClusterInfoSource
     private CallOptions DrawCallOptions(bool isWrite)
     {
         CallOptions options = new() { Timeout = TimeSpan.FromMilliseconds(_world.Plan.CallTimeoutMs) };
-        if (isWrite && Random.Chance(0.15))
+        if (isWrite && Random.Chance(_world.Plan.PrimaryWrites))
             return options with { Durability = Durability.Primary };
         return isWrite && _world.Plan.FlushMs > 0 && Random.Chance(0.4) ? options with { Durability = Durability.Persisted } : options;
     }

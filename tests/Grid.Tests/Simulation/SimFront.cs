@@ -6,6 +6,7 @@ using Grid.Node;
 using Grid.Node.Copies;
 using Grid.Node.Primaries;
 using Grid.Node.Stores;
+using Grid.Replication.Copies;
 using Grid.Silo.Telemetry;
 
 namespace Grid.Tests.Simulation;
@@ -27,6 +28,8 @@ internal sealed class SimFront(SimSilo silo)
 
     public ReadExecutor Reads => Node.Requests.Reads;
 
+    public ReplicaReads Replicas => Reads.Replicas;
+
     public static PooledBuffer HandOver(ReadOnlySpan<byte> bytes)
     {
         PooledBuffer buffer = PooledBuffer.Rent(bytes.Length + 1);
@@ -44,11 +47,21 @@ internal sealed class SimFront(SimSilo silo)
             bool isServed = OperationResult.Read(ref results).Status != DirectReadReader.Declined;
             silo.World.Count(isServed ? "DirectRead" : "DirectReadDeclined");
             int shard = ShardHash.Shard(reads.Key, silo.World.Plan.Shards);
-            if (isServed && silo.World.Now(silo).MonotonicMs >= Shards.Find(shard)!.Copy.FreshUntilMs)
-                silo.World.Fail($"Shard {shard}, invariant 20: {silo.Name} serves a direct read without a lease.");
+            if (isServed)
+                CheckLease(shard);
         }
 
         return reply;
+    }
+
+    private void CheckLease(int shard)
+    {
+        ShardCopy? primary = Shards.Find(shard)?.Copy;
+        ShardCopy copy = primary ?? Replicas.Find(shard)!;
+        if (primary is null)
+            silo.World.Count("RemoteReplicaRead");
+        if (silo.World.Now(silo).MonotonicMs >= (copy.ReadLease?.UntilMs ?? copy.FreshUntilMs))
+            silo.World.Fail($"Shard {shard}, invariant 20: {silo.Name} serves a direct read without a lease.");
     }
 
     /// <summary>Creates a node on the world's memory and random numbers, and on the silo's clock.</summary>
@@ -63,6 +76,10 @@ internal sealed class SimFront(SimSilo silo)
             Route = RoutingExtensions.ShardOf,
             Background = new SimTurns(silo),
             Stores = world.Database?.Connect(silo) ?? new NodeStores(),
+            ReplicaReads = new ReplicaReads(shard => world.Plan.Replica.ReadLeases ? silo.Slot(shard).Copy : null)
+            {
+                Commands = static () => SimCommands.Host,
+            },
         };
         return new GridNode(new CopyHost(silo.Name, world.Pages) { Entropy = world.Random }, new SimSettings(silo), environment);
     }

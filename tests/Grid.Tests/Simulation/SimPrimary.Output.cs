@@ -273,7 +273,8 @@ internal sealed partial class SimPrimary
         bool granted = copy.TryGrant(request.Epoch, request.RecordVersion, request.LeaseMs, _world.Now(there).MonotonicMs) || _world.Plan.Broken.HasFlag(RuntimeBug.GrantsToAnyEpoch);
         if (!granted)
             return;
-        _oracle.OnGrant(request.Epoch, name);
+        if (request.LeaseMs > 0)
+            _oracle.OnGrant(request.Epoch, name);
         _world.Announce(there, Silo, () =>
         {
             if (!_gone)

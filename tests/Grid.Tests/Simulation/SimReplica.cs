@@ -187,6 +187,8 @@ internal sealed partial class SimReplica : IReplicaOutput
             _world.Announce(Silo, there, () => there.Slot(_slot.Shard).Primary?.OnAcknowledged(acknowledgement));
     }
 
+    bool IReplicaOutput.AreReadsWanted(Instant now) => true;
+
     void IReplicaOutput.Persist() => Silo.Disk?.Persist();
 
     ShardCopy IReplicaOutput.MakeCopy(Guid copyId)

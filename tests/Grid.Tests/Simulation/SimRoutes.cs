@@ -42,6 +42,10 @@ internal sealed class SimRoutes
     {
         SiloRoute?[] routes = [.. Enumerable.Range(0, _world.Plan.Shards).Select(shard => RouteTo(Locate(shard)))];
         (_table.Routes, _table.PrimaryRoutes) = (routes, routes);
+
+        // The replica in the client's zone is on any silo, which may have no copy.
+        if (_world.Plan.Replica.ReadLeases)
+            _table.ReplicaRoutes = [.. routes.Select(_ => RouteTo(_world.Random.Chance(0.7) ? _world.Random.Pick(_world.Silos) : null))];
         _world.After(_world.Random.Between(200, 700) * 1000L, _home, Refresh);
     }
 

@@ -119,6 +119,8 @@ internal sealed class SimSilo
     /// <summary>The writer that persists the copies, or null if the silo has no disk.</summary>
     public DiskWriter? Disk { get; private set; }
 
+    public long ClockJumpedAtMs { get; set; } = long.MinValue / 2;
+
     /// <summary>The error of the silo's wall clock. It can change at any time.</summary>
     public int ClockSkewMs
     {
@@ -209,6 +211,8 @@ internal sealed class SimSilo
 
     public void Stop()
     {
+        World.Count("ReplicaRead", Front.Replicas.Answered);
+        World.Count("ReplicaReadDeclined", Front.Replicas.Declined);
         Up = false;
         Disk?.Stop();
         Pairs?.Sender.Dispose();

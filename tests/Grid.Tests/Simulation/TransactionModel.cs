@@ -59,6 +59,11 @@ internal sealed class TransactionModel(IReadOnlyDictionary<int, string> names)
     public TransactionId? FindLock(string keyspace, string? key, bool isWrite) => _open.Values
         .FirstOrDefault(prepare => prepare.Keys.Exists(locked => locked.Keyspace == keyspace && (key ?? locked.Key) == locked.Key && (isWrite || locked.IsWritten)))?.Id;
 
+    /// <summary>Returns the keys that are written by a prepare record that exists at some offset in an inclusive range.</summary>
+    public IEnumerable<(string Keyspace, string Key)> WrittenKeysBetween(long from, long to) => Prepares.Values
+        .Where(prepare => prepare.At.Offset <= to && !(prepare.ResolvedAt <= from))
+        .SelectMany(static prepare => prepare.Keys.Where(static key => key.IsWritten).Select(static key => (key.Keyspace, key.Key)));
+
     private string? ApplyRecord(in KeyChange change, TrueMutation mutation)
     {
         if (UnsavedMark.TryReadKey(change.Key, out ulong mark))

@@ -135,7 +135,11 @@ internal sealed partial class World
     /// <summary>The number of occurrences of each kind of event, which shows the run's coverage.</summary>
     public Dictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
 
-    public void Count(string what) => CollectionsMarshal.GetValueRefOrAddDefault(Counts, what, out _)++;
+    public void Count(string what, long times = 1)
+    {
+        if (times > 0)
+            CollectionsMarshal.GetValueRefOrAddDefault(Counts, what, out _) += (int)times;
+    }
 
     /// <summary>Whether random faults are enabled.</summary>
     public bool Chaos { get; set; } = true;

@@ -56,7 +56,10 @@ internal sealed class SimPort : IRespData, IClusterInfoSource
             SimFront.Meter,
             () => _world.Now(silo),
             isPersisted: false,
-            _calls.HasCallsFor);
+            _calls.HasCallsFor)
+        {
+            Replicas = silo.Front.Replicas,
+        };
         Server = new RespServer(Commands, this, local, host, host, scheduler, NullLogger<RespServer>.Instance);
     }
 
