@@ -46,17 +46,11 @@ internal static partial class FaultProfile
             ChaosMs = 6000,
             StreamDelayUs = 15_000,
         }),
-        (["RepliesPastReaders", "CoversKeyspaceEarly"], plan => WithReaders(Reliable(plan)) with
-        {
-            PrimaryWrites = 0.02,
-            StreamDelayUs = 40_000,
-            ThinkMs = 3,
-            ValueBytesMax = 50,
-            Primary = WithReaders(plan).Primary with { ExclusionMs = 1 },
-        }),
+        (["RepliesPastReaders", "CoversKeyspaceEarly"], plan => SlowStreams(plan) with { PrimaryWrites = 0.1 }),
+        (["ForgetsRequiredOffset"], plan => SlowStreams(Contention(plan)) with { PrimaryWrites = 0, Readers = 1, Transactions = 0.05 }),
         ([
             "IgnoresPrepare", "ForgetsInheritedPrepares", "ValidatesUnderReaders", "EndsExclusionWhileLocked", "ValidatesPastReaders",
-            "ValidatesUnseenReads", "ReadsUncommittedLocalCopy", "ForgetsRequiredOffset", "CommandReadsPendingKey",
+            "ValidatesUnseenReads", "ReadsUncommittedLocalCopy", "CommandReadsPendingKey",
         ], plan => WithReaders(Contention(plan)) with
         {
             ChaosMs = 4000,
@@ -80,5 +74,25 @@ internal static partial class FaultProfile
         PrimaryWrites = plan.Keys % 3 == 0 ? 0.01 : 0,
         Primary = plan.Primary with { ReadLeases = true, ExclusionMs = 10 * plan.ThinkMs },
         Replica = plan.Replica with { ReadLeases = true },
+    };
+
+    /// <summary>Makes large mutations wait for their stream, so that the heartbeats with the leases overtake them.</summary>
+    private static SimPlan SlowStreams(SimPlan plan) => WithReaders(Reliable(plan)) with
+    {
+        ThinkMs = 20,
+        ChaosMs = 4000,
+        ValueBytesMax = 6000,
+        StreamDelayUs = 60_000,
+        Primary = WithReaders(plan).Primary with
+        {
+            ExclusionMs = 1,
+            HeartbeatMs = 100,
+            LeaseMs = 1200,
+            ReplicaTimeoutMs = 1500,
+            ItemBytesMax = 2048,
+            BytesUnsentMax = 6 << 10,
+            RepliesWaitingMax = 1000,
+        },
+        Replica = WithReaders(plan).Replica with { ReplicaTimeoutMs = 1500 },
     };
 }
