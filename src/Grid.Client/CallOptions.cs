@@ -22,7 +22,9 @@ public enum Durability
 /// <summary>Specifies the consistency of a read.</summary>
 public enum ReadMode
 {
-    /// <summary>Reads the latest committed value from a primary that holds a valid lease. Single-key operations are linearizable.</summary>
+    /// <summary>
+    /// Reads the latest committed value, from the nearest copy that can prove that it has it. Single-key operations are linearizable.
+    /// </summary>
     Linearizable = 0,
 
     /// <summary>

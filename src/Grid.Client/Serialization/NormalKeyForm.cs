@@ -9,17 +9,12 @@ namespace Grid.Client.Serialization;
 /// <param name="hasStore">Returns whether the keyspace has a backing store, whose rows have the keys of the serializer.</param>
 internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) : Form<T>
 {
-    private const int MaxRetainedBytes = 64 * 1024;
-
     private static readonly JsonTypeInfo<T>? Contract = KeyContracts.Find<T>();
     private static readonly JsonForm<T>? Json = Contract is null ? null : new JsonForm<T>(Contract);
 
     /// <summary>The JSON form refuses them too, but its message suggests an Orleans codec, which normalized keys don't use.</summary>
     private static readonly bool RefusesDerivedTypes =
         !typeof(T).IsSealed && Contract is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null };
-
-    [ThreadStatic]
-    private static ArrayBufferWriter<byte>? _idle;
 
     private volatile bool _isVerified = !KeyContracts.HasCustomPart(typeof(T));
 
@@ -32,15 +27,7 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
             throw new NotSupportedException("A keyspace with a backing store cannot have KeyEncoding.Normalized.");
         if (value is null)
             throw new ArgumentNullException(nameof(value), "A key cannot be null.");
-        T normal = KeyNormalizer<T>.Normalize(value, tracksReferences: Json is null);
-
-        // A refused key must leave no bytes in the destination, which callers reuse for their next key.
-        ArrayBufferWriter<byte> buffer = _idle ?? new();
-        _idle = null;
-        WriteNormal(normal, buffer);
-        destination.Write(buffer.WrittenSpan);
-        buffer.ResetWrittenCount();
-        _idle = buffer.Capacity <= MaxRetainedBytes ? buffer : null;
+        WriteNormal(KeyNormalizer<T>.Normalize(value, tracksReferences: Json is null), destination);
     }
 
     public override T Read(ReadOnlySpan<byte> source) =>

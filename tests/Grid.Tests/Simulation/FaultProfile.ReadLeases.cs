@@ -1,3 +1,6 @@
+using Grid.Formats.Operations;
+using Grid.Tests.Simulation.Stores;
+
 namespace Grid.Tests.Simulation;
 
 /// <content>The profiles in which replicas answer reads.</content>
@@ -58,6 +61,10 @@ internal static partial class FaultProfile
             CallLost = plan.Keys % 2 == 0 ? 0.03 : 0,
             PrimaryWrites = 0,
             Primary = WithReaders(Contention(plan)).Primary with { ExclusionMs = 1, HeartbeatMs = 40 },
+        }),
+        (["StoresUnderReaders", "CoversSuspendedCommit"], plan => WithReaders(StoreWorkload.AddTo(plan, StoreMode.WriteThrough)) with
+        {
+            PrimaryWrites = 0,
         }),
         (["ReadsPastOwnWrite"], plan => WithReaders(Reliable(plan)) with { OwnKeys = 1, Readers = 0, Paths = [ClientPath.InProcess] }),
     ];

@@ -31,14 +31,35 @@ internal sealed partial class Oracle
     {
         for (TransactionPart part = new(message.Body); part.MoveNext();)
             world.Oracles[receiver].OnVersionRead(part.Version);
-        CrossShardCall? call = primary.Core.Transactions.Calls.Find(message.Id);
+        RunningCalls calls = primary.Core.Transactions.Calls;
+        CrossShardCall? call = calls.Find(message.Id);
         if (call?.Peers.Round != message.Round)
             return;
         term.Readers.Reveal(call.FollowsOffset);
-        for (SpanReader changes = new(call.Outcome.Changes); changes.Remaining > 0;)
+        long round = message.Round;
+        Hide(term, call.Outcome.Changes, () => calls.Find(call.Id) == call && call.IsPinned && call.Peers.Round == round);
+    }
+
+    /// <summary>Records the changes of the transactions that a database may commit, and ends those that have been decided.</summary>
+    private static void UpdateReaders(ShardTransactions transactions, Term term)
+    {
+        term.Readers.Update(term.End);
+        foreach (PendingCommit commit in term.Model.Transactions.PendingCommits)
         {
-            if (term.Model.Names.TryGetValue(KeyChange.Read(ref changes).Keyspace, out string? keyspace))
-                term.Readers.Hide(keyspace, call);
+            if (IsUndecided() && term.StoredCalls.Add(commit.Id))
+                Hide(term, commit.Changes, IsUndecided);
+
+            bool IsUndecided() =>
+                transactions.Calls.Find(commit.Id) is { Phase: CallPhase.Storing } || transactions.Coordinator.Suspended.Contains(commit.Id);
+        }
+    }
+
+    private static void Hide(Term term, byte[] changes, Func<bool> isUndecided)
+    {
+        for (SpanReader reader = new(changes); reader.Remaining > 0;)
+        {
+            if (term.Model.Names.TryGetValue(KeyChange.Read(ref reader).Keyspace, out string? keyspace))
+                term.Readers.Hide(keyspace, isUndecided);
         }
     }
 

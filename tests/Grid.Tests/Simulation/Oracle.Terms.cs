@@ -1,4 +1,5 @@
 using Grid.Formats.Mutations;
+using Grid.Formats.Transactions;
 using Grid.Replication.Log;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
@@ -80,7 +81,8 @@ internal sealed partial class Oracle
             Commit(term, core.Committed, IsAbandoned(core.Record.Lineage));
         if (core.IsDown || !primary.Copy.IsOwnedBy(primary.Token))
             return;
-        term.Readers.Update(core.Transactions.Calls, term.End);
+        if (world.Plan.Replica.ReadLeases)
+            UpdateReaders(core.Transactions, term);
         CheckRequired(core);
         CheckSeal(primary, term);
         CheckSessions(primary);
@@ -202,6 +204,9 @@ internal sealed partial class Oracle
         public long Committed { get; set; }
 
         public required ReaderModel Readers { get; init; }
+
+        /// <summary>The write-through transactions that <see cref="Readers"/> knows.</summary>
+        public HashSet<TransactionId> StoredCalls { get; } = [];
 
         /// <summary>Whether the term was handed over.</summary>
         public bool Surrendered { get; set; }

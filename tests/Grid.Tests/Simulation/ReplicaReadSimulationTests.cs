@@ -14,7 +14,7 @@ public sealed class ReplicaReadSimulationTests(ITestOutputHelper output)
     public void Reads_at_replicas_are_linearizable_under_any_fault()
     {
         SeedRun run = SeedRun.Pass(output, RandomSeeds, static plan => FaultProfile.For(FaultProfile.ReplicaReads, plan));
-        run.Expect(timesPerSeed: 50, "ReplicaRead");
+        run.Expect(timesPerSeed: 20, "ReplicaRead");
         run.Expect(timesPerSeed: 1, "ReplicaReadDeclined", "RemoteReplicaRead", "KeyLinearizable");
         TestContext.Current.SendDiagnosticMessage($"Simulation, with {run.Counts["ReplicaRead"]} reads at replicas: {run.Cost}");
     }

@@ -23,13 +23,15 @@ internal sealed class TransactionModel(IReadOnlyDictionary<int, string> names)
     private readonly HashSet<TransactionId> _unforgotten = [];
 
     /// <summary>The transactions that a later term may decide, by the ID of the mark that has their pending commit.</summary>
-    private readonly Dictionary<ulong, TransactionId> _pending = [];
+    private readonly Dictionary<ulong, PendingCommit> _pending = [];
 
     /// <summary>Every prepare record so far, by its version.</summary>
     public Dictionary<ulong, ModelPrepare> Prepares { get; } = [];
 
     /// <summary>Every decision record so far.</summary>
     public Dictionary<TransactionId, (LogPosition At, DecisionRecord Record)> Decisions { get; } = [];
+
+    public IEnumerable<PendingCommit> PendingCommits => _pending.Values;
 
     /// <summary>The transactions that still have a record.</summary>
     public IEnumerable<TransactionId> Unfinished => _open.Keys.Concat(_unforgotten);
@@ -70,12 +72,12 @@ internal sealed class TransactionModel(IReadOnlyDictionary<int, string> names)
         {
             _pending.Remove(mark);
             if (change.Kind == KeyChangeKind.Set && UnsavedMark.Read(change.Body).History?.Commit is { } commit)
-                _pending.Add(mark, PendingCommit.Read(commit).Id);
+                _pending.Add(mark, PendingCommit.Read(commit));
         }
 
         if (!TransactionId.TryReadKey(change.Key, out TransactionRecordKind kind, out TransactionId id))
             return null;
-        bool mayDecide = id.Epoch == mutation.At.Epoch || _pending.ContainsValue(id);
+        bool mayDecide = id.Epoch == mutation.At.Epoch || _pending.Values.Any(pending => pending.Id == id);
         switch (kind, change.Kind)
         {
             case (TransactionRecordKind.Prepare, KeyChangeKind.Set):
