@@ -81,6 +81,7 @@ Grid:SnapshotKeptBytesMax: reload
 Grid:ReplicaTimeoutMs: reload
 Grid:FaultedMs: reload
 Grid:LeaseMs: reload
+Grid:ReplicaReads: reload
 Grid:PollTimeoutMs: reload
 Grid:RecordStorage: restart
 Grid:Weight: reload

@@ -75,7 +75,10 @@ internal static partial class FaultProfile
     /// <summary>Lets replicas answer reads. Exclusions are short and rare, so that leases often start again.</summary>
     private static SimPlan WithReaders(SimPlan plan) => plan with
     {
-        Paths = [ClientPath.InProcess, ClientPath.InProcess, ClientPath.InProcess, ClientPath.Connections],
+        // These workloads keep their clients, which must not die with a silo.
+        Paths = plan.Store is not null || plan.HasPairs
+            ? [ClientPath.Connections]
+            : [ClientPath.InProcess, ClientPath.InProcess, ClientPath.InProcess, ClientPath.Connections],
         Clients = Math.Max(plan.Clients, 3),
         Readers = 0.6,
         PrimaryWrites = plan.Keys % 3 == 0 ? 0.01 : 0,
