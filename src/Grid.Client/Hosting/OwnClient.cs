@@ -7,6 +7,8 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using Orleans.Serialization;
+using Orleans.Serialization.Configuration;
 
 namespace Grid.Client.Hosting;
 
@@ -55,8 +57,15 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
         services.AddSingleton<GatewayCountChangedHandler>(host.GetRequiredService<GatewayLossSignal>().OnCountChanged);
         services.AddSingleton(host.GetRequiredService<ClusterSecurity>());
         services.AddSingleton(Options.Create(options));
+
+        // An application's serializer handles the values. This container finds the same types again, which must not be added twice.
+        bool hasSerializer = application.Any(static service => service.ServiceType == typeof(Serializer));
         foreach (ServiceDescriptor setting in application.Where(IsOrleansSetting))
-            services.Add(setting);
+        {
+            if (!hasSerializer || setting.ServiceType.GenericTypeArguments[0] != typeof(TypeManifestOptions))
+                services.Add(setting);
+        }
+
         services.AddSingleton(new RequiredInstallation(target.Installation));
         ClientMiddleware.AddTo(services);
         GatewayWatch.AddTo(services);
