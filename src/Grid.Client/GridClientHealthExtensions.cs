@@ -14,7 +14,8 @@ public static class GridClientHealthExtensions
     /// </summary>
     /// <param name="builder">The health checks builder.</param>
     /// <param name="name">The name of the check.</param>
-    /// <param name="unreachable">The status to report when a shard does not respond.</param>
+    /// <param name="unreachable">The status to report when a shard does not respond. An <see cref="GridClientOptions.Optional"/> client
+    /// reports <see cref="HealthStatus.Degraded"/> in place of <see cref="HealthStatus.Unhealthy"/>.</param>
     /// <param name="tags">Tags for filtering health checks.</param>
     /// <param name="timeout">The timeout of the check, from 1 ms to 1 day, or null for 5 s.</param>
     public static IHealthChecksBuilder AddGridClient(

@@ -1,12 +1,21 @@
+using Grid.Client.Keyspaces;
+using Grid.Client.Pipelines;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Grid.Client.Hosting;
 
 /// <summary>Probes every shard and reports those that are unavailable.</summary>
+/// <remarks>An optional grid must not fail a probe, by its status or by a slow response, which would stop all of the instances.</remarks>
 internal sealed class ClientHealthCheck(IGrid grid, TimeSpan timeout) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
+        OutageTracker? outages = Keyspace.OutagesOf(grid.GetKeyspace(OutageTracker.ProbeKeyspace));
+        HealthStatus status = context.Registration.FailureStatus;
+        if (outages is { IsOptional: true } && status == HealthStatus.Unhealthy)
+            status = HealthStatus.Degraded;
+        if (outages is { IsOptional: true, HasOutage: true })
+            return new HealthCheckResult(status, outages.CreateRejection().Message);
         try
         {
             await grid.WaitUntilReadyAsync(timeout, cancellationToken).ConfigureAwait(false);
@@ -14,7 +23,7 @@ internal sealed class ClientHealthCheck(IGrid grid, TimeSpan timeout) : IHealthC
         }
         catch (GridUnavailableException missing)
         {
-            return new HealthCheckResult(context.Registration.FailureStatus, missing.Message, missing);
+            return new HealthCheckResult(status, missing.Message, missing);
         }
     }
 }

@@ -39,6 +39,9 @@ internal sealed class OutageTracker(OperationDispatcher dispatcher)
         set => _isOptional = value;
     }
 
+    /// <summary>Whether any shard is known to be down.</summary>
+    public bool HasOutage => _up is not null;
+
     /// <summary>Whether no shard is known to respond.</summary>
     public bool IsClusterDown => _up is { Count: 0 };
 

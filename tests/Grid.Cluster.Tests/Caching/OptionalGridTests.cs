@@ -13,6 +13,7 @@ using Microsoft.AspNetCore.OutputCaching;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Xunit;
@@ -46,6 +47,9 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
         await distributed.RefreshAsync("session");
         using RateLimitLease lease = await limiter.AcquireAsync();
         Assert.True(lease.IsAcquired);
+        HealthReport health = await app.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        Assert.Equal(HealthStatus.Degraded, health.Status);
+        Assert.Contains("The client is reconnecting", health.Entries["grid-client"].Description, StringComparison.Ordinal);
 
         Func<Task>[] rejected =
         [
@@ -150,6 +154,7 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
                 builder.Logging.AddProvider(new LineLog(_log));
                 builder.AddGridClient(client => client.Optional = isOptional);
                 builder.Services.AddGridDistributedCache().AddGridOutputCache().AddGridHybridCache();
+                builder.Services.AddHealthChecks().AddGridClient();
                 builder.Services.AddDataProtection().PersistKeysToGrid().SetApplicationName("shop");
                 builder.Services.AddFusionCache().WithSerializer(new FusionCacheTests.JsonForm()).WithRegisteredDistributedCache()
                     .WithGridBackplane().WithGridDistributedLocker();
