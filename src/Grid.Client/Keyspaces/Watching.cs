@@ -42,6 +42,7 @@ internal static class Watching
     {
         int timeoutMs = calls.Settings(options).TimeoutMs;
         await calls.Dispatcher.OpenAsync(timeoutMs, token).ConfigureAwait(false);
+        timeoutMs = calls.Dispatcher.Cluster.BeginCall(timeoutMs);
         ShardPipeline[] shards = calls.Dispatcher.Shards;
         ChangePosition position = new();
         using ChangeReader reader = new(calls.Feeds, calls.Name, new() { Position = position, WithEvents = withEvents }, shards, 0, shards.Length);

@@ -15,7 +15,7 @@ internal sealed class LocalSiloStart(Func<Task> start, TimeSpan limit)
     /// <summary>Whether the silo has started, and the host no longer waits for Grid.</summary>
     public bool IsOver => _isOver;
 
-    /// <summary>Completes when the silo can send messages.</summary>
+    /// <summary>Completes when the silo can reach a cluster that has shards, or when the startup is over.</summary>
     public Task CanSend => _canSend.Task;
 
     /// <summary>Completes if the silo has failed to start.</summary>
@@ -23,15 +23,20 @@ internal sealed class LocalSiloStart(Func<Task> start, TimeSpan limit)
 
     public void OnCanSend() => _canSend.TrySetResult();
 
-    public void OnOver() => _isOver = true;
+    public void OnOver()
+    {
+        _isOver = true;
+        OnCanSend();
+    }
 
     /// <summary>Starts the silo if necessary, and returns how long a call with the given timeout can wait.</summary>
     public int BeginCall(int timeoutMs)
     {
         if (Interlocked.CompareExchange(ref _firstCall, Stopwatch.GetTimestamp(), 0) == 0)
         {
-            // The silo outlives the caller, so it must not inherit the caller's activity, scope or transaction.
-            ThreadPool.UnsafeQueueUserWorkItem(static self => _ = self.StartAsync(), this, preferLocal: false);
+            // The silo outlives the caller, so it must not inherit the caller's activity, scope or transaction. The thread pool may be
+            // blocked by callers that wait for the silo.
+            new Thread(() => _ = StartAsync()) { IsBackground = true, Name = "Grid startup" }.UnsafeStart();
         }
 
         TimeSpan left = limit - Stopwatch.GetElapsedTime(Volatile.Read(ref _firstCall));
@@ -41,7 +46,7 @@ internal sealed class LocalSiloStart(Func<Task> start, TimeSpan limit)
     /// <summary>Creates the error for a call that has not reached the cluster during the startup.</summary>
     public GridUnavailableException CreateError() => Failed.IsCompleted
         ? new($"The silo of this application has not started, so nothing was sent. {_failure.Task.Result.Message}", _failure.Task.Result)
-        : new($"The silo of this application has not joined its cluster within {limit.TotalSeconds:0.#} s, so nothing was sent. Start " +
+        : new($"The cluster of this application's silo was not ready within {limit.TotalSeconds:0.#} s, so nothing was sent. Start " +
             "the other instances, or raise Silo:StartWaitSeconds.");
 
     private async Task StartAsync()

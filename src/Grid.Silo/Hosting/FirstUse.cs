@@ -1,12 +1,14 @@
 using System.Reflection;
 using Grid.Client.Pipelines;
+using Grid.Silo.Contracts;
+using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Grid.Silo.Hosting;
 
 /// <summary>Starts the silo for a call that precedes it. If the host never starts, this class also stops the silo. Thread-safe.</summary>
-internal sealed class FirstUse : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed class FirstUse : IDisposable
 {
     private readonly IServiceProvider _services;
     private Owner _owner;
@@ -28,32 +30,57 @@ internal sealed class FirstUse : ILifecycleParticipant<ISiloLifecycle>, IDisposa
 
     public void OnHostStarting() => Dispose();
 
-    public void Participate(ISiloLifecycle lifecycle) =>
-        lifecycle.Subscribe(nameof(FirstUse), ServiceLifecycleStage.RuntimeServices, _ =>
-        {
-            Calls.OnCanSend();
-            return Task.CompletedTask;
-        });
-
     public void Dispose()
     {
         Interlocked.Exchange(ref _owner, Owner.Host);
         AppDomain.CurrentDomain.ProcessExit -= Stop;
     }
 
-    private Task StartAsync()
+    private async Task StartAsync()
     {
         bool precedesHost = Interlocked.CompareExchange(ref _owner, Owner.FirstUse, Owner.None) == Owner.None;
         if (precedesHost && IsDesignTime())
             throw new InvalidOperationException("A design-time tool never joins a cluster. Run this code in the application instead.");
-        HostedStart start = _services.GetRequiredService<HostedStart>();
-        if (precedesHost)
+        if (precedesHost && !IsHostContainer(ApplicationServices.Of(_services)))
         {
-            AppDomain.CurrentDomain.ProcessExit += Stop;
-            _services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(() => Stop(null, EventArgs.Empty));
+            throw new InvalidOperationException(
+                "The call came from a container that BuildServiceProvider() created, whose silo would be a second one in this process. " +
+                "Get the service from the built host instead, as with app.Services.");
         }
 
-        return start.StartAsync(CancellationToken.None);
+        // Synchronous calls can block all threads of the pool, which the startup needs.
+        using CancellationTokenSource starting = new();
+        _services.GetRequiredService<ThreadPoolGuard>().GuardAsync(starting.Token).Ignore();
+        try
+        {
+            HostedStart start = _services.GetRequiredService<HostedStart>();
+            if (precedesHost)
+            {
+                AppDomain.CurrentDomain.ProcessExit += Stop;
+                _services.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(() => Stop(null, EventArgs.Empty));
+            }
+
+            start.ReleaseCallsAsync().Ignore();
+            await start.StartAsync(CancellationToken.None);
+        }
+        finally
+        {
+            await starting.CancelAsync();
+        }
+    }
+
+    /// <summary>Any container of a host's services resolves a host on the real container, and fails while that has not been built.</summary>
+    private static bool IsHostContainer(IServiceProvider services)
+    {
+        try
+        {
+            return services.GetService<IHost>() is not { } host
+                || host.Services.GetService<IHostApplicationLifetime>() == services.GetService<IHostApplicationLifetime>();
+        }
+        catch (ArgumentNullException)
+        {
+            return false;
+        }
     }
 
     private void Stop(object? sender, EventArgs arguments)

@@ -45,7 +45,6 @@ internal static class HostedSilo
             SiloService.AddTo(services);
             services.AddSingleton<HostedStart>().AddHostedService(static provider => provider.GetRequiredService<HostedStart>());
             services.AddSingleton<FirstUse>().AddSingleton(static provider => provider.GetRequiredService<FirstUse>().Calls);
-            services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<FirstUse>());
             services.AddHostedService<HostedSettings>();
             services.AddHostedService<PersistenceHint>();
             services.AddSingleton<IConfigurationValidator, SafeguardValidator>();

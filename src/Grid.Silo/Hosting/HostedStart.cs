@@ -3,6 +3,7 @@ using System.Net;
 using Grid.Client;
 using Grid.Client.Pipelines;
 using Grid.Silo.Keyspaces;
+using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -24,6 +25,7 @@ internal sealed partial class HostedStart(
     IOptions<DevelopmentClusterMembershipOptions> development,
     IOptions<GridSecurityOptions> security,
     IOptions<GridOptions> options,
+    SiloMembership membership,
     ClusterBootstrap bootstrap,
     IGrid grid,
     KeyspaceSharding sharding,
@@ -53,6 +55,16 @@ internal sealed partial class HostedStart(
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Lets early calls proceed once the cluster has shards. Earlier attempts would log errors and slow the bootstrap.</summary>
+    /// <remarks>In a running cluster, that is before this silo is active, so a startup task of an earlier stage can use Grid too.</remarks>
+    public async Task ReleaseCallsAsync()
+    {
+        await membership.Updates.AnyAsync(_ => membership.Current.Active.Count > 0, _abort.Token);
+        if (await WhyNotYetAsync() is not null)
+            await bootstrap.WhenKnown.WaitAsync(_abort.Token);
+        calls.OnCanSend();
+    }
 
     /// <summary>Stops Orleans, even if it is still starting.</summary>
     public Task LeaveAsync(CancellationToken cancellation)

@@ -28,7 +28,10 @@ internal sealed partial class ThreadPoolGuard(IOptions<GridProcessOptions> proce
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
-    protected override async Task RunAsync(CancellationToken stopping)
+    protected override Task RunAsync(CancellationToken stopping) => GuardAsync(stopping);
+
+    /// <summary>Guards the pool until it is canceled, which is also possible before the silo has started.</summary>
+    public async Task GuardAsync(CancellationToken stopping)
     {
         if (!process.Value.RaiseThreadPoolMinimum)
             return;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Grid.Client;
@@ -5,6 +6,7 @@ using Grid.Silo;
 using Grid.Silo.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Embedding;
@@ -55,10 +57,37 @@ public sealed class FirstUseTests
     }
 
     [Fact]
+    public async Task A_task_of_an_early_stage_uses_the_running_cluster()
+    {
+        using IHost first = await EmbeddedHost.StartSiloAsync("Grid:ShardCount=2");
+        using IHost second = Build(
+            static builder => builder.UseOrleans(static silo =>
+                silo.AddStartupTask(static (services, _) => WriteAsync(services), ServiceLifecycleStage.ApplicationServices)),
+            $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(first).SiloPort}");
+        await Until.OverAsync("the second instance starts", second.StartAsync(Token));
+        Assert.Equal("tea", (await CartsOf(first.Services).GetAsync("a", cancellationToken: Token)).Value);
+        await Task.WhenAll(first.StopAsync(Token), second.StopAsync(Token));
+    }
+
+    [Fact]
+    public async Task A_copy_of_the_container_does_not_start_a_second_silo()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Silo:SiloPort"] = builder.Configuration["Silo:GatewayPort"] = "0";
+        builder.AddGrid().Services.UseTestCaches();
+        await using ServiceProvider copy = builder.Services.BuildServiceProvider();
+        Exception failure = await Assert.ThrowsAsync<GridUnavailableException>(() => WriteAsync(copy));
+        Assert.Contains("BuildServiceProvider()", failure.Message);
+        Assert.False(copy.GetRequiredService<GridHealth>().IsStarted);
+    }
+
+    [Fact]
     public async Task A_host_that_never_started_stops_the_silo_that_a_call_started()
     {
-        using IHost host = Build(static _ => { });
+        ConcurrentQueue<string> log = new();
+        using IHost host = Build(builder => builder.Logging.AddProvider(new LineLog(log)));
         await WriteAsync(host.Services);
+        Assert.DoesNotContain(log, static line => line.Contains("Failed to address message"));
         Task terminated = host.Services.GetRequiredService<global::Orleans.Runtime.Silo>().SiloTerminated;
         Assert.False(terminated.IsCompleted);
         await host.StopAsync(Token);
