@@ -8,6 +8,7 @@ using Grid.Harness.Bench.Sync;
 using Grid.Harness.Bench.Transactions;
 using Grid.Harness.Chaos;
 using Grid.Harness.Chaos.Delivery;
+using Grid.Harness.Chaos.Embedded;
 using Grid.Harness.Databases;
 using Microsoft.Extensions.Hosting;
 
@@ -47,6 +48,7 @@ public static class HarnessEntry
         [ChaosApplication.SiloCommand, string application, string silo] =>
             ChaosApplication.Parse(application).RunSiloAsync(int.Parse(silo, CultureInfo.InvariantCulture)),
         [ChaosApplication.SubscriberCommand, string application, string key] => ChaosApplication.Parse(application).RunSubscriberAsync(key),
+        [EmbeddedApplication.Command, string folder, .. string[] settings] => EmbeddedApplication.RunAsync(folder, settings),
         _ => null,
     };
 

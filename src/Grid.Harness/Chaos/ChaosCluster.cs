@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using Grid.Harness.Chaos.Delivery;
+using Grid.Harness.Chaos.Embedded;
 using Grid.Harness.Databases;
 using Grid.Harness.Networks;
 using Grid.Harness.Processes;
@@ -69,6 +70,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         if (Directory.Exists(DataOf(options)))
             Directory.Delete(DataOf(options), recursive: true);
         Directory.CreateDirectory(DeliveriesOf(options));
+        Directory.CreateDirectory(EmbeddedLoad.FolderOf(options));
         var security = ChaosSecurity.Of(options);
         await security.CreateCertificatesAsync();
         bool needsStore = options.Provider == MetadataStore.Redis || options.HasSeparateApplication;
@@ -198,9 +200,22 @@ internal sealed class ChaosCluster : IAsyncDisposable
 
     private string LogOf(int silo) => Path.Combine(_options.Folder, NameOf(silo) + ".log");
 
-    private string[] CommandOf(int silo) => silo < Count
-        ? [.. OwnProgram.Command(), "serve", .. Settings(silo)]
-        : ChaosApplication.Of(_options).CommandOf(ChaosApplication.SiloCommand, $"{silo - Count}");
+    private string[] CommandOf(int silo)
+    {
+        if (silo >= Count)
+            return ChaosApplication.Of(_options).CommandOf(ChaosApplication.SiloCommand, $"{silo - Count}");
+        return _options.IsEmbedded
+            ? [.. OwnProgram.Command(), EmbeddedApplication.Command, EmbeddedLoad.FolderOf(_options), .. EmbeddedSettings(silo)]
+            : [.. OwnProgram.Command(), "serve", .. Settings(silo)];
+    }
+
+    /// <summary>The application must not wait for the cluster, because its silos start one at a time.</summary>
+    private string[] EmbeddedSettings(int silo) =>
+    [
+        $"ConnectionStrings:grid={string.Join(',', Enumerable.Range(0, Count).Select(static one => $"{ChaosNetwork.AddressOf(one)}:{SiloPort}"))}",
+        "Silo:StartWaitSeconds=0",
+        .. Settings(silo).Where(static argument => argument != "--set"),
+    ];
 
     private string[] Consumers(int silo) => _options.Messages == 0 || _options.HasSeparateApplication
         ? []
@@ -218,6 +233,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
         "--set", $"Silo:ClusterId={Id}",
         "--set", $"Silo:ServiceId={Id}",
         "--set", $"Silo:Name={NameOf(silo)}",
+        "--set", $"Silo:Zone={_options.ZoneOf(silo)}",
         "--set", $"Silo:Address={ChaosNetwork.AddressOf(silo)}",
         "--set", string.Create(CultureInfo.InvariantCulture, $"Silo:SiloPort={SiloPort}"),
         "--set", string.Create(CultureInfo.InvariantCulture, $"Silo:GatewayPort={GatewayPort}"),

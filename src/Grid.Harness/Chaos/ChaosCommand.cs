@@ -30,6 +30,11 @@ internal static class ChaosCommand
         Option<Durability> durability = new("--durability") { Description = "The durability of writes. Primary loses acknowledged writes, which the checker must detect with exit code 4.", DefaultValueFactory = _ => round.Durability };
         Option<int> silos = new("--silos") { Description = "The number of silos.", DefaultValueFactory = _ => defaults.Silos };
         Option<int> shards = new("--shards") { Description = "The number of shards.", DefaultValueFactory = _ => defaults.Shards };
+        Option<int> zones = new("--zones")
+        {
+            Description = "The number of zones. Clients then read from the replicas in their zone, except with --messages. 0 means none.",
+            DefaultValueFactory = _ => defaults.Zones,
+        };
         Option<MetadataStore> provider = ProviderOption();
         Option<int> keys = new("--keys") { Description = "The number of keys that the clients contend for.", DefaultValueFactory = _ => defaults.Keys };
         Option<int> rate = new("--rate") { Description = "The recorded calls per second.", DefaultValueFactory = _ => defaults.Rate };
@@ -42,6 +47,10 @@ internal static class ChaosCommand
         Option<bool> separate = new("--separate-application")
         {
             Description = "Run the consumers of --messages in an Orleans cluster of their own, which the same faults hit. Needs redis-server.",
+        };
+        Option<bool> embedded = new("--embedded")
+        {
+            Description = "Embed each silo in an application that reads the contended keys. A round fails if no replica answers a read.",
         };
         Option<bool> secure = new("--secure") { Description = "Use TLS and users. The load then leaves out the Redis port." };
         Option<int> database = new("--database")
@@ -57,10 +66,11 @@ internal static class ChaosCommand
         Command chaos = new("chaos", "Start a test cluster, kill, freeze and partition its silos under load, and check the clients' results. Exits with 4 if a check fails.")
         {
             seconds, rounds, plan, seed, overlap, faults, durability, provider, silos, shards, keys, rate, flood, messages, faultsMax,
-            separate, secure, database, set, logs, json, within, MeasureCommand.Create(),
+            separate, embedded, zones, secure, database, set, logs, json, within, MeasureCommand.Create(),
         };
         silos.Limit(3, 9);
         shards.Limit(1, GridOptions.ShardCountMax);
+        zones.Limit(0, 9);
         keys.Limit(1, 1_000_000);
         rate.Limit(1, 1_000_000);
         flood.Limit(0, 10_000_000);
@@ -88,11 +98,13 @@ internal static class ChaosCommand
                 Provider = parsed.GetValue(provider),
                 Silos = parsed.GetValue(silos),
                 Shards = parsed.GetValue(shards),
+                Zones = parsed.GetValue(zones),
                 Keys = parsed.GetValue(keys),
                 Rate = parsed.GetValue(rate),
                 Flood = parsed.GetValue(flood),
                 Messages = parsed.GetValue(messages),
                 HasSeparateApplication = parsed.GetValue(separate),
+                IsEmbedded = parsed.GetValue(embedded),
                 IsSecure = parsed.GetValue(secure),
                 DatabaseCalls = parsed.GetValue(database),
                 Settings = parsed.GetValue(set) ?? [],
@@ -100,6 +112,8 @@ internal static class ChaosCommand
             };
             if (options is { HasSeparateApplication: true, Messages: 0 })
                 throw new CommandException(ExitCode.Usage, "--separate-application needs --messages.");
+            if (options.IsEmbedded && options is not { Messages: 0, DatabaseCalls: 0, Provider: MetadataStore.Embedded })
+                throw new CommandException(ExitCode.Usage, "--embedded cannot be combined with --messages, --database or --provider Redis.");
             if (options.HasSeparateApplication)
                 RedisServer.Expect();
             return await RunWithinNetworkAsync(

@@ -11,6 +11,9 @@ internal sealed record ChaosOptions
     /// <summary>The store for membership and shard records.</summary>
     public MetadataStore Provider { get; init; } = MetadataStore.Embedded;
 
+    /// <summary>The number of zones, over which the silos and the clients are spread. 0 means none.</summary>
+    public int Zones { get; init; }
+
     /// <summary>The number of shards.</summary>
     public int Shards { get; init; } = 32;
 
@@ -40,6 +43,9 @@ internal sealed record ChaosOptions
     /// <summary>Whether the consumers of events and jobs run in an Orleans cluster of their own instead of the grid's silos.</summary>
     public bool HasSeparateApplication { get; init; }
 
+    /// <summary>Whether each silo is embedded in an application that reads the contended keys.</summary>
+    public bool IsEmbedded { get; init; }
+
     /// <summary>Whether the cluster has TLS and users. The load then leaves out the Redis port.</summary>
     public bool IsSecure { get; init; }
 
@@ -57,4 +63,7 @@ internal sealed record ChaosOptions
 
     /// <summary>The directory for logs and for the histories of keys that fail the check.</summary>
     public required string Folder { get; init; }
+
+    /// <summary>Returns the zone of the silo or client with a number, or an empty string if the run has no zones.</summary>
+    public string ZoneOf(int number) => Zones == 0 ? "" : $"zone-{number % Zones}";
 }

@@ -25,6 +25,12 @@ internal sealed record ChaosReport
     /// <summary>The longest call, in milliseconds.</summary>
     public double LongestMs { get; init; }
 
+    /// <summary>The number of the calls that are reads of embedded applications.</summary>
+    public int EmbeddedReads { get; init; }
+
+    /// <summary>The number of those reads that a replica in the application's process answered.</summary>
+    public long ReplicaReads { get; init; }
+
     /// <summary>The number of keys whose histories were checked.</summary>
     public int Keys { get; init; }
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Harness.Chaos.BackingStores;
 using Grid.Harness.Chaos.Delivery;
+using Grid.Harness.Chaos.Embedded;
 using Grid.Harness.Chaos.Faults;
 using Grid.Harness.Chaos.Load;
 using Grid.Harness.Networks;
@@ -56,6 +57,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await messages.StartAsync(plan.Seed, cancellation);
         HistoryClock clock = new();
         await using MixedLoad load = new(clients, Keyspace, options, plan, clock);
+        using EmbeddedLoad embedded = new(Keyspace, options, clock);
         await using AtomicLoad atomic = new(clients, AtomicKeyspace, options, plan);
         await using OrderLoad order = new(clients, OrderKeyspace, options, plan);
         await using RetryLoad retries = new(clients, RetryKeyspace, options, plan);
@@ -71,6 +73,9 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             load.StopAsync(), atomic.StopAsync(), order.StopAsync(), lists.StopAsync(), consumersLeft, messages.StopAsync(),
             rows.StopAsync(), retries.StopAsync());
         problem ??= hung.OfType<string>().FirstOrDefault();
+        embedded.Stop();
+        if (options.IsEmbedded && embedded.ReplicaReads == 0)
+            problem ??= "no replica answered a read of an embedded application";
         if (flood is not null && await flood.StopAsync() is { } left)
             problem ??= left;
 
@@ -105,8 +110,9 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         if (unavailable == 0)
             problem ??= await observer.UntilNoneInDoubtAsync(DigestTime, cancellation);
         int differing = unavailable == 0 ? await CountDifferingAsync(cancellation) : 0;
-        progress($"round {number}: checking {load.Count:N0} calls");
-        return Check(load, atomic, order, retries, lists, consumers, messages, rows, clock, flood, problem, unavailable, differing);
+        progress($"round {number}: checking {load.Count + embedded.Reads.Count:N0} calls");
+        return Check(
+            load, embedded, atomic, order, retries, lists, consumers, messages, rows, clock, flood, problem, unavailable, differing);
     }
 
     /// <summary>
@@ -211,10 +217,11 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     }
 
     private ChaosReport Check(
-        MixedLoad load, AtomicLoad atomic, OrderLoad order, RetryLoad retries, ListLoad lists, ConsumerLoad consumers,
+        MixedLoad load, EmbeddedLoad embedded, AtomicLoad atomic, OrderLoad order, RetryLoad retries, ListLoad lists, ConsumerLoad consumers,
         DeliveryLoad messages, RowLoad rows, HistoryClock clock, WriteFlood? flood, string? problem, int unavailable, int differing)
     {
         History history = load.History();
+        history = history with { Operations = [.. history.Operations, .. embedded.Reads] };
         IReadOnlyList<KeyVerdict> verdicts = Check(history, clock);
         KeyVerdict[] bad = [.. verdicts.Where(static verdict => verdict.Verdict != LinearizabilityVerdict.Linearizable)];
         IReadOnlyList<ListTransaction> transactions = lists.History;
@@ -226,6 +233,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Demotions = observer.Demotions,
             Outcomes = ChaosReport.Count(history),
             LongestMs = history.Operations.Select(static operation => ((operation.ReturnUs ?? 0) - operation.CallUs) / 1000.0).DefaultIfEmpty().Max(),
+            EmbeddedReads = embedded.Reads.Count,
+            ReplicaReads = embedded.ReplicaReads,
             Keys = verdicts.Count,
             Violated = bad.Count(static verdict => verdict.Verdict == LinearizabilityVerdict.Violated),
             GaveUp = bad.Count(static verdict => verdict.Verdict == LinearizabilityVerdict.GaveUp),
@@ -261,7 +270,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
             Unexpected =
             [
                 .. load.Unexpected, .. atomic.Unexpected, .. order.Unexpected, .. lists.Unexpected, .. consumers.Unexpected,
-                .. messages.Unexpected, .. rows.Unexpected, .. retries.Unexpected,
+                .. messages.Unexpected, .. rows.Unexpected, .. retries.Unexpected, .. embedded.Unexpected,
             ],
             Problem = problem,
         };

@@ -1,3 +1,4 @@
+using Grid.Client;
 using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Load;
 using Grid.Harness.Databases;
@@ -21,7 +22,7 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
         try
         {
             for (int i = 0; i < options.Clients; i++)
-                clients.Add(await ConnectAsync(usesGrainCalls: i % 2 == 1));
+                clients.Add(await ConnectAsync(usesGrainCalls: i % 2 == 1, options.ZoneOf(i)));
             await using HarnessClient observing =
                 await ChaosClient.ConnectAsync(network.Silos, log, cancellation, client => security.LogInAsAdministrator(client.Services));
             while (reports.Count < options.Rounds.Count && (reports.Count == 0 || reports[^1].IsGood))
@@ -38,11 +39,12 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
 
         return reports;
 
-        Task<HarnessClient> ConnectAsync(bool usesGrainCalls) => options.Messages > 0
+        Task<HarnessClient> ConnectAsync(bool usesGrainCalls, string zone) => options.Messages > 0
             ? ChaosApplication.Of(options).ConnectAsync(log, cancellation)
             : ChaosClient.ConnectAsync(network.Silos, log, cancellation, client =>
             {
                 security.LogInAsApplication(client.Services);
+                client.Configure<GridClientOptions>(grid => grid.Zone = zone);
 
                 // Grid opens no direct connection for an application that configures its own connections.
                 if (usesGrainCalls)

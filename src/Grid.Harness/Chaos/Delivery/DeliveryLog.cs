@@ -20,7 +20,7 @@ internal sealed class DeliveryLog : IDisposable
 
     /// <summary>Returns the deliveries of all processes so far, by producer and in the order in which they happened.</summary>
     public static ILookup<string, DeliveredItem> Read(string folder) => Directory.EnumerateFiles(folder)
-        .SelectMany(ReadCompleteLines)
+        .SelectMany(SharedFile.ReadCompleteLines)
         .Select(static line => line.Split(' '))
         .OrderBy(static fields => long.Parse(fields[0], CultureInfo.InvariantCulture))
         .ToLookup(
@@ -42,11 +42,4 @@ internal sealed class DeliveryLog : IDisposable
     }
 
     public void Dispose() => _file.Dispose();
-
-    /// <summary>Omits a last line that its process is still writing, or was writing when it was killed.</summary>
-    private static string[] ReadCompleteLines(string path)
-    {
-        using StreamReader reader = new(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
-        return reader.ReadToEnd().Split('\n')[..^1];
-    }
 }
