@@ -35,7 +35,10 @@ internal sealed class GridNode
             Reads = environment.ReplicaReads,
         };
         Copies = copies;
-        ReadExecutor reads = new(Primaries, ReadLayout, environment.Route, environment.Meter, environment.Now) { Replicas = environment.ReplicaReads };
+        ReadExecutor reads = new(Primaries, ReadLayout, environment.Route, environment.Meter, environment.Now)
+        {
+            Replicas = environment.ReplicaReads,
+        };
         Requests = new BatchDispatcher(Primaries, reads, () => settings.Current.ShardCount);
         Replication = new PairReceiver(copies, environment.Now);
     }

@@ -30,6 +30,7 @@ internal static class FirstSeeds
         [nameof(Mutant.CountsLatestGrant)] = 12,
         [nameof(Mutant.CountsLeaseFromAnswer)] = 2,
         [nameof(Mutant.CountsOwnPause)] = 11,
+        [nameof(Mutant.CoversSuspendedCommit)] = 20,
         [nameof(Mutant.CountsSilenceWhileCutOff)] = 74,
         [nameof(Mutant.CutsAppliedData)] = 12,
         [nameof(Mutant.DecidesPromotionInMemory)] = 217,

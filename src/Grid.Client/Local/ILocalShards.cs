@@ -12,7 +12,7 @@ internal interface ILocalShards
     /// <summary>Returns whether the shard's primary is on this silo.</summary>
     bool Contains(int shard);
 
-    /// <summary>Executes a linearizable get, peek or command on one key on the calling thread, and appends its <see cref="OperationResult"/>.</summary>
+    /// <summary>Executes a linearizable read of one key on the calling thread, and appends its <see cref="OperationResult"/>.</summary>
     /// <returns>False if the read is declined and nothing was appended. The caller must then send it in a batch.</returns>
     bool TryRead(int shard, string keyspace, in Operation read, long routingVersion, PooledBuffer result);
 

@@ -62,7 +62,8 @@ internal static class PairFrames
         BinaryPrimitives.WriteInt64LittleEndian(fields[48..], reported.Kept);
         BinaryPrimitives.WriteInt64LittleEndian(fields[56..], reported.SentAtMs);
         BinaryPrimitives.WriteInt64LittleEndian(fields[64..], reported.Persisted + 1);
-        fields[72] = (byte)((int)reported.Memory | (reported.WantsReadLease ? WantsReadLeaseBit : 0) | (reported.Reads is null ? 0 : HasReadsBit));
+        int flags = (reported.WantsReadLease ? WantsReadLeaseBit : 0) | (reported.Reads is null ? 0 : HasReadsBit);
+        fields[72] = (byte)((int)reported.Memory | flags);
         to.Advance(FieldBytes);
         if (reported.Reads is { } reads)
             to.WriteBytes(reads);

@@ -16,7 +16,7 @@ internal sealed class PairResults
     /// <summary>The shards that have no replica on the silo, so that their items were not processed.</summary>
     public ReadOnlySpan<int> Absent => CollectionsMarshal.AsSpan(_absent);
 
-    /// <summary>Adds an acknowledgement. They are cumulative, so it replaces the previous one of the same shard, unless that reports reads.</summary>
+    /// <summary>Adds an acknowledgement. It replaces the previous one of the same shard, unless that reports reads.</summary>
     public void Add(in Acknowledgement acknowledgement)
     {
         if (Acknowledgements is [.., { Reads: null } last] && last.Shard == acknowledgement.Shard)

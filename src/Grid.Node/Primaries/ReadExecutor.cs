@@ -132,10 +132,11 @@ internal sealed class ReadExecutor(
         read.KeyStart = reader.KeyStart;
         read.KeyLength = reader.Key.Length;
         read.Hash = KeyHash.Compute(reader.Key);
+        read.Target = default;
         if (keyspace is null)
-            read.Target = default;
-        else
-            DirectTarget.TryBegin(shards, Replicas, shardOf(routing, keyspace, reader.Key, shardCount, read.Hash), keyspace, now, out read.Target);
+            return;
+        int shard = shardOf(routing, keyspace, reader.Key, shardCount, read.Hash);
+        DirectTarget.TryBegin(shards, Replicas, shard, keyspace, now, out read.Target);
     }
 
     private void Execute(Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, ref BatchTally tally)

@@ -5,7 +5,7 @@ using Grid.Storage;
 
 namespace Grid.Replication.Primary;
 
-/// <summary>Determines the keyspaces that read leases do not cover, and those whose uses the replicas report, as <see cref="KeyspaceBits"/>.</summary>
+/// <summary>Determines the <see cref="KeyspaceBits"/> that read leases do not cover, and those whose uses the replicas report.</summary>
 internal sealed class KeyspaceExclusions(PrimaryTerm term)
 {
     /// <summary>The keyspaces with changes that replicas could miss, in this period and in the one before.</summary>

@@ -17,6 +17,14 @@ internal sealed class LeaseRenewal(PrimaryTerm term)
         term.Output.AskGrants(request, copies);
     }
 
+    /// <summary>Records the response to a request. Returns true if it ends a read lease, for which commits may be waiting.</summary>
+    public bool OnGranted(CopyName copy, long number, Instant now)
+    {
+        term.InSync.Grant(copy, number);
+        NoteFreshness(now);
+        return term.ReadLeases.OnGranted(copy, number);
+    }
+
     /// <summary>Marks the copy as current until the lease expires, since no other primary can commit during the lease.</summary>
     public void NoteFreshness(Instant now)
     {

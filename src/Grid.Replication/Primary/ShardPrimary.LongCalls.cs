@@ -47,10 +47,8 @@ public sealed partial class ShardPrimary
     /// <summary>Does the part of <see cref="OnGranted"/> that extends the lease.</summary>
     internal void ExtendLease(CopyName copy, long number, Instant now)
     {
-        _inSync.Grant(copy, number);
-        if (_term.ReadLeases.OnGranted(copy, number))
+        if (_lease.OnGranted(copy, number, now))
             _wake();
-        _lease.NoteFreshness(now);
         _replies.ReleaseLeased(now);
     }
 }

@@ -117,7 +117,13 @@ internal sealed class CallPeers
 
     private void Send(CrossShardCall call, Outbox outbox, Peer peer, Instant now)
     {
-        TransactionMessage message = new(peer.Kind, call.Id) { Round = Round, Flags = call.Flags, Argument = (ulong)call.StartedMs, Body = peer.Request };
+        TransactionMessage message = new(peer.Kind, call.Id)
+        {
+            Round = Round,
+            Flags = call.Flags,
+            Argument = (ulong)call.StartedMs,
+            Body = peer.Request,
+        };
         if (peer.Kind == TransactionMessageKind.Validate)
             outbox.SendWhenVisible(peer.Shard, message, call.FollowsOffset, now);
         else

@@ -32,7 +32,7 @@ public sealed class ReadLeaseFormatTests
         Assert.Throws<MalformedException>(static () => ReadLeaseGrant.Read(Convert.FromHexString(Grant[..^2])));
 
     [Fact]
-    public void A_keyspace_keeps_its_bit() => Assert.Equal(1UL << 0, KeyspaceBits.Of("orders"));
+    public void A_keyspace_keeps_its_bit() => Assert.Equal(1UL << 16, KeyspaceBits.Of("orders"));
 
     [Fact]
     public void A_request_and_a_report_only_extend_the_last_byte_of_an_acknowledgement()

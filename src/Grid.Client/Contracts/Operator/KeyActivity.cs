@@ -18,7 +18,10 @@ internal sealed record KeyActivity(
         IEnumerable<LargeKey> large = all.SelectMany(static report => report.LargeKeys).DistinctBy(static key => (key.Key, key.Shard));
         IEnumerable<BusyShard> busy = all.SelectMany(static report => report.BusyShards)
             .GroupBy(static shard => shard.Shard)
-            .Select(static same => same.MaxBy(static copy => copy.UsesPerSecond)! with { UsesPerSecond = same.Sum(static copy => copy.UsesPerSecond) });
+            .Select(static same => same.MaxBy(static copy => copy.UsesPerSecond)! with
+            {
+                UsesPerSecond = same.Sum(static copy => copy.UsesPerSecond),
+            });
         return new KeyActivity(
             Highest(hot, static key => key.UsesPerSecond),
             Highest(large, static key => key.Bytes),
