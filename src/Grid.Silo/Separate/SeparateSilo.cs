@@ -4,6 +4,7 @@ using Grid.Client.Hosting;
 using Grid.Client.Serialization;
 using Grid.Silo.Contracts;
 using Grid.Silo.Hosting;
+using Grid.Silo.Stores;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -17,7 +18,8 @@ internal sealed class SeparateSilo : IAsyncDisposable, IDisposable
 {
     private readonly ServiceProvider _services;
 
-    /// <exception cref="InvalidOperationException">The application has an Orleans silo, an Orleans client or another grid.</exception>
+    /// <exception cref="InvalidOperationException">The application has an Orleans silo, an Orleans client or another grid, or has added a
+    /// backing store or a procedure to the silo's own services.</exception>
     public SeparateSilo(IServiceProvider application, SeparateSiloSetup setup)
     {
         if (setup.Application.Any(static one => one.ServiceType == typeof(IClusterClient) || one.ServiceType == typeof(SeparateClient)))
@@ -42,6 +44,13 @@ internal sealed class SeparateSilo : IAsyncDisposable, IDisposable
             setup.SiloSteps.ForEach(step => step(silo));
             GridSiloExtensions.AddToApplication(silo, isHostBuilder: true);
         });
+        if (services.Any(static one => one.ServiceType == typeof(StoreRegistration) || one.ServiceType == typeof(GridProcedure)))
+        {
+            throw new InvalidOperationException(
+                "A separate silo uses the backing stores and procedures of the application. Add them to builder.Services, not in " +
+                "configureSilo.");
+        }
+
         SiloSetup.Find(services)!.Application = setup.Application;
         ShareOptions<GridOptions>();
         ShareOptions<GridClientOptions>();
@@ -52,6 +61,7 @@ internal sealed class SeparateSilo : IAsyncDisposable, IDisposable
         ShareOptions<GridGraceOptions>();
         ShareOptions<EmbeddedClusteringOptions>();
         services.AddSingleton(_ => application.GetServices<KeyspaceContract>());
+        services.AddSingleton(_ => application.GetServices<StoreRegistration>());
         setup.LastStep?.Invoke(services);
         _services = services.BuildServiceProvider();
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Autofac.Extensions.DependencyInjection;
+using Castle.Windsor;
 using Castle.Windsor.MsDependencyInjection;
 using Grid.Caching;
 using Grid.Client;
@@ -35,16 +36,17 @@ public sealed class SeparateSiloTests
         try
         {
             await hosts[0].StopAsync(Token);
-            hosts[0].Dispose();
+            DisposeWindsor(hosts[0]);
             hosts[0] = await BootAsync(0);
             foreach (IHost host in hosts)
                 await WaitUntilHealthyAsync(host);
 
-            await hosts[1].StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Record.ExceptionAsync(() => hosts[1].StopAsync(new CancellationToken(canceled: true)));
             hosts[1].Dispose();
             for (int i = 0; i < hosts.Length; i++)
                 Assert.Equal("booted", await CacheOf(hosts[0]).GetStringAsync($"instance {i}", Token));
             await Task.WhenAll(hosts[0].StopAsync(Token), hosts[2].StopAsync(Token));
+            DisposeWindsor(hosts[0]);
         }
         finally
         {
@@ -85,6 +87,16 @@ public sealed class SeparateSiloTests
         Assert.Contains(_log, static line => line.Contains("is ready"));
         Assert.DoesNotContain(_log, static line => line.Contains("Starting Orleans"));
         await host.StopAsync(Token);
+        DisposeWindsor(host);
+    }
+
+    [Fact]
+    public async Task A_store_that_the_silo_would_ignore_is_refused()
+    {
+        using IHost host = Build(static builder =>
+            builder.AddSeparateGridSilo(configureSilo: static silo => silo.AddGridBackingStore<int, int, PriceStore>("prices")));
+        Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync(Token));
+        Assert.Contains("not in configureSilo", refusal.Message);
     }
 
     [Fact]
@@ -114,6 +126,9 @@ public sealed class SeparateSiloTests
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Token)).Status == HealthStatus.Healthy);
 
     private static void UseWindsor(HostApplicationBuilder builder) => builder.ConfigureContainer(new WindsorServiceProviderFactory());
+
+    /// <summary>Windsor's adapter doesn't dispose of its container with the host, so the silo's files would stay locked.</summary>
+    private static void DisposeWindsor(IHost host) => host.Services.GetRequiredService<IWindsorContainer>().Dispose();
 
     private static void UseAutofac(HostApplicationBuilder builder) => builder.ConfigureContainer(new AutofacServiceProviderFactory());
 
