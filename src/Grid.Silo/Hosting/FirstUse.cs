@@ -69,7 +69,7 @@ internal sealed class FirstUse : IDisposable
         }
     }
 
-    /// <summary>Any container of a host's services resolves a host on the real container, and fails while that has not been built.</summary>
+    /// <summary>A copy of the container resolves a host on the real container, and fails while that has not been built.</summary>
     private static bool IsHostContainer(IServiceProvider services)
     {
         try

@@ -27,6 +27,8 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
     private readonly SwitchedGateway _gateway = new(EmbeddedHost.GatewayOf(silo.Host));
     private readonly ConcurrentQueue<string> _log = new();
 
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
     public void Dispose() => _gateway.Dispose();
 
     [Fact]
@@ -35,19 +37,20 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
         using IHost app = await StartAsync();
         IGrid grid = EmbeddedHost.GridOf(app);
         HybridCache hybrid = app.Services.GetRequiredService<HybridCache>();
+        IFusionCache fusion = app.Services.GetRequiredService<IFusionCache>();
         IDistributedCache distributed = app.Services.GetRequiredService<IDistributedCache>();
         IOutputCacheStore pages = app.Services.GetRequiredService<IOutputCacheStore>();
         GridRateLimiterOptions limit = GridRateLimiterOptions.FixedWindow(1, TimeSpan.FromHours(1)) with { AllowWhenUnavailable = true };
         await using GridRateLimiter limiter = new(grid.GetKeyspace("limits"), "key", limit);
 
-        Assert.Equal(1, await hybrid.GetOrCreateAsync("key", static _ => ValueTask.FromResult(1)));
-        Assert.Equal(2, await app.Services.GetRequiredService<IFusionCache>().GetOrSetAsync<int>("key", static _ => Task.FromResult(2)));
-        await pages.SetAsync("page", [1], ["tag"], TimeSpan.FromHours(1), default);
-        Assert.Null(await pages.GetAsync("page", default));
-        await distributed.RefreshAsync("session");
-        using RateLimitLease lease = await limiter.AcquireAsync();
+        Assert.Equal(1, await hybrid.GetOrCreateAsync("key", static _ => ValueTask.FromResult(1), cancellationToken: Token));
+        Assert.Equal(2, await fusion.GetOrSetAsync<int>("key", static _ => Task.FromResult(2), token: Token));
+        await pages.SetAsync("page", [1], ["tag"], TimeSpan.FromHours(1), Token);
+        Assert.Null(await pages.GetAsync("page", Token));
+        await distributed.RefreshAsync("session", Token);
+        using RateLimitLease lease = await limiter.AcquireAsync(1, Token);
         Assert.True(lease.IsAcquired);
-        HealthReport health = await app.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+        HealthReport health = await app.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Token);
         Assert.Equal(HealthStatus.Degraded, health.Status);
         Assert.Contains("The client is reconnecting", health.Entries["grid-client"].Description, StringComparison.Ordinal);
 
@@ -69,7 +72,7 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
             Assert.True(OutageTracker.IsRejection(await Assert.ThrowsAsync<GridUnavailableException>(call)));
         Assert.Single(_log, static line => line.StartsWith("The grid is unavailable", StringComparison.Ordinal));
         Assert.DoesNotContain(_log, static line => line.StartsWith("Failed to read or write cache entry", StringComparison.Ordinal));
-        await app.StopAsync();
+        await app.StopAsync(Token);
     }
 
     [Fact]
@@ -77,7 +80,7 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
     {
         using IHost earlier = await StartAsync(EmbeddedHost.GatewayOf(silo.Host).ToString(), isOptional: false);
         string cookie = ProtectorOf(earlier).Protect("ada");
-        await earlier.Services.GetRequiredService<HybridCache>().SetAsync("shared", "stored");
+        await earlier.Services.GetRequiredService<HybridCache>().SetAsync("shared", "stored", cancellationToken: Token);
         using IHost app = await StartAsync();
         HybridCache hybrid = app.Services.GetRequiredService<HybridCache>();
         Assert.Throws<CryptographicException>(() => ProtectorOf(app).Protect("ada"));
@@ -86,10 +89,10 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
         _gateway.SwitchOn();
 
         await Until.AnswersAsync("the cache reads the grid", async () => await ReadAsync() == "stored");
-        await EmbeddedHost.GridOf(app).WaitUntilReadyAsync(Until.Limit);
+        await EmbeddedHost.GridOf(app).WaitUntilReadyAsync(Until.Limit, Token);
         Assert.Equal("ada", ProtectorOf(app).Unprotect(cookie));
         Assert.Single(earlier.Services.GetRequiredService<IKeyManager>().GetAllKeys());
-        await Task.WhenAll(app.StopAsync(), earlier.StopAsync());
+        await Task.WhenAll(app.StopAsync(Token), earlier.StopAsync(Token));
 
         ValueTask<string> ReadAsync() => hybrid.GetOrCreateAsync("shared", static _ => ValueTask.FromResult("created"));
     }
@@ -99,8 +102,8 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
     {
         using IHost app = await StartAsync(EmbeddedHost.GatewayOf(silo.Host).ToString());
         HybridCache hybrid = app.Services.GetRequiredService<HybridCache>();
-        await EmbeddedHost.GridOf(app).WaitUntilReadyAsync(Until.Limit);
-        await hybrid.SetAsync("watched", 0);
+        await EmbeddedHost.GridOf(app).WaitUntilReadyAsync(Until.Limit, Token);
+        await hybrid.SetAsync("watched", 0, cancellationToken: Token);
         OutageTracker outages = Keyspace.OutagesOf(EmbeddedHost.GridOf(app).GetKeyspace("any"))!;
 
         // The watch keeps running, so only the tag can invalidate the value. Retry if a probe ends the outage before the read.
@@ -110,13 +113,13 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
             key = Guid.NewGuid().ToString();
             outages.MarkDown(shard: null, "The test has declared an outage.");
             await ReadAsync("old");
-            await EmbeddedHost.GridOf(app).WaitUntilReadyAsync(Until.Limit);
+            await EmbeddedHost.GridOf(app).WaitUntilReadyAsync(Until.Limit, Token);
             return await EmbeddedHost.GridOf(silo.Host).GetKeyspace<string, byte[]>("hybrid-cache").GetAsync("k" + key) is { Found: false };
         });
-        await hybrid.RemoveByTagAsync("prices");
+        await hybrid.RemoveByTagAsync("prices", Token);
 
         Assert.Equal("new", await ReadAsync("new"));
-        await app.StopAsync();
+        await app.StopAsync(Token);
 
         ValueTask<string> ReadAsync(string value) => hybrid.GetOrCreateAsync(key, _ => ValueTask.FromResult(value), tags: ["prices"]);
     }
@@ -131,8 +134,8 @@ public sealed class OptionalGridTests(EmbeddedSilo silo) : IClassFixture<Embedde
 
         _gateway.Target = EmbeddedHost.GatewayOf(silo.Host);
 
-        await EmbeddedHost.GridOf(app).WaitUntilReadyAsync(Until.Limit);
-        await app.StopAsync();
+        await EmbeddedHost.GridOf(app).WaitUntilReadyAsync(Until.Limit, Token);
+        await app.StopAsync(Token);
     }
 
     [Fact]
