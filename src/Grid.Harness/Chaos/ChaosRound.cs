@@ -65,7 +65,7 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
         await using ConsumerLoad consumers = new(cluster, clients, ConsumerPrefix, options, plan);
         await using RowLoad rows = new(clients, cluster.Database, number, options, plan);
         await using WriteFlood? flood = options.Flood > 0 ? new WriteFlood(clients, FloodKeyspace, options.Flood, plan.Durability) : null;
-        await Task.Delay(QuietPeriod, cancellation);
+        await Task.WhenAll(Task.Delay(QuietPeriod, cancellation), embedded.UntilReplicasAnswerAsync(cancellation));
         problem = plan.Overlap ? await OverlapAsync(clock, cancellation) : await OneByOneAsync(load, lists, messages, clock, cancellation);
         Task<string?> consumersLeft = consumers.StopAsync();
         await Task.Delay(QuietPeriod, cancellation);

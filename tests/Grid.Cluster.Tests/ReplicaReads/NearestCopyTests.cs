@@ -55,12 +55,13 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
     {
         (IKeyspace<string, int> writer, IKeyspace<string, int> reader) = silos.Open<int>("traced");
         await writer.SetAsync("key", 1);
-        using Activity request = new Activity("request").Start();
+        using Activity request = new Activity("request") { ActivityTraceFlags = ActivityTraceFlags.Recorded }.Start();
         int spans = 0;
         using ActivityListener listener = new()
         {
             ShouldListenTo = static source => source.Name == GridTelemetry.ActivitySourceName,
-            Sample = (ref options) => options.TraceId == request.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+            Sample = (ref options) =>
+                options.Parent.TraceId == request.TraceId ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
             ActivityStopped = span => Interlocked.Add(ref spans, span.TraceId == request.TraceId ? 1 : 0),
         };
         ActivitySource.AddActivityListener(listener);
@@ -102,8 +103,7 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
         }
 
         await silos.UntilAnsweredAsync(async () => Assert.Empty(await reader.GetHash<string, int>("missing").GetAllAsync()));
-        GridCommandException wrongType = await Assert.ThrowsAsync<GridCommandException>(async () => await reader.GetList<int>("hash").CountAsync());
-        Assert.Equal("WRONGTYPE", wrongType.Code);
+        await Assert.ThrowsAsync<GridWrongTypeException>(async () => await reader.GetList<int>("hash").CountAsync());
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
         await writer.SaveAsync(own => own.Add(ward));
         foreach (int beds in Values)
         {
-            await writer.SaveAsync(own => own.Update(ward with { Beds = beds }));
+            await writer.SaveAsync(own => own.Wards.Single().Beds = beds);
             await Until.AnswersAsync("a replica answers a hit", async () =>
             {
                 (int hits, long answered) = (reader.Hits, silos.Answered);
@@ -213,8 +213,8 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
     [Fact]
     public async Task An_external_client_reads_in_its_zone()
     {
-        IKeyspace<string, int> writer = silos.Open<int>("zones").Writer;
-        IKeyspace<string, int> near = (await silos.ConnectAsync(ZonedSilos.ReaderZone)).GetKeyspace<string, int>("zones");
+        IKeyspace<string, int> writer = silos.Open<int>("near").Writer;
+        IKeyspace<string, int> near = (await silos.ConnectAsync(ZonedSilos.ReaderZone)).GetKeyspace<string, int>("near");
         foreach (int value in Values)
         {
             await writer.SetManyAsync([.. Keys.Select(key => KeyValuePair.Create(key, value))]);
@@ -222,7 +222,7 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
                 async () => Assert.All(await near.GetManyAsync(Keys), found => Assert.Equal(value, found.Value)), Keys.Length);
         }
 
-        IKeyspace<string, int> elsewhere = (await silos.ConnectAsync("no-silos")).GetKeyspace<string, int>("zones");
+        IKeyspace<string, int> elsewhere = (await silos.ConnectAsync("no-silos")).GetKeyspace<string, int>("near");
         long before = silos.Answered;
         foreach (string key in Keys)
             Assert.Equal(Values[^1], (await elsewhere.GetAsync(key)).Value);

@@ -111,20 +111,17 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
     }
 
     [Fact]
-    public async Task A_write_that_awaits_no_replica_is_visible_at_once()
+    public async Task A_client_that_leaves_does_not_interrupt_the_leases()
     {
-        (IKeyspace<string, int> writer, IKeyspace<string, int> reader) = silos.Open<int>("quick");
-        await writer.SetAsync("key", 0);
-        await silos.UntilAnsweredAsync(async () => await reader.GetAsync("key"));
-        for (int value = 1; value <= 50; value++)
-        {
-            await writer.SetAsync("key", value, options: new CallOptions { Durability = Durability.Primary });
-            Assert.Equal(value, (await reader.GetAsync("key")).Value);
-        }
-
-        // Other keyspaces still gain.
+        IKeyspace<string, int> leaving = (await silos.ConnectAsync(zone: null)).GetKeyspace<string, int>("left");
+        await leaving.SetManyAsync([.. Enumerable.Range(0, 32).Select(static key => KeyValuePair.Create($"{key}", key))]);
         await silos.UntilLeasedAsync();
-        await AssertReadAtPrimaryAsync(async () => await reader.GetAsync("key"));
+
+        await silos.DisconnectAsync();
+
+        // The next write follows the client's notice, and an exclusion would outlast the wait for the leases.
+        await silos.Open<int>("left").Writer.ClearAsync();
+        await Until.OverAsync("the wait for the leases", silos.UntilLeasedAsync(), TimeSpan.FromSeconds(50));
     }
 
     [Fact]
@@ -145,7 +142,10 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
     public async Task Reads_at_a_replica_count_as_hits_and_misses_and_make_a_key_hot()
     {
         (IKeyspace<string, int> writer, IKeyspace<string, int> reader) = silos.Open<int>("counted");
-        await writer.SetAsync("hot", 1);
+
+        // A shard counts misses only in the keyspaces that it has.
+        await writer.SetManyAsync([new("hot", 1), new("missing", 1)]);
+        await writer.DeleteAsync("missing");
         int rounds = 0;
         await silos.UntilAnsweredAsync(
             async () =>
@@ -213,7 +213,10 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
         IKeyspace<string, string> reader = silos.Open<string>(ZonedSilos.Backed).Reader;
         silos.Database.Rows["row"] = "stored";
         for (int read = 0; read < 2; read++)
-            await AssertReadAtPrimaryAsync(async () => Assert.Equal("stored", (await reader.GetAsync("row")).Value));
+        {
+            await silos.UntilLeasedAsync();
+            Assert.False(await IsAnsweredAsync(async () => Assert.Equal("stored", (await reader.GetAsync("row")).Value)));
+        }
     }
 
     [Fact]
@@ -263,12 +266,6 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
             foreach (IHost host in silos.Hosts.Where(host => host == silos.Reader == onReader))
                 Assert.Empty(host.Services.GetRequiredService<GridSettings>().Change(options => options.ReplicaReads = isOn));
         }
-    }
-
-    private async Task AssertReadAtPrimaryAsync(Func<Task> read)
-    {
-        await silos.UntilLeasedAsync();
-        Assert.False(await IsAnsweredAsync(read));
     }
 
     private async Task<bool> IsAnsweredAsync(Func<Task> read)

@@ -30,6 +30,8 @@ public sealed class ZonedSilos : IAsyncLifetime
 {
     internal const int Shards = 4;
     internal const string ReaderZone = "zone-1";
+
+    /// <summary>A keyspace whose name selects the same <see cref="Grid.Replication.Copies.KeyspaceBits"/> is excluded with it.</summary>
     internal const string Backed = "rows";
     internal const string Administrator = "admin";
 
@@ -69,7 +71,7 @@ public sealed class ZonedSilos : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(_clients.Select(EmbeddedHost.StopAsync));
+        await DisconnectAsync();
         await Task.WhenAll(_hosts.Select(EmbeddedHost.StopAsync));
         _home.Dispose();
     }
@@ -97,12 +99,19 @@ public sealed class ZonedSilos : IAsyncLifetime
         (EmbeddedHost.GridOf(Writer).GetKeyspace<string, T>(name), EmbeddedHost.GridOf(Reader).GetKeyspace<string, T>(name));
 
     /// <summary>Repeats a check until the replicas of <see cref="Reader"/> answer its reads. Every attempt must pass.</summary>
-    internal Task UntilAnsweredAsync(Func<Task> check, int reads = 1) => Until.AnswersAsync($"replicas answer {reads} reads", async () =>
+    internal Task UntilAnsweredAsync(Func<Task> check, int reads = 1)
     {
-        long before = Answered;
-        await check();
-        return Answered - before >= reads;
-    });
+        long answered = 0;
+        return Until.AnswersAsync($"replicas answer {reads} reads", IsAnsweredAsync, () => $"They answered {answered}.");
+
+        async Task<bool> IsAnsweredAsync()
+        {
+            long before = Answered;
+            await check();
+            answered = Answered - before;
+            return answered >= reads;
+        }
+    }
 
     /// <summary>Waits until <see cref="Reader"/> holds the read leases of all shards.</summary>
     internal Task UntilLeasedAsync()
@@ -151,12 +160,12 @@ public sealed class ZonedSilos : IAsyncLifetime
         });
     }
 
-    /// <summary>Connects an external client, which lives as long as the cluster.</summary>
+    /// <summary>Connects an external client, which lives until <see cref="DisconnectAsync"/>.</summary>
     internal async Task<IGrid> ConnectAsync(string? zone, string user = Administrator)
     {
         IHost client = EmbeddedHost.Build(
             builder => builder.AddGridClient(options => options.Zone = zone),
-            $"ConnectionStrings:grid={EmbeddedHost.GatewayOf(Writer)}",
+            $"ConnectionStrings:grid={string.Join(',', _hosts.Select(EmbeddedHost.GatewayOf))}",
             $"Security:Certificate={_authority.Issue("client", isSilo: false)}",
             $"Security:Authority={_authority.Root}",
             $"Security:User={user}",
@@ -164,6 +173,12 @@ public sealed class ZonedSilos : IAsyncLifetime
         _clients.Add(client);
         await client.StartAsync();
         return EmbeddedHost.GridOf(client);
+    }
+
+    internal async Task DisconnectAsync()
+    {
+        await Task.WhenAll(_clients.Select(EmbeddedHost.StopAsync));
+        _clients.Clear();
     }
 
     /// <summary>Connects to a silo's Redis port, and logs in.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Grid.Harness.Chaos.Load;
 using Grid.Histories;
@@ -8,7 +9,11 @@ namespace Grid.Harness.Chaos.Embedded;
 /// <remarks>All processes of a machine share the clock of the history.</remarks>
 internal sealed class EmbeddedLoad : IDisposable
 {
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
     private readonly string _folder;
+    private readonly int _applications;
     private readonly EmbeddedRound _round;
     private readonly List<HistoryOperation> _reads = [];
     private readonly HashSet<string> _unexpected = [];
@@ -17,6 +22,7 @@ internal sealed class EmbeddedLoad : IDisposable
     public EmbeddedLoad(string keyspace, ChaosOptions options, HistoryClock clock)
     {
         _folder = FolderOf(options);
+        _applications = options.IsEmbedded ? options.Silos : 0;
         _round = new EmbeddedRound(keyspace, options.Keys, clock.Origin, clock.OriginUnixMs);
         _round.Begin(_folder);
     }
@@ -33,26 +39,33 @@ internal sealed class EmbeddedLoad : IDisposable
     /// <summary>Returns the directory that the run shares with its applications.</summary>
     public static string FolderOf(ChaosOptions options) => Path.GetFullPath(Path.Combine(ChaosCluster.DataOf(options), "embedded"));
 
+    /// <summary>Waits, for a limited time, until replicas answer in every application, so that the first fault hits a lease holder.</summary>
+    public async Task UntilReplicasAnswerAsync(CancellationToken cancellation)
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (ReadFiles().Count(static lines => CountReplicaReads(lines) > 0) < _applications && Stopwatch.GetElapsedTime(began) < StartTimeout)
+            await Task.Delay(PollInterval, cancellation);
+    }
+
     /// <summary>Stops the reads, and collects those that have completed. A read changes nothing, so a history can omit the others.</summary>
     public void Stop()
     {
         _round.End(_folder);
-        foreach (string file in Directory.EnumerateFiles(_round.ReadsIn(_folder)))
-            Collect(SharedFile.ReadCompleteLines(file));
+        foreach (string[] lines in ReadFiles().Where(static lines => lines.Length > 0))
+        {
+            _reads.AddRange(HistoryText.Read(new StringReader(string.Join('\n', lines))).Operations);
+            _unexpected.UnionWith(After(EmbeddedReader.UnexpectedPrefix, lines));
+            ReplicaReads += CountReplicaReads(lines);
+        }
     }
 
     public void Dispose() => _round.End(_folder);
 
-    private void Collect(string[] lines)
-    {
-        if (lines.Length > 0)
-            _reads.AddRange(HistoryText.Read(new StringReader(string.Join('\n', lines))).Operations);
-        foreach (string line in lines)
-        {
-            if (line.StartsWith(EmbeddedReader.ReplicaPrefix, StringComparison.Ordinal))
-                ReplicaReads += long.Parse(line[EmbeddedReader.ReplicaPrefix.Length..], CultureInfo.InvariantCulture);
-            else if (line.StartsWith(EmbeddedReader.UnexpectedPrefix, StringComparison.Ordinal))
-                _unexpected.Add(line[EmbeddedReader.UnexpectedPrefix.Length..]);
-        }
-    }
+    private static long CountReplicaReads(string[] lines) =>
+        After(EmbeddedReader.ReplicaPrefix, lines).Sum(static count => long.Parse(count, CultureInfo.InvariantCulture));
+
+    private static IEnumerable<string> After(string prefix, string[] lines) =>
+        lines.Where(line => line.StartsWith(prefix, StringComparison.Ordinal)).Select(line => line[prefix.Length..]);
+
+    private IEnumerable<string[]> ReadFiles() => Directory.EnumerateFiles(_round.ReadsIn(_folder)).Select(SharedFile.ReadCompleteLines);
 }
