@@ -21,7 +21,8 @@ public sealed class GridClientOptions
 
     /// <summary>
     /// The zone of a client outside the silos. Its gets then go to a copy in that zone, with the same guarantee. The name must equal that
-    /// of the silos' zone. The default is null, which sends all gets to the primaries. A client inside a silo has the silo's zone.
+    /// of the silos' zone, and <see cref="ConnectionString"/> must include their gateways. The default is null, which sends all gets to the
+    /// primaries. A client inside a silo has the silo's zone.
     /// </summary>
     public string? Zone { get; set; }
 

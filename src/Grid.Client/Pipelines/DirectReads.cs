@@ -12,7 +12,7 @@ namespace Grid.Client.Pipelines;
 /// Thread-safe. A read uses its shard's pipeline instead if that has other operations (<see cref="ReadGates"/>), or if there is no
 /// channel for reads.
 /// </remarks>
-internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates)
+internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[] pipelines, ReadGates gates, SessionKind kind)
 {
     private readonly Lock _lock = new();
     private ReadQueue[] _queues = [];
@@ -27,7 +27,12 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
     {
         if (!Allows(operation) || gates.IsClosed(shard))
             return false;
-        if (dispatcher.Router.FindNearestChannel(shard) is not { } channel)
+
+        // A replica would decline every read of a keyspace with a backing store.
+        IReadChannel? channel = kind == SessionKind.Memory
+            ? dispatcher.Router.FindNearestChannel(shard)
+            : dispatcher.Router.FindReadChannel(shard);
+        if (channel is null)
             return false;
         ReadQueue queue = QueueOf(channel);
         if (!gates.TryEnter(shard, queue.Id))

@@ -27,7 +27,7 @@ internal sealed class ShardSession
         Pipelines = new ShardPipeline[address.ShardCount];
         for (int shard = 0; shard < Pipelines.Length; shard++)
             Pipelines[shard] = new ShardPipeline(dispatcher, address with { Shard = shard }, _gates, shards, _firstSlot + shard);
-        _reads = new DirectReads(dispatcher, Pipelines, _gates);
+        _reads = new DirectReads(dispatcher, Pipelines, _gates, kind);
     }
 
     public ulong ClientId { get; }
