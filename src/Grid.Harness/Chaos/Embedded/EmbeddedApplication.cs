@@ -29,13 +29,16 @@ internal static class EmbeddedApplication
         await host.StartAsync();
         Console.WriteLine($"The application{ChaosCluster.ReadyText}{Environment.ProcessId}");
         Task shutdown = host.WaitForShutdownAsync();
-        await ReadAsync(host.Services, folder, shutdown);
+
+        // After a freeze, a thread of its own reads before the thread pool has let the silo catch up.
+        await Task.Factory.StartNew(
+            () => Read(host.Services, folder, shutdown), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         await shutdown;
         return ExitCode.Done;
     }
 
     /// <summary>Reads during the shutdown too, while the silo hands its shards over.</summary>
-    private static async Task ReadAsync(IServiceProvider services, string folder, Task shutdown)
+    private static void Read(IServiceProvider services, string folder, Task shutdown)
     {
         CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         IGrid grid = services.GetRequiredService<IGrid>();
@@ -43,15 +46,15 @@ internal static class EmbeddedApplication
         {
             if (EmbeddedRound.Find(folder) is not { } round)
             {
-                await Task.Delay(ReadInterval);
+                Thread.Sleep(ReadInterval);
                 continue;
             }
 
             using EmbeddedReader reader = new(grid, round, folder, stopping);
             while (!shutdown.IsCompleted && round.IsRunning(folder))
             {
+                Thread.Sleep(ReadInterval);
                 reader.StartReads();
-                await Task.Delay(ReadInterval);
             }
         }
     }
