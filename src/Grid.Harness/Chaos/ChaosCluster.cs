@@ -212,7 +212,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <summary>The application must not wait for the cluster, because its silos start one at a time.</summary>
     private string[] EmbeddedSettings(int silo) =>
     [
-        $"ConnectionStrings:grid={string.Join(',', Enumerable.Range(0, Count).Select(static one => $"{ChaosNetwork.AddressOf(one)}:{SiloPort}"))}",
+        $"ConnectionStrings:grid={string.Join(',', GatewaysOf(Count).Select(static gateway => $"{gateway.Address}:{SiloPort}"))}",
         "Silo:StartWaitSeconds=0",
         .. Settings(silo).Where(static argument => argument != "--set"),
     ];

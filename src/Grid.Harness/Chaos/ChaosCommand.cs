@@ -113,7 +113,7 @@ internal static class ChaosCommand
             if (options is { HasSeparateApplication: true, Messages: 0 })
                 throw new CommandException(ExitCode.Usage, "--separate-application needs --messages.");
             if (options.IsEmbedded && options is not { Messages: 0, DatabaseCalls: 0, Provider: MetadataStore.Embedded })
-                throw new CommandException(ExitCode.Usage, "--embedded cannot be combined with --messages, --database or --provider Redis.");
+                throw new CommandException(ExitCode.Usage, "--embedded excludes --messages, --database and --provider Redis.");
             if (options.HasSeparateApplication)
                 RedisServer.Expect();
             return await RunWithinNetworkAsync(

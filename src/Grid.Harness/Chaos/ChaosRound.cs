@@ -217,8 +217,9 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     }
 
     private ChaosReport Check(
-        MixedLoad load, EmbeddedLoad embedded, AtomicLoad atomic, OrderLoad order, RetryLoad retries, ListLoad lists, ConsumerLoad consumers,
-        DeliveryLoad messages, RowLoad rows, HistoryClock clock, WriteFlood? flood, string? problem, int unavailable, int differing)
+        MixedLoad load, EmbeddedLoad embedded, AtomicLoad atomic, OrderLoad order, RetryLoad retries, ListLoad lists,
+        ConsumerLoad consumers, DeliveryLoad messages, RowLoad rows, HistoryClock clock, WriteFlood? flood, string? problem,
+        int unavailable, int differing)
     {
         History history = load.History();
         history = history with { Operations = [.. history.Operations, .. embedded.Reads] };

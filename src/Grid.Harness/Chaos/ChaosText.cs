@@ -27,7 +27,7 @@ internal static class ChaosText
                 $"  {report.RetryPairs:N0} calls without effect checked: {report.RetryViolations.Count} violations"));
             Console.WriteLine($"  failed calls: {string.Join(", ", report.FailedCalls.Select(static load => $"{load.Value} {load.Key}"))}");
             if (report.EmbeddedReads > 0)
-                Console.WriteLine($"  reads of embedded applications: {report.EmbeddedReads}, of which replicas answered {report.ReplicaReads}");
+                Console.WriteLine($"  replicas answered {report.ReplicaReads} of {report.EmbeddedReads} reads of embedded applications");
             if (report.Demotions > 0)
                 Console.WriteLine($"  demotions of slow silos: {report.Demotions}");
             string apis = string.Join(", ", report.Transactions.Select(static api => $"{api.Value} {api.Key}"));

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Chaos;
 
-/// <summary>Tests that the reads of applications with embedded silos stay linearizable, also on the instance that a fault cuts off.</summary>
+/// <summary>Tests that the reads of embedded applications stay linearizable, also on the instance that a fault cuts off.</summary>
 [Collection(Exclusive.Name)]
 public sealed class EmbeddedChaosTests(ITestOutputHelper output)
 {

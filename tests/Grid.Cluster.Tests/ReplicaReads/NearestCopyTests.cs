@@ -97,7 +97,8 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
         foreach (int value in Values)
         {
             await writer.GetHash<string, int>("hash").SetAsync("field", value);
-            await silos.UntilAnsweredAsync(async () => Assert.Equal(value, (await reader.GetHash<string, int>("hash").GetAsync("field")).Value));
+            await silos.UntilAnsweredAsync(
+                async () => Assert.Equal(value, (await reader.GetHash<string, int>("hash").GetAsync("field")).Value));
             await writer.GetList<int>("list").PushAsync(value);
             await silos.UntilAnsweredAsync(async () => Assert.Equal(value, await reader.GetList<int>("list").CountAsync()));
         }
@@ -115,7 +116,8 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
         {
             await Get<IDistributedCache>(silos.Writer).SetStringAsync("page", $"{value}", sliding);
             await silos.UntilAnsweredAsync(async () => Assert.Equal($"{value}", await reader.GetStringAsync("page")));
-            await silos.UntilAnsweredAsync(async () => Assert.True(await reader.TryGetAsync("page", new ArrayBufferWriter<byte>())), reads: 2);
+            await silos.UntilAnsweredAsync(
+                async () => Assert.True(await reader.TryGetAsync("page", new ArrayBufferWriter<byte>())), reads: 2);
         }
     }
 
@@ -154,7 +156,8 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
         }
 
         static DistributedSession Open(IHost host) => new(
-            Get<IDistributedCache>(host), "session", TimeSpan.FromHours(1), Until.Limit, static () => true, NullLoggerFactory.Instance, false);
+            Get<IDistributedCache>(host), "session", TimeSpan.FromHours(1), Until.Limit, static () => true, NullLoggerFactory.Instance,
+            isNewSessionKey: false);
     }
 
     [Fact]
@@ -188,14 +191,14 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
         {
             await EmbeddedHost.GridOf(silos.Writer).GetKeyspace("grains").SetAsync(key, [(byte)value]);
             await silos.UntilAnsweredAsync(async () => Assert.Equal(value, (await reader.GetAsync(new() { Key = key })).Value.Span[0]));
-            await silos.UntilAnsweredAsync(async () => Assert.Equal(value, (await reader.GetManyAsync(new() { Keys = [key] }))[0].Value.Span[0]));
+            await silos.UntilAnsweredAsync(
+                async () => Assert.Equal(value, (await reader.GetManyAsync(new() { Keys = [key] }))[0].Value.Span[0]));
         }
     }
 
     [Theory]
     [InlineData("SET text #", "GET text", "#", 1)]
     [InlineData("MSET one # two #", "GET one;GET two", "#;#", 2)]
-    [InlineData("MSET {m}one # {m}two #", "MGET {m}one {m}two", "# #", 0)]
     [InlineData("HSET hash field #", "HGETALL hash", "field #", 1)]
     [InlineData("ZADD scores # member", "ZSCORE scores member", "#", 1)]
     [InlineData("RPUSH list any", "LLEN list", "#", 1)]

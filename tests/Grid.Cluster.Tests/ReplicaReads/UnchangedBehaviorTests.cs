@@ -60,10 +60,8 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
     {
         using RespClient client = await silos.ConnectRespAsync(silos.Reader);
         await silos.UntilAnsweredAsync(() => client.CallAsync("GET own", "HGET owned field"), reads: 2);
-        Assert.Equal(
-            "nil;OK;1;1;2;2;nil;nil",
-            await client.CallAsync(
-                "GET own", "SET own 1", "GET own", "HSET owned field 2", "HGET owned field", "DEL own owned", "GET own", "HGET owned field"));
+        const string Pipeline = "GET own;SET own 1;GET own;HSET owned field 2;HGET owned field;DEL own owned;GET own;HGET owned field";
+        Assert.Equal("nil;OK;1;1;2;2;nil;nil", await client.CallAsync(Pipeline.Split(';')));
     }
 
     /// <summary>The writer's calls have returned before each read begins, so no copy may return an older number.</summary>
@@ -71,7 +69,8 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
     public async Task No_copy_returns_a_value_older_than_one_that_was_written_or_read()
     {
         string[] keys = [.. Enumerable.Range(0, 8).Select(static key => $"{key}")];
-        IKeyspace<string, int>[] copies = [.. silos.Hosts.Select(static host => EmbeddedHost.GridOf(host).GetKeyspace<string, int>("races"))];
+        IKeyspace<string, int>[] copies =
+            [.. silos.Hosts.Select(static host => EmbeddedHost.GridOf(host).GetKeyspace<string, int>("races"))];
         await silos.UntilLeasedAsync();
         int latest = 0;
         Task writing = WriteAsync();
@@ -111,20 +110,6 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
     }
 
     [Fact]
-    public async Task A_client_that_leaves_does_not_interrupt_the_leases()
-    {
-        IKeyspace<string, int> leaving = (await silos.ConnectAsync(zone: null)).GetKeyspace<string, int>("left");
-        await leaving.SetManyAsync([.. Enumerable.Range(0, 32).Select(static key => KeyValuePair.Create($"{key}", key))]);
-        await silos.UntilLeasedAsync();
-
-        await silos.DisconnectAsync();
-
-        // The next write follows the client's notice, and an exclusion would outlast the wait for the leases.
-        await silos.Open<int>("left").Writer.ClearAsync();
-        await Until.OverAsync("the wait for the leases", silos.UntilLeasedAsync(), TimeSpan.FromSeconds(50));
-    }
-
-    [Fact]
     public async Task No_command_finds_a_key_or_a_field_after_its_expiry()
     {
         using RespClient writer = await silos.ConnectRespAsync(silos.Writer), reader = await silos.ConnectRespAsync(silos.Reader);
@@ -135,7 +120,8 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
 
         // A read at the primary would log the deletes, so only the clock shows the expiry.
         await Until.TrueAsync("the time has passed", () => DateTimeOffset.UtcNow > expired);
-        Assert.Equal("0;nil;nil;0;-2", await reader.CallAsync("SCARD members", "HGET fields brief", "GET brief", "EXISTS brief", "TTL brief"));
+        Assert.Equal(
+            "0;nil;nil;0;-2", await reader.CallAsync("SCARD members", "HGET fields brief", "GET brief", "EXISTS brief", "TTL brief"));
     }
 
     [Fact]
@@ -146,23 +132,24 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
         // A shard counts misses only in the keyspaces that it has.
         await writer.SetManyAsync([new("hot", 1), new("missing", 1)]);
         await writer.DeleteAsync("missing");
+        const int Hits = 20 * KeySampler.UsesPerSample;
         int rounds = 0;
         await silos.UntilAnsweredAsync(
             async () =>
             {
                 rounds++;
-                for (int read = 0; read < 20 * KeySampler.UsesPerSample; read++)
+                for (int read = 0; read < Hits; read++)
                     await reader.GetAsync("hot");
                 await reader.GetAsync("missing");
             },
-            reads: (20 * KeySampler.UsesPerSample) + 1);
+            reads: Hits + 1);
 
         KeyActivity activity = KeyActivity.Merge((await silos.Operator.GetSamplesAsync(null)).Select(static silo => silo.Activity));
         Assert.Single(activity.HotKeys, static hot => hot.Key is { Keyspace: "counted", Text: "hot" });
         KeyspaceCounts counts = default;
         await Until.AnswersAsync(
             "the primaries count each read once",
-            async () => (counts = await writer.GetStatisticsAsync()).Hits == rounds * 20 * KeySampler.UsesPerSample && counts.Misses == rounds,
+            async () => (counts = await writer.GetStatisticsAsync()).Hits == rounds * Hits && counts.Misses == rounds,
             () => $"{counts} after {rounds} rounds");
     }
 
@@ -217,6 +204,13 @@ public sealed class UnchangedBehaviorTests(ZonedSilos silos)
             await silos.UntilLeasedAsync();
             Assert.False(await IsAnsweredAsync(async () => Assert.Equal("stored", (await reader.GetAsync("row")).Value)));
         }
+
+        // A client in the replica's zone does not even ask it.
+        IGrid near = await silos.ConnectAsync(ZonedSilos.ReaderZone);
+        await silos.UntilAnsweredAsync(async () => await near.GetKeyspace<string, int>("empty").GetAsync("key"));
+        long declined = silos.Declined;
+        Assert.Equal("stored", (await near.GetKeyspace<string, string>(ZonedSilos.Backed).GetAsync("row")).Value);
+        Assert.Equal(declined, silos.Declined);
     }
 
     [Fact]

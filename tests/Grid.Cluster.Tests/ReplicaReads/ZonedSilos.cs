@@ -55,7 +55,10 @@ public sealed class ZonedSilos : IAsyncLifetime
     internal IGridOperatorGrain Operator => Writer.Services.GetRequiredService<IGrainFactory>().GetGrain<IGridOperatorGrain>(0);
 
     /// <summary>The number of reads that the replicas of <see cref="Reader"/> have answered.</summary>
-    internal long Answered => AnsweredBy(Reader);
+    internal long Answered => CountReads("answered");
+
+    /// <summary>The number of reads that they have declined.</summary>
+    internal long Declined => CountReads("declined");
 
     public async ValueTask InitializeAsync()
     {
@@ -71,25 +74,9 @@ public sealed class ZonedSilos : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        await DisconnectAsync();
+        await Task.WhenAll(_clients.Select(EmbeddedHost.StopAsync));
         await Task.WhenAll(_hosts.Select(EmbeddedHost.StopAsync));
         _home.Dispose();
-    }
-
-    internal static long AnsweredBy(IHost host)
-    {
-        long answered = 0;
-        IMeterFactory meters = host.Services.GetRequiredService<IMeterFactory>();
-        using MeterListener listener = new();
-        listener.InstrumentPublished = (instrument, own) =>
-        {
-            if (instrument.Meter.Scope == meters && instrument.Name == "grid.replica.reads")
-                own.EnableMeasurementEvents(instrument);
-        };
-        listener.SetMeasurementEventCallback<long>((_, value, tags, _) => answered += tags is [{ Value: "answered" }] ? value : 0);
-        listener.Start();
-        listener.RecordObservableInstruments();
-        return answered;
     }
 
     internal static SiloAddress SiloOf(IHost host) => host.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
@@ -160,7 +147,7 @@ public sealed class ZonedSilos : IAsyncLifetime
         });
     }
 
-    /// <summary>Connects an external client, which lives until <see cref="DisconnectAsync"/>.</summary>
+    /// <summary>Connects an external client, which lives as long as the cluster.</summary>
     internal async Task<IGrid> ConnectAsync(string? zone, string user = Administrator)
     {
         IHost client = EmbeddedHost.Build(
@@ -173,12 +160,6 @@ public sealed class ZonedSilos : IAsyncLifetime
         _clients.Add(client);
         await client.StartAsync();
         return EmbeddedHost.GridOf(client);
-    }
-
-    internal async Task DisconnectAsync()
-    {
-        await Task.WhenAll(_clients.Select(EmbeddedHost.StopAsync));
-        _clients.Clear();
     }
 
     /// <summary>Connects to a silo's Redis port, and logs in.</summary>
@@ -196,13 +177,30 @@ public sealed class ZonedSilos : IAsyncLifetime
         return client;
     }
 
+    private long CountReads(string outcome)
+    {
+        long count = 0;
+        IMeterFactory meters = Reader.Services.GetRequiredService<IMeterFactory>();
+        using MeterListener listener = new();
+        listener.InstrumentPublished = (instrument, own) =>
+        {
+            if (instrument.Meter.Scope == meters && instrument.Name == "grid.replica.reads")
+                own.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>((_, value, tags, _) => count += outcome.Equals(tags[0].Value) ? value : 0);
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return count;
+    }
+
     private Task StartSiloAsync(params string[] settings)
     {
         string[] own =
         [
             "Silo:SiloPort=0", "Silo:GatewayPort=0", $"Silo:Zone=zone-{_hosts.Count}", $"Grid:ShardCount={Shards}", "Grid:Replicas=2",
             "Grid:Rebalance=false", $"Grid:RespPort={_respPorts[_hosts.Count]}", "Grid:RespRequireClientCertificate=false",
-            "Grid:RespDatabases=1=open,2=vault", $"Security:Certificate={_authority.Issue("silo")}", $"Security:Authority={_authority.Root}",
+            "Grid:RespDatabases=1=open,2=vault", $"Security:Certificate={_authority.Issue("silo")}",
+            $"Security:Authority={_authority.Root}",
         ];
         _hosts.Add(EmbeddedHost.Build(Configure, [.. own, EmbeddedHost.LongTimeout, .. settings]));
         return _hosts[^1].StartAsync();

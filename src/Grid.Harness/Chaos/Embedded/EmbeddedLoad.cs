@@ -39,15 +39,17 @@ internal sealed class EmbeddedLoad : IDisposable
     /// <summary>Returns the directory that the run shares with its applications.</summary>
     public static string FolderOf(ChaosOptions options) => Path.GetFullPath(Path.Combine(ChaosCluster.DataOf(options), "embedded"));
 
-    /// <summary>Waits, for a limited time, until replicas answer in every application, so that the first fault hits a lease holder.</summary>
+    /// <summary>Waits, with a timeout, until replicas answer in every application, so that the first fault hits leases.</summary>
     public async Task UntilReplicasAnswerAsync(CancellationToken cancellation)
     {
         long began = Stopwatch.GetTimestamp();
-        while (ReadFiles().Count(static lines => CountReplicaReads(lines) > 0) < _applications && Stopwatch.GetElapsedTime(began) < StartTimeout)
+        while (CountServed() < _applications && Stopwatch.GetElapsedTime(began) < StartTimeout)
             await Task.Delay(PollInterval, cancellation);
+
+        int CountServed() => ReadFiles().Count(static lines => CountReplicaReads(lines) > 0);
     }
 
-    /// <summary>Stops the reads, and collects those that have completed. A read changes nothing, so a history can omit the others.</summary>
+    /// <summary>Stops the reads, and collects the completed ones. A read changes nothing, so a history can omit the others.</summary>
     public void Stop()
     {
         _round.End(_folder);
