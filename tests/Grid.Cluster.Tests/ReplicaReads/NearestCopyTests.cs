@@ -138,7 +138,7 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
     {
         foreach (int value in Values)
         {
-            ISession written = Open(silos.Writer);
+            DistributedSession written = Open(silos.Writer);
             await written.LoadAsync();
             written.SetInt32("cart", value);
             await written.CommitAsync();
@@ -147,7 +147,7 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
             await silos.UntilAnsweredAsync(
                 async () =>
                 {
-                    ISession session = Open(silos.Reader);
+                    DistributedSession session = Open(silos.Reader);
                     await session.LoadAsync();
                     Assert.Equal(value, session.GetInt32("cart"));
                     await session.CommitAsync();

@@ -12,7 +12,6 @@ using Grid.Cluster.Tests.Security;
 using Grid.Cluster.Tests.Server;
 using Grid.Harness.Chaos;
 using Grid.OrleansProviders;
-using Grid.Security.Users;
 using Grid.Silo;
 using Grid.Silo.Requests;
 using Grid.Testing;
