@@ -31,7 +31,8 @@ internal sealed class ChaosRound(ChaosNetwork network, ChaosCluster cluster, Clu
     private readonly List<string> _faults = [];
     private readonly FaultRunner _runner = new(network, cluster, observer);
 
-    private string Keyspace => string.Create(CultureInfo.InvariantCulture, $"chaos-{number}");
+    /// <summary>Replicas answer few reads if this name has the same exclusion bit as a keyspace of the transactions.</summary>
+    private string Keyspace => string.Create(CultureInfo.InvariantCulture, $"contended-{number}");
 
     private string FloodKeyspace => string.Create(CultureInfo.InvariantCulture, $"flood-{number}");
 
