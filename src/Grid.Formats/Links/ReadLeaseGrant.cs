@@ -10,17 +10,18 @@ namespace Grid.Formats.Links;
 /// <param name="WallAheadMs">How far the primary's wall clock is ahead of its expiry clock.</param>
 /// <param name="Excluded">The bits of the keyspaces that the lease does not cover.</param>
 /// <param name="Evicting">The bits of the keyspaces whose uses the replica must report.</param>
-internal readonly record struct ReadLeaseGrant(long FromMs, long DurationMs, long UnixMs, long WallAheadMs, ulong Excluded, ulong Evicting)
+internal readonly record struct ReadLeaseGrant(
+    long FromMs, long DurationMs, long UnixMs, long WallAheadMs, UInt128 Excluded, UInt128 Evicting)
 {
-    /// <summary>The encoded size: six fields of 64 bits.</summary>
-    public const int Length = 48;
+    /// <summary>The encoded size: four fields of 64 bits, and two of 128.</summary>
+    public const int Length = 64;
 
     /// <exception cref="MalformedException">The body is too short.</exception>
     public static ReadLeaseGrant Read(ReadOnlySpan<byte> body)
     {
         SpanReader reader = new(body);
         return new ReadLeaseGrant(
-            reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadUInt64(), reader.ReadUInt64());
+            reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64(), ReadBits(ref reader), ReadBits(ref reader));
     }
 
     /// <summary>Writes <see cref="Length"/> bytes, and returns them.</summary>
@@ -30,8 +31,10 @@ internal readonly record struct ReadLeaseGrant(long FromMs, long DurationMs, lon
         BinaryPrimitives.WriteInt64LittleEndian(body[8..], DurationMs);
         BinaryPrimitives.WriteInt64LittleEndian(body[16..], UnixMs);
         BinaryPrimitives.WriteInt64LittleEndian(body[24..], WallAheadMs);
-        BinaryPrimitives.WriteUInt64LittleEndian(body[32..], Excluded);
-        BinaryPrimitives.WriteUInt64LittleEndian(body[40..], Evicting);
+        BinaryPrimitives.WriteUInt128LittleEndian(body[32..], Excluded);
+        BinaryPrimitives.WriteUInt128LittleEndian(body[48..], Evicting);
         return body[..Length];
     }
+
+    private static UInt128 ReadBits(ref SpanReader reader) => new(lower: reader.ReadUInt64(), upper: reader.ReadUInt64());
 }

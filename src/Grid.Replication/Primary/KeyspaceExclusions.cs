@@ -9,14 +9,14 @@ namespace Grid.Replication.Primary;
 internal sealed class KeyspaceExclusions(PrimaryTerm term)
 {
     /// <summary>The keyspaces with changes that replicas could miss, in this period and in the one before.</summary>
-    private ulong _current;
-    private ulong _previous;
+    private UInt128 _current;
+    private UInt128 _previous;
     private long _periodBeganAtMs = long.MinValue / 2;
     private Configured? _configured;
 
-    public ulong Excluded => _current | _previous | Settings.Excluded;
+    public UInt128 Excluded => _current | _previous | Settings.Excluded;
 
-    public ulong Evicting => Settings.Evicting;
+    public UInt128 Evicting => Settings.Evicting;
 
     /// <summary>The offset that a replica needs for a lease. It includes the changes of all keyspaces that are no longer excluded.</summary>
     public long MinOffset { get; private set; }
@@ -33,7 +33,7 @@ internal sealed class KeyspaceExclusions(PrimaryTerm term)
     }
 
     /// <summary>Excludes keyspaces for at least <see cref="PrimaryOptions.ExclusionMs"/>.</summary>
-    public void Add(ulong keyspaces) => _current |= keyspaces;
+    public void Add(UInt128 keyspaces) => _current |= keyspaces;
 
     /// <summary>Ends the exclusions of the previous period when it is due, and when its transactions have logged their decisions.</summary>
     public void Tick(Instant now)
@@ -69,8 +69,8 @@ internal sealed class KeyspaceExclusions(PrimaryTerm term)
 
         public KeyspaceRouting Routing { get; }
 
-        public ulong Excluded { get; }
+        public UInt128 Excluded { get; }
 
-        public ulong Evicting { get; }
+        public UInt128 Evicting { get; }
     }
 }

@@ -61,7 +61,7 @@ internal sealed class ReadLeases(PrimaryTerm term)
             return null;
         bool isRenewal = now.MonotonicMs < holder?.UntilMs;
         long minOffset = Math.Max(Math.Max(term.Committed, _exclusions.MinOffset), isRenewal ? 0 : _requiredOffset);
-        ulong excluded = _exclusions.Excluded;
+        UInt128 excluded = _exclusions.Excluded;
         if (!term.HoldsLease(now) || link.Acknowledged < minOffset || excluded == KeyspaceBits.All)
             return null;
         long untilMs = Math.Min(receivedAtMs + (HeartbeatsPerLease * term.Options.HeartbeatMs), term.InSync.MaxReadLeaseEndMs(now));
@@ -89,7 +89,7 @@ internal sealed class ReadLeases(PrimaryTerm term)
 
     /// <summary>Excludes keyspaces from the leases, because a change will be visible before the replicas have it.</summary>
     /// <returns>False if a replica may still read one of them. Its lease is being revoked.</returns>
-    public bool TryExclude(ulong keyspaces, Instant now)
+    public bool TryExclude(UInt128 keyspaces, Instant now)
     {
         _exclusions.Add(keyspaces);
         bool isExcluded = true;
@@ -195,7 +195,7 @@ internal sealed class ReadLeases(PrimaryTerm term)
     private sealed class Holder(PrimaryLink link)
     {
         /// <summary>The keyspaces that none of the leases covers.</summary>
-        private ulong _excluded = ulong.MaxValue;
+        private UInt128 _excluded = KeyspaceBits.All;
 
         public PrimaryLink Link => link;
 
@@ -207,9 +207,9 @@ internal sealed class ReadLeases(PrimaryTerm term)
         public bool IsRevoked => Revocation is not null;
 
         /// <summary>Returns whether the replica may read any of some keyspaces.</summary>
-        public bool Covers(ulong keyspaces) => (keyspaces & ~_excluded) != 0;
+        public bool Covers(UInt128 keyspaces) => (keyspaces & ~_excluded) != 0;
 
-        public void Extend(long untilMs, ulong excluded)
+        public void Extend(long untilMs, UInt128 excluded)
         {
             UntilMs = Math.Max(UntilMs, untilMs);
             _excluded &= excluded;

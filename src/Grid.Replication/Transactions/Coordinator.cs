@@ -277,7 +277,7 @@ internal sealed partial class Coordinator(
     private bool TryExcludeFromReplicas(Transaction transaction, List<ShardPart> parts, Instant now)
     {
         bool isOrderedEarly = parts.Exists(static part => !part.HasChanges);
-        ulong keyspaces = 0;
+        UInt128 keyspaces = 0;
         foreach (Entry entry in transaction.Entries)
         {
             isOrderedEarly |= entry.IsChanged && term.Stores?.Find(entry.Keyspace) is not null;

@@ -35,7 +35,7 @@ internal sealed class SuspendedCommits(PrimaryTerm term, Decisions decisions)
         _owners.Add(commit.Id, owner);
 
         // No current lease covers these keys: either the call has excluded them, or the term has just begun.
-        _ = term.ReadLeases.TryExclude(keys.Aggregate(0UL, static (bits, key) => bits | KeyspaceBits.Of(key.Keyspace)), now);
+        _ = term.ReadLeases.TryExclude(keys.Aggregate(UInt128.Zero, static (bits, key) => bits | KeyspaceBits.Of(key.Keyspace)), now);
     }
 
     /// <summary>Logs a transaction's changes and its decision. Returns false if there is no memory for that.</summary>

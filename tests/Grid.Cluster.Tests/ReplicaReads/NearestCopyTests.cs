@@ -202,6 +202,7 @@ public sealed class NearestCopyTests(ZonedSilos silos, SqliteDatabase sqlite) : 
     [InlineData("HSET hash field #", "HGETALL hash", "field #", 1)]
     [InlineData("ZADD scores # member", "ZSCORE scores member", "#", 1)]
     [InlineData("RPUSH list any", "LLEN list", "#", 1)]
+    [InlineData("SET single #", "MGET single;EXISTS single", "#;1", 2)]
     public async Task The_Redis_port(string write, string read, string expected, int reads)
     {
         using RespClient writer = await silos.ConnectRespAsync(silos.Writer), reader = await silos.ConnectRespAsync(silos.Reader);

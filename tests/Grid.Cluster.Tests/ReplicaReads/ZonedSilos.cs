@@ -30,7 +30,6 @@ public sealed class ZonedSilos : IAsyncLifetime
     internal const int Shards = 4;
     internal const string ReaderZone = "zone-1";
 
-    /// <summary>A keyspace whose name selects the same <see cref="Grid.Replication.Copies.KeyspaceBits"/> is excluded with it.</summary>
     internal const string Backed = "rows";
     internal const string Administrator = "admin";
 

@@ -13,15 +13,16 @@ namespace Grid.Tests.Replication;
 /// <summary>Pins the bytes with which silos exchange read leases and reports of reads.</summary>
 public sealed class ReadLeaseFormatTests
 {
-    private const string Grant = "0100000000000000" + "C802000000000000" + "0068E5CF8B010000" + "FDFFFFFFFFFFFFFF" + "0400000000000000"
-        + "0000000000000080";
+    private const string Grant = "0100000000000000" + "C802000000000000" + "0068E5CF8B010000" + "FDFFFFFFFFFFFFFF"
+        + "04000000000000000000000000000000" + "00000000000000000000000000000080";
 
     private static readonly Acknowledgement Plain = new(3, new CopyName("", Guid.Empty), 1, 2, 9, 8, 0, SentAtMs: 7);
 
     [Fact]
     public void A_grant_keeps_its_bytes()
     {
-        ReadLeaseGrant grant = new(FromMs: 1, DurationMs: 712, UnixMs: 1_700_000_000_000, WallAheadMs: -3, Excluded: 4, Evicting: 1UL << 63);
+        ReadLeaseGrant grant = new(
+            FromMs: 1, DurationMs: 712, UnixMs: 1_700_000_000_000, WallAheadMs: -3, Excluded: 4, Evicting: UInt128.One << 127);
 
         Assert.Equal(Grant, Convert.ToHexString(grant.Write(new byte[ReadLeaseGrant.Length])));
         Assert.Equal(grant, ReadLeaseGrant.Read(Convert.FromHexString(Grant)));
@@ -32,7 +33,17 @@ public sealed class ReadLeaseFormatTests
         Assert.Throws<MalformedException>(static () => ReadLeaseGrant.Read(Convert.FromHexString(Grant[..^2])));
 
     [Fact]
-    public void A_keyspace_keeps_its_bit() => Assert.Equal(1UL << 16, KeyspaceBits.Of("orders"));
+    public void A_keyspace_keeps_its_bits() => Assert.Equal("BITS", $"{KeyspaceBits.Of("orders"):X32}");
+
+    [Fact]
+    public void A_set_contains_its_keyspaces_and_few_others()
+    {
+        string[] members = [.. Enumerable.Range(0, 10).Select(static i => $"member-{i}")];
+        UInt128 set = members.Aggregate(UInt128.Zero, static (bits, name) => bits | KeyspaceBits.Of(name));
+
+        Assert.All(members, name => Assert.True(KeyspaceBits.MayContain(set, name)));
+        Assert.InRange(Enumerable.Range(0, 10_000).Count(i => KeyspaceBits.MayContain(set, $"other-{i}")), 0, 100);
+    }
 
     [Fact]
     public void A_request_and_a_report_only_extend_the_last_byte_of_an_acknowledgement()
