@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 using Grid.Commands;
-using Grid.Formats.Operations;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
