@@ -33,7 +33,7 @@ public sealed class ReadLeaseFormatTests
         Assert.Throws<MalformedException>(static () => ReadLeaseGrant.Read(Convert.FromHexString(Grant[..^2])));
 
     [Fact]
-    public void A_keyspace_keeps_its_bits() => Assert.Equal("BITS", $"{KeyspaceBits.Of("orders"):X32}");
+    public void A_keyspace_keeps_its_bits() => Assert.Equal("42000000000000000000000000014000", $"{KeyspaceBits.Of("orders"):X32}");
 
     [Fact]
     public void A_set_contains_its_keyspaces_and_few_others()
