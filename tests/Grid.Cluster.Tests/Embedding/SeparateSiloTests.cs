@@ -147,7 +147,7 @@ public sealed class SeparateSiloTests
 
     public sealed record Rate(int Value);
 
-    public sealed class PriceProcedure(Rate rate) : GridProcedure<int, int>(Price)
+    private sealed class PriceProcedure(Rate rate) : GridProcedure<int, int>(Price)
     {
         protected override ValueTask<int> RunAsync(ProcedureContext context, int argument) => new(argument * rate.Value);
     }
