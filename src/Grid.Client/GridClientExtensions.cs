@@ -214,15 +214,13 @@ public static partial class GridClientExtensions
             Procedures = settings.FindSilosWithoutAsync,
             Audit = local is null ? null : provider.GetService<IAuditLog>(),
             NearCache = dispatcher.LocalCopies is null && options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null,
-            Topics = LocalTopics(provider, dispatcher) ?? CreateRemoteTopics(),
+            Topics = LocalTopics(provider, dispatcher)
+                ?? FailFastIfOptional(new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch), dispatcher),
         };
-
-        ITopicBus CreateRemoteTopics()
-        {
-            RemoteTopicBus bus = new(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch);
-            return options.Optional ? new FailFastTopicBus(bus, dispatcher.Outages) : bus;
-        }
     }
+
+    private static ITopicBus FailFastIfOptional(RemoteTopicBus bus, OperationDispatcher dispatcher) =>
+        dispatcher.Options.Optional ? new FailFastTopicBus(bus, dispatcher.Outages) : bus;
 
     private static ITopicBus? LocalTopics(IServiceProvider provider, OperationDispatcher dispatcher) => dispatcher.Cluster.SiloStart is { } start
         ? new EarlyTopicBus(provider.GetRequiredService<ITopicBus>(), start, dispatcher)

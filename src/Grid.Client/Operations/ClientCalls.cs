@@ -16,7 +16,7 @@ internal sealed class ClientCalls(IWorkQueue work, ClientMeter meter)
     public ClientMeter Meter => meter;
 
     /// <summary>Receives the error and the timeout in milliseconds of each failed call, before its caller resumes.</summary>
-    public Action<GridException, int>? OnFailed { get; init; }
+    public Action<GridException, int>? OnFailed { get; set; }
 
     /// <summary>A counter of the calls that completed while their operations were still in batches.</summary>
     public int AbandonedStamp => Volatile.Read(ref _abandonedStamp);

@@ -236,6 +236,9 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _isClosed = true;
+
+        // Pooled operations keep their last client's calls, through which this callback would keep the whole client alive.
+        Calls.OnFailed = null;
         await _timer.DisposeAsync().ConfigureAwait(false);
         Admission.ExpireAll();
         Rerouting.Expire(long.MaxValue);
