@@ -204,6 +204,7 @@ public static class GridSiloExtensions
         builder.AddGridStreams(GridConstants.StreamProvider, static streams => streams.StreamsMax = 65_536);
         StreamDeliveryTimeout.AddTo(services);
         DefaultDirectory.AddTo(builder);
+        DisposableLifecycle.AddTo(services);
 
         // A placement timeout contains an exception of Polly. Without this, its caller would get a serialization error, and not retry.
         services.Configure<ExceptionSerializationOptions>(static exceptions => exceptions.SupportedNamespacePrefixes.Add("Polly."));

@@ -10,12 +10,9 @@ namespace Grid.Silo.Hosting;
 /// <summary>Selects Orleans' distributed grain directory, unless the application has registered a default directory.</summary>
 /// <remarks>With Orleans' own default, a silo's death deactivates grains on healthy silos.</remarks>
 internal sealed class DefaultDirectory(ILifecycleParticipant<ISiloLifecycle> directory, ExcludedSilos excluded)
-    : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan MaxHandoffTime = TimeSpan.FromSeconds(2);
-
-    /// <summary>The stage that runs the directory's loops, from its start to its stop.</summary>
-    private ILifecycleObserver? _running;
 
     public static void AddTo(ISiloBuilder builder)
     {
@@ -41,12 +38,6 @@ internal sealed class DefaultDirectory(ILifecycleParticipant<ISiloLifecycle> dir
 
     public void Participate(ISiloLifecycle lifecycle) => directory.Participate(new DirectoryLifecycle(lifecycle, this));
 
-    /// <summary>
-    /// Orleans never stops a silo whose start has failed or is unfinished. Its directory would then spin on a core, because the services
-    /// that it reads are disposed.
-    /// </summary>
-    public void Dispose() => Interlocked.Exchange(ref _running, null)?.OnStop(new CancellationToken(canceled: true)).Ignore();
-
     private static DefaultDirectory Create(ILifecycleParticipant<ISiloLifecycle> distributed, IServiceProvider provider)
     {
         IGrainDirectory? chosen = provider.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY);
@@ -59,20 +50,12 @@ internal sealed class DefaultDirectory(ILifecycleParticipant<ISiloLifecycle> dir
     private static bool IsDefaultDirectory(ServiceDescriptor service) =>
         IsDirectory(service) && service.ServiceKey is GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY;
 
-    private Task StartAsync(int stage, ILifecycleObserver observer, CancellationToken cancellation)
-    {
-        if (stage == ServiceLifecycleStage.RuntimeInitialize)
-            Volatile.Write(ref _running, observer);
-        return observer.OnStart(cancellation);
-    }
-
     /// <summary>
     /// A stopping silo waits until the others have fetched its part of the directory. A silo without Grid may never do that, so each step
     /// of a rollback would last until the process is killed.
     /// </summary>
     private async Task StopAsync(int stage, ILifecycleObserver observer, CancellationToken cancellation)
     {
-        Interlocked.CompareExchange(ref _running, null, observer);
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         if (stage == ServiceLifecycleStage.GrainDirectoryShutdown && !excluded.Silos.IsEmpty)
             limit.CancelAfter(MaxHandoffTime);
@@ -86,10 +69,7 @@ internal sealed class DefaultDirectory(ILifecycleParticipant<ISiloLifecycle> dir
 
         public int LowestStoppedStage => lifecycle.LowestStoppedStage;
 
-        public IDisposable Subscribe(string observerName, int stage, ILifecycleObserver observer) => lifecycle.Subscribe(
-            observerName,
-            stage,
-            cancellation => owner.StartAsync(stage, observer, cancellation),
-            cancellation => owner.StopAsync(stage, observer, cancellation));
+        public IDisposable Subscribe(string observerName, int stage, ILifecycleObserver observer) =>
+            lifecycle.Subscribe(observerName, stage, observer.OnStart, cancellation => owner.StopAsync(stage, observer, cancellation));
     }
 }

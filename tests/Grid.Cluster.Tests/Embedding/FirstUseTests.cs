@@ -109,13 +109,8 @@ public sealed class FirstUseTests
     public async Task A_call_fails_at_the_startup_limit_if_the_cluster_is_missing()
     {
         using Socket missing = EmbeddedHost.BindRefused();
-        IHost host = Build(static _ => { }, $"ConnectionStrings:grid={missing.LocalEndPoint}", "Silo:StartWaitSeconds=1");
+        using IHost host = Build(static _ => { }, $"ConnectionStrings:grid={missing.LocalEndPoint}", "Silo:StartWaitSeconds=1");
         await AssertFailsAsync(host, "raise Silo:StartWaitSeconds");
-
-        // Orleans' grain directory would spin if the host were disposed of while its silo is starting.
-        host.Services.GetRequiredService<FirstUse>().Dispose();
-        host.Services.GetRequiredService<HostedStart>().Dispose();
-        await host.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(new CancellationToken(true)).WaitAsync(Until.Limit, Token);
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public sealed class OutdatedSiloTests
     }
 
     /// <summary>Stops a silo whose startup may have failed, which Orleans doesn't do.</summary>
-    /// <remarks>Don't dispose of its host. Without this call, its grain directory would then spin, and after it, disposal can hang.</remarks>
+    /// <remarks>Don't dispose of its host after this call, because that can hang.</remarks>
     private static Task AbortAsync(IHost silo) =>
         silo.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(new CancellationToken(canceled: true)).WaitAsync(Until.Limit, Token);
 
