@@ -17,13 +17,15 @@ namespace Grid.Silo.Membership;
 /// <param name="refresh">Completes when this silo's membership has at least the given version.</param>
 /// <param name="time">The clock.</param>
 internal sealed class JoinRetryTable(
-    IMembershipTable table, SiloAddress local, Func<MembershipVersion, CancellationToken, Task> refresh, TimeProvider time) : CancellableTable
+    IMembershipTable table, SiloAddress local, Func<MembershipVersion, CancellationToken, Task> refresh, TimeProvider time) : DelegatingTable
 {
     /// <summary>After this many conflicts, Orleans' own backoff applies.</summary>
     public const int MaxRetries = 5;
 
     private static readonly Backoff Backoff = Backoff.FromMilliseconds(10, 200);
     private static readonly TimeSpan MaxRefreshTime = TimeSpan.FromSeconds(2);
+
+    protected override IMembershipTable Inner => table;
 
     /// <summary>Wraps the currently registered membership table, if there is one.</summary>
     public static void AddTo(IServiceCollection services)
@@ -47,23 +49,6 @@ internal sealed class JoinRetryTable(
         MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken) =>
         await table.UpdateRowAsync(entry, etag, tableVersion, cancellationToken).ConfigureAwait(false)
         || (entry.Status == SiloStatus.Active && await RetryAsync(entry, cancellationToken).ConfigureAwait(false));
-
-    public override Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
-        table.InitializeMembershipTableAsync(tryInitTableVersion, cancellationToken);
-
-    public override Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken) => table.ReadAllAsync(cancellationToken);
-
-    public override Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken) =>
-        table.ReadRowAsync(key, cancellationToken);
-
-    public override Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken) =>
-        table.UpdateIAmAliveAsync(entry, cancellationToken);
-
-    public override Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken) =>
-        table.CleanupDefunctSiloEntriesAsync(beforeDate, cancellationToken);
-
-    public override Task DeleteMembershipTableEntriesAsync(string clusterId, CancellationToken cancellationToken) =>
-        table.DeleteMembershipTableEntriesAsync(clusterId, cancellationToken);
 
     /// <summary>Returns whether this silo's row is unchanged: no other silo has voted against it or declared it dead.</summary>
     private static bool IsUntouched(MembershipEntry? row, SiloStatus next) =>

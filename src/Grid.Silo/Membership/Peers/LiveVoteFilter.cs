@@ -12,8 +12,8 @@ namespace Grid.Silo.Membership.Peers;
 /// equal sides could kill each other. Without those votes, the side that declares a death first holds the majority from then on.
 /// </summary>
 /// <remarks>
-/// The table version makes the decision atomic: a silo counts the votes in the version that its write replaces. Thread-safe if the inner
-/// table is.
+/// The table version makes the decision atomic: a silo counts the votes in the version that its write replaces. A single row is not
+/// filtered, because it does not show which voters are active, and Orleans reads it only to update it. Thread-safe if the inner table is.
 /// </remarks>
 /// <param name="table">The inner table.</param>
 /// <param name="mayDeclareDead">Returns whether this silo may currently vote against a silo or declare it dead. A disallowed write is reported
@@ -26,8 +26,10 @@ internal sealed class LiveVoteFilter(
     Func<SiloAddress, bool>? mayDeclareDead = null,
     HeartbeatTimes? signs = null,
     FreshVotes? votes = null,
-    SharedClusterRules? shared = null) : CancellableTable
+    SharedClusterRules? shared = null) : DelegatingTable
 {
+    protected override IMembershipTable Inner => table;
+
     /// <summary>
     /// Wraps the currently registered membership table. Writes to the rows of this silo and its predecessors at the same address are always
     /// allowed.
@@ -92,18 +94,6 @@ internal sealed class LiveVoteFilter(
         return shared?.Read(read, filtered) ?? filtered;
     }
 
-    /// <summary>
-    /// Does not filter, because one row does not show which voters are active. Orleans reads single rows only to update them.
-    /// </summary>
-    public override Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken) => table.ReadRowAsync(key, cancellationToken);
-
-    public override Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken) =>
-        table.InitializeMembershipTableAsync(tryInitTableVersion, cancellationToken);
-
-    public override Task DeleteMembershipTableEntriesAsync(string clusterId, CancellationToken cancellationToken) => table.DeleteMembershipTableEntriesAsync(clusterId, cancellationToken);
-
-    public override Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken) => table.CleanupDefunctSiloEntriesAsync(beforeDate, cancellationToken);
-
     public override Task<bool> InsertRowAsync(MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken) =>
         table.InsertRowAsync(ToStored(entry), tableVersion, cancellationToken);
 
@@ -112,8 +102,6 @@ internal sealed class LiveVoteFilter(
         mayDeclareDead?.Invoke(entry.SiloAddress) == false
             ? Task.FromResult(false)
             : table.UpdateRowAsync(ToStored(entry), etag, tableVersion, cancellationToken);
-
-    public override Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken) => table.UpdateIAmAliveAsync(entry, cancellationToken);
 
     private MembershipEntry ToStored(MembershipEntry entry)
     {

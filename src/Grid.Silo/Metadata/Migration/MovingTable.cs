@@ -14,11 +14,11 @@ namespace Grid.Silo.Metadata.Migration;
 /// </remarks>
 /// <param name="present">The current store's table.</param>
 /// <param name="next">The destination store, or null if there is none.</param>
-internal sealed partial class MovingTable(IMembershipTable present, NextRecords? next) : CancellableTable
+internal sealed partial class MovingTable(IMembershipTable present, NextRecords? next) : DelegatingTable
 {
     private volatile bool _hasMoved;
 
-    private IMembershipTable InForce => _hasMoved ? next!.Table : present;
+    protected override IMembershipTable Inner => _hasMoved ? next!.Table : present;
 
     /// <summary>Wraps the currently registered membership table, if there is one.</summary>
     public static void AddTo(IServiceCollection services)
@@ -33,7 +33,7 @@ internal sealed partial class MovingTable(IMembershipTable present, NextRecords?
     public override async Task InitializeMembershipTableAsync(bool tryInitTableVersion, CancellationToken cancellationToken)
     {
         bool hadMoved = _hasMoved;
-        await InForce.InitializeMembershipTableAsync(tryInitTableVersion, cancellationToken).ConfigureAwait(false);
+        await Inner.InitializeMembershipTableAsync(tryInitTableVersion, cancellationToken).ConfigureAwait(false);
         MembershipTableData table = await ReadAllAsync(cancellationToken).ConfigureAwait(false);
         if (_hasMoved && !hadMoved && table.Members.Count == 0)
             throw new OrleansConfigurationException($"The metadata of this cluster has moved to {next!.Name}, but the store in Clustering:Next contains no members. It was emptied, or it is not the store that the other silos use.");
@@ -55,22 +55,11 @@ internal sealed partial class MovingTable(IMembershipTable present, NextRecords?
         return TableMark.Hide(await next!.Table.ReadAllAsync(cancellationToken).ConfigureAwait(false));
     }
 
-    public override Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken) => InForce.ReadRowAsync(key, cancellationToken);
-
-    public override Task<bool> InsertRowAsync(MembershipEntry entry, TableVersion tableVersion, CancellationToken cancellationToken) => InForce.InsertRowAsync(entry, tableVersion, cancellationToken);
-
-    public override Task<bool> UpdateRowAsync(MembershipEntry entry, string etag, TableVersion tableVersion, CancellationToken cancellationToken) =>
-        InForce.UpdateRowAsync(entry, etag, tableVersion, cancellationToken);
-
     /// <summary>Checks first which table is active, because heartbeats are not protected by a version.</summary>
     public override async Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken)
     {
         if (next is not null && !_hasMoved)
             await ReadAllAsync(cancellationToken).ConfigureAwait(false);
-        await InForce.UpdateIAmAliveAsync(entry, cancellationToken).ConfigureAwait(false);
+        await Inner.UpdateIAmAliveAsync(entry, cancellationToken).ConfigureAwait(false);
     }
-
-    public override Task CleanupDefunctSiloEntriesAsync(DateTimeOffset beforeDate, CancellationToken cancellationToken) => InForce.CleanupDefunctSiloEntriesAsync(beforeDate, cancellationToken);
-
-    public override Task DeleteMembershipTableEntriesAsync(string clusterId, CancellationToken cancellationToken) => InForce.DeleteMembershipTableEntriesAsync(clusterId, cancellationToken);
 }
