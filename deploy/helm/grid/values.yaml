@@ -178,6 +178,7 @@ monitoring:
   podMonitor:
     # For the Prometheus operator. Other Prometheus servers use the pod annotations.
     enabled: false
+    # At most 1m, because the alerts treat a silo with older samples as missing.
     interval: 15s
     labels: {}
   prometheusRule:

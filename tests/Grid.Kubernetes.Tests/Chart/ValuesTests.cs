@@ -133,6 +133,7 @@ public sealed class ValuesTests
     [InlineData($"{Everything},monitoring.prometheusRule.alerts.GridFailovers=false", "GridFailovers is not a shipped alert")]
     [InlineData("users.declared.shop.grants={orders=data}", "Set users.administratorSecret")]
     [InlineData("users.declared.shop.grants={orders=reed}", "/grants")]
+    [InlineData("users.declared.shop.grants={orders=view}", "/grants")]
     [InlineData("users.declared.shop.passwordSecret=shop", "grants")]
     [InlineData($"{Pruning},image.tag=0.6.0", "needs an image of version 0.7.0")]
     [InlineData($"{Pruning},backup.enabled=true", "Declare grid-silos")]
