@@ -13,7 +13,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
     private const int MaxResolutionMs = 50;
 
     /// <summary>After this time, the next write sends a loading replica's mutations, however few they are.</summary>
-    private const int MaxBatchMs = 750;
+    private const int MaxBatchMs = Ticks.MaxSilenceMs;
 
     /// <summary>Limits the heartbeat interval during a load, because the replica's silo may have a shorter timeout than this one.</summary>
     private const int MaxHeartbeatFactor = 3;

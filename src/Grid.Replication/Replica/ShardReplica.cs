@@ -208,7 +208,8 @@ public sealed partial class ShardReplica : IDisposable
         bool isReportDue = now.MonotonicMs - _link.ReportedAtMs >= Math.Min(_options.ReplicaTimeoutMs / 4, Ticks.MaxSilenceMs);
         if (Phase == ReplicaPhase.Loading && _snapshots.PieceAtMs > _link.ReportedAtMs && isReportDue)
             _link.Acknowledge(-1, now);
-        int timeoutMs = Math.Max(_options.ReplicaTimeoutMs, mayPause ? _options.MaxSyncPauseMs : IsQueued ? _link.MaxWaitMs : 0);
+        int queuedMs = IsQueued ? _link.MaxWaitMs : 0;
+        int timeoutMs = Math.Max(_options.ReplicaTimeoutMs, mayPause ? _options.MaxSyncPauseMs : queuedMs);
         if (now.MonotonicMs - _link.ReceivedAtMs >= timeoutMs)
         {
             DropLoad("the primary is not responding");

@@ -178,7 +178,10 @@ internal sealed partial class Rebalancer(
     private TimeSpan UntilDelayEnds(GridOptions options)
     {
         TimeSpan left = TimeSpan.FromMilliseconds(_changedAtMs + options.RebalanceDelayMs - time.NowMs);
-        return left < -QuickPeriod || left > IdlePeriod ? IdlePeriod : left > QuickPeriod ? left : QuickPeriod;
+        bool endsAboutNow = left >= -QuickPeriod && left <= IdlePeriod;
+        if (!endsAboutNow)
+            return IdlePeriod;
+        return left > QuickPeriod ? left : QuickPeriod;
     }
 
     /// <summary>A running move could return a primary to the demoted silo, or wait for its replica forever.</summary>
