@@ -24,8 +24,7 @@ internal static class CommandErrors
             { Keyspace = keyspace },
             "NOPERM" => new GridAccessDeniedException($"{failed}: {reason}. An administrator can grant it with `grid user grant --add`.")
             { Keyspace = keyspace },
-            "CROSSSLOT" => new GridCrossShardException($"{failed}: {reason}. Keys of different shards need version 0.3.0 on all silos.")
-            { Keyspace = keyspace },
+            "CROSSSLOT" => new GridCrossShardException($"{failed}: {reason}.") { Keyspace = keyspace },
             "OOM" => new GridOverloadedException($"{failed}: {reason}. Retry later, or give the silos more memory.") { Keyspace = keyspace },
             "TRYAGAIN" or StoreErrorCodes.Unavailable => new GridUnavailableException($"{failed}: {reason}.") { Keyspace = keyspace },
             UniqueIndexes.ErrorCode =>
