@@ -97,6 +97,10 @@ internal sealed class FloorCluster(int firstPort) : IDisposable
     private void Start(string program, params string[] arguments)
     {
         ProcessStartInfo start = new(program, arguments) { WorkingDirectory = _folder.FullName, RedirectStandardOutput = true };
+
+        // 'grid serve' turns off the spinning of idle pool threads and postpones recompilation. The baseline gets the same settings.
+        start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
+        start.Environment["DOTNET_TC_CallCountThreshold"] = "0x400";
         _silos.Add(Process.Start(start)!);
         _silos[^1].BeginOutputReadLine();
     }

@@ -33,14 +33,20 @@ internal static class GrainFloor
         using FloorCluster ours = new(options.GetValue("port", 21_500) + 10);
         await Task.WhenAll(orleans.StartOrleansAsync(), ours.StartGridAsync(grid));
         Row[] rows = await CreateRowsAsync(orleans, ours);
-        for (int round = -options.GetValue("warm-up", 8); round < options.GetValue("rounds", 7); round++)
+        int rate = options.GetValue("rate", 2000);
+
+        // Each of Grid's rows warms up the same silos, so the baseline runs once for each of them.
+        Row[] warmUp = [.. rows[1..].SelectMany(row => (Row[])[rows[0], row])];
+        for (int round = 0; round < options.GetValue("warm-up", 8); round++)
+        {
+            foreach (Row row in warmUp)
+                await MeasureAsync(row, rate);
+        }
+
+        for (int round = 0; round < options.GetValue("rounds", 7); round++)
         {
             foreach (Row row in round % 2 == 0 ? rows : Enumerable.Reverse(rows))
-            {
-                Round measured = await MeasureAsync(row, options.GetValue("rate", 2000));
-                if (round >= 0)
-                    row.Rounds.Add(measured);
-            }
+                row.Rounds.Add(await MeasureAsync(row, rate));
         }
 
         if (options.GetValue("json", false))
