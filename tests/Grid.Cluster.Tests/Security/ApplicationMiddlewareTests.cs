@@ -81,15 +81,13 @@ public sealed class ApplicationMiddlewareTests : IDisposable
     }
 
     [Fact]
-    public async Task The_upgrade_steps_accept_voters_that_bypass_the_middleware()
+    public async Task Voters_pass_the_middleware_even_if_Grid_accepts_plaintext()
     {
-        IHost first = await StartSiloAsync(isGridFirst: true, ["Security:Encryption=Used"]);
-        IHost second = await StartSiloAsync(isGridFirst: true, ["Security:Encryption=Accepted", Join(first)]);
-        EndpointOptions ports = EmbeddedHost.EndpointsOf(first);
-        Assert.True(await IsAnsweredAsync(ports.SiloPort, Heartbeat, isEncrypted: false));
-        Assert.True(await IsAnsweredAsync(ports.SiloPort, Heartbeat, isEncrypted: true));
-        Assert.False(await IsAnsweredAsync(ports.SiloPort, new Handshake(Handshake.CurrentVersion, IsRejected: false, "a b").ToBytes(), isEncrypted: false));
-        await Task.WhenAll(EmbeddedHost.StopAsync(first), EmbeddedHost.StopAsync(second));
+        IHost silo = await StartSiloAsync(isGridFirst: true, ["Security:Encryption=Accepted"]);
+        int port = EmbeddedHost.EndpointsOf(silo).SiloPort;
+        Assert.False(await IsAnsweredAsync(port, Heartbeat, isEncrypted: false));
+        Assert.True(await IsAnsweredAsync(port, Heartbeat, isEncrypted: true));
+        await EmbeddedHost.StopAsync(silo);
     }
 
     private static string Join(IHost silo) => $"ConnectionStrings:grid=127.0.0.1:{EmbeddedHost.EndpointsOf(silo).SiloPort}";

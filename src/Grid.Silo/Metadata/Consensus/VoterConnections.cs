@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Grid.Client;
 using Grid.Client.Security;
 using Grid.Consensus;
 using Grid.Formats.Binary;
@@ -10,7 +9,6 @@ using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace Grid.Silo.Metadata.Consensus;
@@ -34,25 +32,11 @@ internal sealed partial class VoterConnections(VoterPeers peers, RegisterSetting
         {
             if (isUsed?.Invoke() is false)
                 return;
-            options.ConfigureSiloInboundConnection(static port => port.Use<VoterConnections>(Handle));
+            options.ConfigureSiloInboundConnection(static port =>
+                port.Use<VoterConnections>(static (handler, next, context) => handler.RunAsync(next, context)));
             options.ConfigureGatewayInboundConnection(static port =>
                 port.Use<VoterConnections>(static (handler, next, context) => handler.RefuseOnGatewayAsync(next, context)));
         });
-
-        // With Security:Encryption set to Accepted and no certificate, the voters of version 0.5.0 bypass the application's middleware.
-        services.Configure<SiloConnectionOptions>(options => options.ConfigureSiloInboundConnection(port =>
-        {
-            if (isUsed?.Invoke() is false)
-                return;
-            GridSecurityOptions security = port.ApplicationServices.GetRequiredService<IOptions<GridSecurityOptions>>().Value;
-            if (security.Certificate.Length > 0 || security.Encryption == GridEncryption.Required)
-                return;
-            ILogger logger = port.ApplicationServices.GetRequiredService<ILogger<VoterConnections>>();
-            LogBypassAllowed(logger, security.Encryption);
-            port.Use<VoterConnections>(Handle);
-        }));
-
-        static Task Handle(VoterConnections handler, ConnectionDelegate next, ConnectionContext context) => handler.RunAsync(next, context);
     }
 
     private async Task RunAsync(ConnectionDelegate next, ConnectionContext context)
@@ -185,10 +169,6 @@ internal sealed partial class VoterConnections(VoterPeers peers, RegisterSetting
             answering.Release();
         }
     }
-
-    [LoggerMessage(EventId = 2217, Level = LogLevel.Warning,
-        Message = "Security:Encryption is {Step} without a certificate, so connections to the metadata store may bypass the application's connection middleware. Remove the setting after the upgrade")]
-    private static partial void LogBypassAllowed(ILogger logger, GridEncryption step);
 
     [LoggerMessage(EventId = 2218, Level = LogLevel.Debug, Message = "The metadata connection from {Remote} closed")]
     private partial void LogEnded(Exception end, System.Net.EndPoint? remote);
