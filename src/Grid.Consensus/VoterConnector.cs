@@ -2,9 +2,6 @@ using System.Net.Sockets;
 using Grid.Client.Security;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 
 namespace Grid.Consensus;
 
@@ -17,13 +14,9 @@ internal sealed class VoterConnector
     private VoterConnector(Func<ConnectionDelegate> build) => _pipeline = new Lazy<ConnectionDelegate>(build);
 
     /// <summary>Creates the connector of a silo.</summary>
-    public static VoterConnector ForSilo(IServiceProvider services) => new(() =>
-    {
-        ConnectionBuilder connections = new(services);
-        SiloConnectionOptions.ISiloConnectionBuilderOptions options = services.GetRequiredService<IOptions<SiloConnectionOptions>>().Value;
-        options.ConfigureSiloOutboundBuilder(connections);
-        return connections.Run(HandOverAsync).Build();
-    });
+    /// <param name="buildOutbound">Wraps a handler in the silo's outbound middleware. It is called for the first connection.</param>
+    public static VoterConnector ForSilo(Func<ConnectionDelegate, ConnectionDelegate> buildOutbound) =>
+        new(() => buildOutbound(HandOverAsync));
 
     /// <summary>Creates the connector of a command, whose only middleware is Grid's TLS.</summary>
     public static VoterConnector ForCommand(ClusterSecurity security) => new(() => EncryptedTransport.Around(HandOverAsync, security));

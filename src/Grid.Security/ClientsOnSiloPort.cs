@@ -1,4 +1,4 @@
-using Grid.Client.Hosting;
+using Grid.Client.OrleansInternals;
 using Grid.Client.Security;
 using Grid.Security.OrleansInternals;
 using Microsoft.AspNetCore.Connections;

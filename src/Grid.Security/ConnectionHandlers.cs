@@ -1,8 +1,6 @@
-using Grid.Client.Security;
 using Grid.Security.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 
 namespace Grid.Security;
 
@@ -18,20 +16,20 @@ internal static class ConnectionHandlers
     /// <summary>Adds a handler to the gateway port.</summary>
     public static void HandleClients<TService>(this IServiceCollection services, Handler<TService> handler)
         where TService : notnull =>
-        services.ConfigureLast<SiloConnectionOptions>(options => options.ConfigureGatewayInboundConnection(port => port.Use(handler)));
+        SiloConnectionHooks.AddLast(services, gateway: port => port.Use(handler));
 
     /// <summary>Adds a handler to the silo port.</summary>
     public static void HandleSilos<TService>(this IServiceCollection services, Handler<TService> handler)
         where TService : notnull =>
-        services.ConfigureLast<SiloConnectionOptions>(options => options.ConfigureSiloInboundConnection(port => port.Use(handler)));
+        SiloConnectionHooks.AddLast(services, inbound: port => port.Use(handler));
 
     /// <summary>Adds a handler to the connections that Orleans opens to other silos. Grid's own connections skip it.</summary>
     public static void HandleOutbound<TService>(this IServiceCollection services, Handler<TService> handler)
         where TService : notnull =>
-        services.ConfigureLast<SiloConnectionOptions>(options => options.ConfigureSiloOutboundConnection(port =>
+        SiloConnectionHooks.AddLast(services, outbound: port =>
             port.Use(next => context => OrleansTypes.FindPeerConnection(context) is null
                 ? next(context)
-                : handler(port.ApplicationServices.GetRequiredService<TService>(), next, context))));
+                : handler(port.ApplicationServices.GetRequiredService<TService>(), next, context)));
 
     /// <summary>Adds a handler to a pipeline. The service is resolved per connection: most of them depend on Orleans' listeners.</summary>
     public static void Use<TService>(this IConnectionBuilder port, Handler<TService> handler)

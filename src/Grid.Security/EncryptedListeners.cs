@@ -1,9 +1,8 @@
 using Grid.Client;
 using Grid.Client.Security;
+using Grid.Security.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 
 namespace Grid.Security;
 
@@ -20,12 +19,11 @@ internal sealed class EncryptedListeners(ClusterSecurity security) : IConfigurat
     {
         services.AddSingleton<IConfigurationValidator, EncryptedListeners>();
         services.AddSingleton<PendingConnections>();
-        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<SiloConnectionOptions>>(new ConfigureOptions<SiloConnectionOptions>(static connections =>
-        {
-            connections.ConfigureSiloInboundConnection(static builder => Listen(builder, forSilos: true));
-            connections.ConfigureGatewayInboundConnection(static builder => Listen(builder, forSilos: false));
-            connections.ConfigureSiloOutboundConnection(EncryptedTransport.Connect);
-        })));
+        SiloConnectionHooks.AddFirst(
+            services,
+            gateway: static builder => Listen(builder, forSilos: false),
+            inbound: static builder => Listen(builder, forSilos: true),
+            outbound: EncryptedTransport.Connect);
     }
 
     /// <exception cref="OrleansConfigurationException">The certificate is not valid for a silo.</exception>

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Grid.Client.OrleansInternals;
 using Grid.Client.Security;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
@@ -12,41 +13,6 @@ using Orleans.Runtime.Messaging;
 using Orleans.Serialization;
 
 namespace Grid.Client.Hosting;
-
-/// <summary>The part of the Orleans gateway handshake that is needed here. Orleans tolerates the missing fields.</summary>
-[GenerateSerializer]
-[Alias("Grid.GatewayGreeting")]
-internal sealed class GatewayPreamble
-{
-    private const string SiloPortMark = "this is a silo port, and ";
-
-    /// <summary>The sender's cluster id.</summary>
-    [Id(3)]
-    public string? ClusterId { get; set; }
-
-    /// <summary>Returns the clause with which a silo port refuses a client, in place of its cluster id.</summary>
-    public static string DescribeSiloPort(int gatewayPort) =>
-        SiloPortMark + (gatewayPort == 0 ? "this silo has no gateway port" : $"clients must use this silo's gateway port, {gatewayPort}");
-
-    /// <summary>Returns the result of <see cref="DescribeSiloPort"/> that Orleans quotes in a connection failure, or null.</summary>
-    public static string? FindSiloPortRefusal(Exception? failure) => failure switch
-    {
-        null => null,
-        AggregateException many => many.InnerExceptions.Select(FindSiloPortRefusal).FirstOrDefault(static found => found is not null),
-        _ => Array.Find(failure.Message.Split('"'), static part => part.StartsWith(SiloPortMark, StringComparison.Ordinal))
-            ?? FindSiloPortRefusal(failure.InnerException),
-    };
-
-    /// <summary>Returns the handshake with its length prefix.</summary>
-    public byte[] ToFrame(Serializer<GatewayPreamble> serializer)
-    {
-        byte[] handshake = serializer.SerializeToArray(this);
-        byte[] frame = new byte[sizeof(int) + handshake.Length];
-        BinaryPrimitives.WriteInt32LittleEndian(frame, handshake.Length);
-        handshake.CopyTo(frame, sizeof(int));
-        return frame;
-    }
-}
 
 /// <summary>
 /// Diagnoses gateways that close the connection because they belong to another cluster or require encryption. Retrying cannot fix either.
@@ -103,7 +69,7 @@ internal sealed class ClusterQuery(IServiceProvider client)
             return null;
         }
 
-        if ((_asked != 0 && Stopwatch.GetElapsedTime(_asked) < AgainAfter) || ClientMiddleware.HasApplicationMiddleware(client))
+        if ((_asked != 0 && Stopwatch.GetElapsedTime(_asked) < AgainAfter) || ClientConnectionHooks.HasApplicationMiddleware(client))
             return null;
         _asked = Stopwatch.GetTimestamp();
         string ours = client.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId;

@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client.Contracts;
+using Grid.Client.OrleansInternals;
 using Grid.Client.Routes;
 using Grid.Client.Security;
 using Grid.Transport;
@@ -22,7 +23,7 @@ namespace Grid.Client.Hosting;
 internal sealed class GatewayConnector(IServiceProvider services, IWorkQueue work, TimeProvider time) : IConnector
 {
     private readonly ConnectionDelegate _pipeline = Build(services);
-    private readonly bool _isStandardConnection = !ClientMiddleware.HasApplicationMiddleware(services);
+    private readonly bool _isStandardConnection = !ClientConnectionHooks.HasApplicationMiddleware(services);
     private readonly GatewayIdentityCheck _identities = services.GetRequiredService<GatewayIdentityCheck>();
     private uint _lastGateway;
 

@@ -1,5 +1,5 @@
 using Grid.Client.Contracts;
-using Grid.Client.Security;
+using Grid.Client.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -42,13 +42,13 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
         {
             ReconnectAfter = provider.GetRequiredService<IOptions<ClientMessagingOptions>>().Value.ResponseTimeout,
         });
-        services.ConfigureLast<ClientConnectionOptions>(static options => options.ConfigureConnection(static builder =>
+        ClientConnectionHooks.AddLast(services, static builder =>
         {
             if (Find(builder.ApplicationServices) is null)
                 return;
             GatewayConnections connections = builder.ApplicationServices.GetRequiredService<GatewayConnections>();
             builder.Use(next => context => connections.RunAsync(context, next));
-        }));
+        });
 
         static TimeProvider TimeOf(IServiceProvider provider) => provider.GetService<TimeProvider>() ?? TimeProvider.System;
     }

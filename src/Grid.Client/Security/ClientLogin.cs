@@ -1,3 +1,4 @@
+using Grid.Client.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -23,12 +24,10 @@ internal static class ClientLogin
         null => null,
         GridAccessDeniedException refused => refused,
         AggregateException many => many.InnerExceptions.Select(RefusalIn).FirstOrDefault(static refused => refused is not null),
-
-        // Orleans reads the login marker as an invalid handshake length and reports that number.
-        InvalidOperationException handshake when handshake.Message.Contains($" {LoginFrame.Mark},", StringComparison.Ordinal) => new GridAccessDeniedException(
+        _ when GatewayPreamble.IsRejectedLength(failure, LoginFrame.Mark) => new GridAccessDeniedException(
             $"The cluster requires authentication, but this client has no credentials. Set {GridSecurityOptions.Section}:" +
             $"{nameof(GridSecurityOptions.User)} and {nameof(GridSecurityOptions.UserPassword)}, or use a certificate issued to a user.",
-            handshake),
+            failure),
         _ => RefusalIn(failure.InnerException),
     };
 

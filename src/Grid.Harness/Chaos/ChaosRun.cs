@@ -1,9 +1,9 @@
 using Grid.Client;
+using Grid.Client.OrleansInternals;
 using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Load;
 using Grid.Harness.Databases;
 using Grid.Harness.Networks;
-using Orleans.Configuration;
 
 namespace Grid.Harness.Chaos;
 
@@ -48,7 +48,7 @@ internal sealed class ChaosRun(ChaosNetwork network, ChaosOptions options, Actio
 
                 // Grid opens no direct connection for an application that configures its own connections.
                 if (usesGrainCalls)
-                    client.Configure<ClientConnectionOptions>(static _ => { });
+                    ClientConnectionHooks.AddEmptyApplicationMiddleware(client.Services);
             });
     }
 }

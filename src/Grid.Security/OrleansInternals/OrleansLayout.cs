@@ -2,7 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Reflection;
-using Grid.Client.Hosting;
+using Grid.Client.OrleansInternals;
 using Grid.Client.Security;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;

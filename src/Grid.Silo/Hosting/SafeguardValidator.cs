@@ -1,6 +1,5 @@
-using System.Reflection;
 using Grid.Client;
-using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -16,11 +15,8 @@ internal sealed class SafeguardValidator(
     IOptions<GridSecurityOptions> security,
     IOptions<GridZoneOptions> zone,
     IOptions<EndpointOptions> endpoints,
-    IEnumerable<IConfigureOptions<SiloConnectionOptions>> connections,
     IServiceProvider services) : IConfigurationValidator
 {
-    private static readonly Assembly[] OwnAssemblies = [typeof(GridOptions).Assembly, typeof(EncryptedListeners).Assembly];
-
     /// <exception cref="OrleansConfigurationException">The settings ask for more than the silo would provide.</exception>
     public void ValidateConfiguration()
     {
@@ -29,8 +25,7 @@ internal sealed class SafeguardValidator(
             Security = security.Value,
             Zone = zone.Value.Zone,
             Address = endpoints.Value.AdvertisedIPAddress,
-            HasConnectionMiddleware = connections.OfType<ConfigureNamedOptions<SiloConnectionOptions>>()
-                .Any(static step => !OwnAssemblies.Contains(step.Action?.Method.Module.Assembly)),
+            HasConnectionMiddleware = SiloConnectionHooks.HasApplicationMiddleware(services),
             BypassesStorage = BypassesStorage,
         };
         if (host.Safeguards.Check(applied) is { } weaker)

@@ -1,6 +1,7 @@
 using System.Net;
 using Grid.Node.Pairs;
 using Grid.Node.Time;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
 using Grid.Transport;
@@ -8,16 +9,13 @@ using Grid.Transport.Connections;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 
 namespace Grid.Silo.Pairs;
 
 /// <summary>
 /// Opens direct connections to other silos. They use the Orleans silo port and the same connection middleware, such as TLS.
 /// </summary>
-internal sealed class SiloConnector(
-    IServiceProvider services, SiloMembership membership, IOptions<SiloConnectionOptions> options, TimeProvider time)
+internal sealed class SiloConnector(IServiceProvider services, SiloMembership membership, TimeProvider time)
 {
     private ConnectionDelegate? _pipeline;
 
@@ -28,7 +26,7 @@ internal sealed class SiloConnector(
     /// <exception cref="Exception">The silo is unreachable or rejects the connection.</exception>
     public async Task<RequestConnection?> ConnectAsync(string silo, int? lane, CancellationToken cancellation)
     {
-        _pipeline ??= Build();
+        _pipeline ??= SiloConnectionHooks.BuildOutbound(services, ConnectionOpener.HandshakeAsync);
         ConnectionContext context = await ReachAsync(SiloAddress.FromParsableString(silo).Endpoint, cancellation).ConfigureAwait(false);
 
         // The listener's parts send on these connections, so it cannot be a constructor argument.
@@ -46,20 +44,12 @@ internal sealed class SiloConnector(
     /// <summary>Connects with the silo's transport, which is a socket unless it was replaced, such as by the in-process one.</summary>
     private async ValueTask<ConnectionContext> ReachAsync(IPEndPoint address, CancellationToken cancellation)
     {
-        if (services.GetKeyedServices<IConnectionFactory>(KeyedService.AnyKey).LastOrDefault() is not { } transport)
+        if (SocketHooks.FindConnectionFactory(services) is not { } transport)
             return await SocketConnection.ConnectAsync(address, cancellation).ConfigureAwait(false);
         if (transport is DirectSockets sockets)
             return await sockets.ConnectDirectAsync(address, cancellation).ConfigureAwait(false);
         ConnectionContext connection = await transport.ConnectAsync(address, cancellation).ConfigureAwait(false);
         connection.Transport = new DuplexPipe(new PooledReader(connection.Transport.Input), connection.Transport.Output);
         return connection;
-    }
-
-    private ConnectionDelegate Build()
-    {
-        ConnectionBuilder connections = new(services);
-        ((SiloConnectionOptions.ISiloConnectionBuilderOptions)options.Value).ConfigureSiloOutboundBuilder(connections);
-        connections.Run(ConnectionOpener.HandshakeAsync);
-        return connections.Build();
     }
 }

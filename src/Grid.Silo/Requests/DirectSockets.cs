@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using Grid.Client;
 using Grid.Node.Requests;
+using Grid.Security.OrleansInternals;
 using Grid.Transport;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
@@ -9,7 +10,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Networking.Shared;
 
 namespace Grid.Silo.Requests;
 
@@ -22,13 +22,10 @@ namespace Grid.Silo.Requests;
 /// transport that the application has registered stays.
 /// </remarks>
 internal sealed partial class DirectSockets(
-    SocketConnectionOptions options, SocketLoops loops, PortGuards guards, EndpointOptions ports, ILogger<DirectSockets> logger)
+    SocketSettings settings, SocketLoops loops, PortGuards guards, EndpointOptions ports, ILogger<DirectSockets> logger)
     : IConnectionListenerFactory, IConnectionFactory, IDisposable
 {
     private readonly ConcurrentQueue<SocketListener> _listeners = new();
-
-    private SocketSettings Settings => new(
-        options.NoDelay, options.KeepAlive, options.KeepAliveTimeSeconds, options.KeepAliveIntervalSeconds, options.KeepAliveRetryCount);
 
     /// <summary>Wraps the listener and connection factories that Orleans has registered.</summary>
     public static void AddTo(IServiceCollection services)
@@ -40,27 +37,17 @@ internal sealed partial class DirectSockets(
             TimeSpan maxSpin = provider.GetRequiredService<IOptions<GridProcessOptions>>().Value.MaxSpinTime;
             return new SocketLoops(provider.GetRequiredService<Lanes>(), fault => LogFlushFailed(logger, fault)) { MaxSpin = maxSpin };
         });
-        for (int i = 0; i < services.Count; i++)
-        {
-            if (services[i] is not { IsKeyedService: true, KeyedImplementationFactory: { } create } descriptor
-                || (descriptor.ServiceType != typeof(IConnectionListenerFactory) && descriptor.ServiceType != typeof(IConnectionFactory)))
-            {
-                continue;
-            }
-
-            services[i] = ServiceDescriptor.KeyedSingleton(
-                descriptor.ServiceType, descriptor.ServiceKey, (provider, key) => Replace(create(provider, key), provider));
-        }
+        SocketHooks.ReplaceFactories(services, Replace);
     }
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         IPEndPoint address = (IPEndPoint)endpoint;
         bool isForSilos = address.Port == (ports.SiloListeningEndpoint?.Port ?? ports.SiloPort);
-        if (isForSilos && Settings.FindRejected(address.AddressFamily) is { Count: > 0 } rejected)
+        if (isForSilos && settings.FindRejected(address.AddressFamily) is { Count: > 0 } rejected)
             LogOptionsRejected(logger, rejected);
         AcceptGuard guard = isForSilos ? guards.ForSilos(address) : guards.ForClients(address);
-        SocketListener listener = SocketListener.Bind(address, Settings, guard, loops);
+        SocketListener listener = SocketListener.Bind(address, settings, guard, loops);
         _listeners.Enqueue(listener);
         return new(listener);
     }
@@ -75,23 +62,21 @@ internal sealed partial class DirectSockets(
     public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         SocketConnection connection =
-            await SocketConnection.ConnectAsync((IPEndPoint)endpoint, Settings, cancellationToken).ConfigureAwait(false);
+            await SocketConnection.ConnectAsync((IPEndPoint)endpoint, settings, cancellationToken).ConfigureAwait(false);
         connection.PrepareForOrleans();
         return connection;
     }
 
     /// <summary>Opens a socket for a direct connection, whose replies a socket loop reads.</summary>
     public Task<SocketConnection> ConnectDirectAsync(IPEndPoint address, CancellationToken cancellation) =>
-        SocketConnection.ConnectAsync(address, Settings, loops, cancellation);
+        SocketConnection.ConnectAsync(address, settings, loops, cancellation);
 
     private static object Replace(object factory, IServiceProvider provider)
     {
-        if (factory.GetType().Assembly != typeof(SocketConnectionOptions).Assembly)
-            return factory;
         if (provider.GetRequiredService<IOptions<GridTransportOptions>>().Value.KeepOrleansTransport)
             return factory is IConnectionListenerFactory listeners ? new ExclusiveListenerFactory(listeners) : factory;
         return new DirectSockets(
-            provider.GetRequiredService<IOptions<SocketConnectionOptions>>().Value,
+            SocketHooks.ReadSettings(provider),
             provider.GetRequiredService<SocketLoops>(),
             provider.GetRequiredService<PortGuards>(),
             provider.GetRequiredService<IOptions<EndpointOptions>>().Value,

@@ -14,7 +14,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
-using Orleans.Configuration;
 
 namespace Grid.Tests.Silo;
 
@@ -31,6 +30,7 @@ internal sealed class PairEnd : IDisposable
         TimeProvider time = TimeProvider.System;
         SiloMembership membership = new(members, silo);
         _services = new ServiceCollection()
+            .AddOptions()
             .AddKeyedSingleton<IConnectionFactory>("silos", Network)
             .AddSingleton(_ => Listener!)
             .AddKeyedSingleton(GridConstants.StreamProvider, (_, _) => inbox!)
@@ -38,7 +38,7 @@ internal sealed class PairEnd : IDisposable
 
         // The connections' watchdogs must not close them on a starved machine.
         FakeTimeProvider stopped = new();
-        SiloConnector connector = new(_services, membership, Options.Create(new SiloConnectionOptions()), stopped);
+        SiloConnector connector = new(_services, membership, stopped);
         Connections = new PairConnections(connector, membership, new Lanes(lanes), stopped, NullLogger<PairConnections>.Instance)
         {
             ConnectTime = Limit,

@@ -5,8 +5,6 @@ using Grid.Silo.Pairs;
 using Grid.Transport;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 
 namespace Grid.Tests.Silo;
 
@@ -28,7 +26,7 @@ internal sealed class PairPeers : IConnectionFactory
     public static PairConnections Connections(IServiceProvider services, IClusterMembershipService members)
     {
         SiloMembership membership = new(members, new FakeSilo());
-        SiloConnector connector = new(services, membership, Options.Create(new SiloConnectionOptions()), TimeProvider.System);
+        SiloConnector connector = new(services, membership, TimeProvider.System);
         return new PairConnections(connector, membership, Lanes.One, TimeProvider.System, NullLogger<PairConnections>.Instance) { ConnectTime = TimeSpan.FromMinutes(2) };
     }
 

@@ -1,13 +1,12 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Grid.Client.Security;
 using Grid.Consensus;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Contracts;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 
 namespace Grid.Silo.Membership.Peers;
 
@@ -36,11 +35,7 @@ internal sealed partial class CrashDetector(
     private readonly ConcurrentDictionary<string, int> _polling = new(StringComparer.Ordinal);
 
     /// <summary>Registers a check that runs whenever a silo-to-silo connection closes.</summary>
-    public static void AddTo(IServiceCollection services) => services.ConfigureLast<SiloConnectionOptions>(static connections =>
-    {
-        connections.ConfigureSiloInboundConnection(Watch);
-        connections.ConfigureSiloOutboundConnection(Watch);
-    });
+    public static void AddTo(IServiceCollection services) => SiloConnectionHooks.AddLast(services, inbound: Watch, outbound: Watch);
 
     private static void Watch(IConnectionBuilder connections)
     {

@@ -1,8 +1,6 @@
-using Grid.Client.Security;
 using Grid.Security.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 
 namespace Grid.Silo.Membership.Peers;
 
@@ -21,9 +19,8 @@ internal static class SuccessorConnections
 {
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(500);
 
-    public static void AddTo(IServiceCollection services) => services.ConfigureLast<SiloConnectionOptions>(static options =>
-        options.ConfigureSiloOutboundConnection(static connections =>
-            connections.Use(next => context => RunAsync(connections.ApplicationServices, next, context))));
+    public static void AddTo(IServiceCollection services) => SiloConnectionHooks.AddLast(services, outbound: static connections =>
+        connections.Use(next => context => RunAsync(connections.ApplicationServices, next, context)));
 
     private static Task RunAsync(IServiceProvider services, ConnectionDelegate next, ConnectionContext context)
     {

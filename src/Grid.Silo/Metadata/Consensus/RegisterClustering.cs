@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Consensus;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Membership;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -24,7 +25,7 @@ internal static class RegisterClustering
         services.AddOptions<EmbeddedClusteringOptions>();
         services.AddSingleton(provider => isUsed() ? Settings(provider) : null!);
         services.AddSingleton(static provider => Open(provider.GetRequiredService<RegisterSettings>().Folder, provider.GetRequiredService<ILogger<VoterHost>>()));
-        services.AddSingleton(VoterConnector.ForSilo);
+        services.AddSingleton(static provider => VoterConnector.ForSilo(handler => SiloConnectionHooks.BuildOutbound(provider, handler)));
         EarlierSilos.AddTo(services);
         AddOptional<RegisterNode>();
         services.AddSingleton(static provider =>

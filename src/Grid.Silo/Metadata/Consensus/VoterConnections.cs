@@ -1,15 +1,14 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Grid.Client.Security;
 using Grid.Consensus;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Security;
+using Grid.Security.OrleansInternals;
 using Grid.Transport.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 
 namespace Grid.Silo.Metadata.Consensus;
 
@@ -28,15 +27,16 @@ internal sealed partial class VoterConnections(VoterPeers peers, RegisterSetting
     public static void AddTo(IServiceCollection services, Func<bool>? isUsed = null)
     {
         services.AddSingleton<VoterConnections>();
-        services.ConfigureLast<SiloConnectionOptions>(options =>
+        SiloConnectionHooks.AddLast(
+            services,
+            gateway: port => Use(port, static (handler, next, context) => handler.RefuseOnGatewayAsync(next, context)),
+            inbound: port => Use(port, static (handler, next, context) => handler.RunAsync(next, context)));
+
+        void Use(IConnectionBuilder port, ConnectionHandlers.Handler<VoterConnections> handler)
         {
-            if (isUsed?.Invoke() is false)
-                return;
-            options.ConfigureSiloInboundConnection(static port =>
-                port.Use<VoterConnections>(static (handler, next, context) => handler.RunAsync(next, context)));
-            options.ConfigureGatewayInboundConnection(static port =>
-                port.Use<VoterConnections>(static (handler, next, context) => handler.RefuseOnGatewayAsync(next, context)));
-        });
+            if (isUsed?.Invoke() is not false)
+                port.Use(handler);
+        }
     }
 
     private async Task RunAsync(ConnectionDelegate next, ConnectionContext context)

@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 
-namespace Grid.Client.Security;
+namespace Grid.Client.OrleansInternals;
 
 /// <summary>Configures options after every <c>Configure</c> and <c>PostConfigure</c> call of the application, in any registration order.</summary>
 /// <remarks>

@@ -1,0 +1,43 @@
+using System.Buffers.Binary;
+using Orleans.Serialization;
+
+namespace Grid.Client.OrleansInternals;
+
+/// <summary>The part of the Orleans gateway handshake that is needed here. Orleans tolerates the missing fields.</summary>
+[GenerateSerializer]
+[Alias("Grid.GatewayGreeting")]
+internal sealed class GatewayPreamble
+{
+    private const string SiloPortMark = "this is a silo port, and ";
+
+    /// <summary>The sender's cluster id.</summary>
+    [Id(3)]
+    public string? ClusterId { get; set; }
+
+    /// <summary>Returns the clause with which a silo port refuses a client, in place of its cluster id.</summary>
+    public static string DescribeSiloPort(int gatewayPort) =>
+        SiloPortMark + (gatewayPort == 0 ? "this silo has no gateway port" : $"clients must use this silo's gateway port, {gatewayPort}");
+
+    /// <summary>Returns the result of <see cref="DescribeSiloPort"/> that Orleans quotes in a connection failure, or null.</summary>
+    public static string? FindSiloPortRefusal(Exception? failure) => failure switch
+    {
+        null => null,
+        AggregateException many => many.InnerExceptions.Select(FindSiloPortRefusal).FirstOrDefault(static found => found is not null),
+        _ => Array.Find(failure.Message.Split('"'), static part => part.StartsWith(SiloPortMark, StringComparison.Ordinal))
+            ?? FindSiloPortRefusal(failure.InnerException),
+    };
+
+    /// <summary>Returns whether Orleans has rejected a gateway's first four bytes, which it reads as the length of a handshake.</summary>
+    public static bool IsRejectedLength(Exception failure, int length) =>
+        failure is InvalidOperationException && failure.Message.Contains($" {length},", StringComparison.Ordinal);
+
+    /// <summary>Returns the handshake with its length prefix.</summary>
+    public byte[] ToFrame(Serializer<GatewayPreamble> serializer)
+    {
+        byte[] handshake = serializer.SerializeToArray(this);
+        byte[] frame = new byte[sizeof(int) + handshake.Length];
+        BinaryPrimitives.WriteInt32LittleEndian(frame, handshake.Length);
+        handshake.CopyTo(frame, sizeof(int));
+        return frame;
+    }
+}
