@@ -6,6 +6,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Formats.Operations;
+using Grid.Security.OrleansInternals;
 using Grid.Security.Users;
 
 namespace Grid.Security;
@@ -87,7 +88,7 @@ internal sealed class CallGate(
         !callers.Users.HasUsers || (caller is not null && callers.Users.Find(caller.User) is { } user && user.On(keyspace).HasFlag(needed));
 
     /// <summary>Returns whether a call comes from an external client rather than a silo process.</summary>
-    internal static bool IsOfClient(IIncomingGrainCallContext call) => call.SourceId is { } source && source.IsClient() && !source.Key.AsSpan().StartsWith("hosted-"u8);
+    internal static bool IsOfClient(IIncomingGrainCallContext call) => OrleansNames.IsExternalClient(call.SourceId);
 
     private bool IsFree(IIncomingGrainCallContext call) => !callers.Users.HasUsers || !IsOfClient(call);
 

@@ -33,7 +33,8 @@ internal sealed class FrameGuard(Caller caller, TargetRules rules, Action<string
         // A response repeats the updates of a request that silos forwarded. MessageHead.Write removes them.
         if (head.UpdatesDirectory && !head.IsAnswer)
             throw new InvalidDataException("it sent a grain directory update");
-        if (head.IsAnswer && head.TargetType.SequenceEqual(GrainTypePrefix.ClientPrefixBytes.Span) && head.TargetKey.StartsWith("hosted-"u8))
+        bool isAnswerToClient = head.IsAnswer && head.TargetType.SequenceEqual(GrainTypePrefix.ClientPrefixBytes.Span);
+        if (isAnswerToClient && OrleansNames.IsHostedClientKey(head.TargetKey))
             throw new InvalidDataException("it sent a response to a silo's internal call");
         if (head.TargetType.SequenceEqual("grid-stream-relay"u8) && head.IsAnswer && !head.TargetKey.StartsWith(_ownRelays))
             throw new InvalidDataException("it responded to the events of another client");

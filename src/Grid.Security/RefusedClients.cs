@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
+using Grid.Security.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -17,8 +18,6 @@ namespace Grid.Security;
 /// <remarks>Thread-safe. Adds no cost to accepted connections.</remarks>
 internal sealed partial class RefusedClients(IOptions<ClusterOptions> cluster, ILogger<RefusedClients> logger)
 {
-    private const string RefusalBegins = "Unexpected ";
-    private const string OtherCluster = "Unexpected cluster id";
     private static readonly TimeSpan ReadTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(10);
 
@@ -37,9 +36,9 @@ internal sealed partial class RefusedClients(IOptions<ClusterOptions> cluster, I
         {
             await next(context);
         }
-        catch (InvalidOperationException refusal) when (refusal.Message.StartsWith(RefusalBegins, StringComparison.Ordinal))
+        catch (Exception refusal) when (OrleansErrors.IsRefusedHandshake(refusal))
         {
-            if (refusal.Message.StartsWith(OtherCluster, StringComparison.Ordinal))
+            if (OrleansErrors.IsOtherCluster(refusal))
                 Announce(context.RemoteEndPoint);
             await SendAllAsync(context);
             throw;

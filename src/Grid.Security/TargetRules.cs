@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text;
+using Grid.Security.OrleansInternals;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
@@ -14,14 +15,8 @@ namespace Grid.Security;
 /// <remarks>Thread-safe. One of Grid's grains is client-facing if its constructor takes the <see cref="CallGate"/>.</remarks>
 internal sealed class TargetRules
 {
-    /// <summary>The manifest property with the name of a grain class's assembly.</summary>
-    internal const string AssemblyProperty = "diag.asm";
-
     private const int KnownMax = 10_000;
     private const string GridAssembly = "Grid.Silo";
-
-    /// <summary>The system target from which every Orleans client reads the grain types.</summary>
-    private const string ManifestService = "sys.svc.manifest";
 
     private readonly IClusterManifestProvider _manifests;
     private readonly ConcurrentDictionary<string, bool> _known = new(StringComparer.Ordinal);
@@ -54,7 +49,7 @@ internal sealed class TargetRules
         string name = Encoding.UTF8.GetString(type);
         if (_gridGrains.TryGetValue(name, out bool isClientFacing))
             return isClientFacing && !isAnswer;
-        if (name == ManifestService)
+        if (name == OrleansNames.ManifestService)
             return !isAnswer;
         return _known.TryGetValue(name, out bool may) ? may : IsOfApplication(name);
     }
@@ -90,7 +85,8 @@ internal sealed class TargetRules
     /// </summary>
     private static bool IsInfrastructure(GrainProperties grain)
     {
-        string name = grain.Properties.GetValueOrDefault(AssemblyProperty) ?? grain.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.FullTypeName, "");
+        string name = grain.Properties.GetValueOrDefault(OrleansNames.AssemblyProperty)
+            ?? grain.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.FullTypeName, "");
         if (name == GridAssembly || name.StartsWith($"{GridAssembly}.", StringComparison.Ordinal))
             return true;
         if (!name.StartsWith($"{nameof(Orleans)}.", StringComparison.Ordinal))

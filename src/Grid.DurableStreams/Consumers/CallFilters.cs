@@ -1,3 +1,4 @@
+using Grid.DurableStreams.OrleansInternals;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.DurableStreams.Consumers;
@@ -11,5 +12,5 @@ internal static class CallFilters
     /// <summary>Returns whether the application has any filter other than Orleans' for tracing. Each event carries its trace.</summary>
     public static bool ExistIn(IServiceProvider services) => services.GetServices<IIncomingGrainCallFilter>()
         .Concat<object>(services.GetServices<IOutgoingGrainCallFilter>())
-        .Count(static filter => filter.GetType().BaseType?.FullName != "Orleans.Runtime.ActivityPropagationGrainCallFilter") > OwnFilters;
+        .Count(static filter => !OrleansConventions.IsTracingFilter(filter)) > OwnFilters;
 }

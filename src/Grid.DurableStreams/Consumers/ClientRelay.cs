@@ -1,3 +1,4 @@
+using Grid.DurableStreams.OrleansInternals;
 using Orleans.Concurrency;
 using Orleans.Placement;
 
@@ -25,7 +26,7 @@ internal sealed class ClientRelay : Grain, IClientRelay
 {
     /// <summary>Sends a delivery to a subscriber outside a grain, which can also be in a silo's process.</summary>
     public static Task<DeliveryResult> DeliverAsync(IGrainFactory grains, GrainId client, EventDelivery delivery) =>
-        DeliveryGuard.IsExternalClient(client)
+        OrleansConventions.IsExternalClient(client)
             ? grains.GetGrain<IClientRelay>(client.ToString()).RelayAsync(client, delivery)
             : grains.GetGrain<IClientConsumer>(client).DeliverAsync(delivery);
 

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.DurableStreams.OrleansInternals;
 
 namespace Grid.DurableStreams.Consumers;
 
@@ -9,10 +10,8 @@ namespace Grid.DurableStreams.Consumers;
 /// </remarks>
 internal sealed class DeliveryGuard : IIncomingGrainCallFilter
 {
-    public static bool IsExternalClient(GrainId id) => id.IsClient() && !id.Key.AsSpan().StartsWith("hosted-"u8);
-
     public Task Invoke(IIncomingGrainCallContext context) =>
-        context.SourceId is { } source && IsExternalClient(source) && IsDelivery(context)
+        context.SourceId is { } source && OrleansConventions.IsExternalClient(source) && IsDelivery(context)
             ? throw new GridAccessDeniedException("Only a silo can deliver events to a subscriber. Publish them to the stream instead.")
             : context.Invoke();
 

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.DurableStreams.OrleansInternals;
 using Orleans.Runtime.Messaging;
 using Orleans.Storage;
 using Orleans.Streams;
@@ -8,9 +9,6 @@ namespace Grid.DurableStreams.Consumers;
 /// <summary>Recognizes the errors that come from the cluster or from back pressure, which cost an event no attempt.</summary>
 internal static class Outages
 {
-    /// <summary>Orleans has no type for its response timeout, and an activation can fail with a timeout of its own.</summary>
-    private const string ResponseTimeoutText = "Response did not arrive on time";
-
     /// <summary>Returns whether an outage is the cause of a handler's exception.</summary>
     public static bool FailedHandler(Exception? error) => error switch
     {
@@ -26,13 +24,11 @@ internal static class Outages
     public static bool FailedCall(Exception error) => FailedHandler(error) || error.GetBaseException() switch
     {
         DataNotAvailableException or InconsistentStateException or BadProviderConfigException => false,
-        { StackTrace: { } trace } when trace.Contains(nameof(IGrainBase.OnActivateAsync), StringComparison.Ordinal) => false,
+        var cause when OrleansConventions.IsFromActivation(cause) => false,
         OrleansException or OperationCanceledException => true,
         var cause => LeftCallUnanswered(cause),
     };
 
     /// <summary>Returns whether the consumer may have started to handle a failed call.</summary>
-    public static bool LeftCallUnanswered(Exception error) =>
-        error is SiloUnavailableException
-        || (error is TimeoutException && error.Message.Contains(ResponseTimeoutText, StringComparison.Ordinal));
+    public static bool LeftCallUnanswered(Exception error) => error is SiloUnavailableException || OrleansConventions.IsResponseTimeout(error);
 }

@@ -39,8 +39,6 @@ internal sealed partial class ApplicationCallFilters(
 
     public void Dispose() => _created.ForEach(static filter => filter.Dispose());
 
-    private static bool IsExternalClient(GrainId? source) => source is { } id && id.IsClient() && !id.Key.AsSpan().StartsWith("hosted-"u8);
-
     private T[] WrapAll<T>(IServiceCollection registrations, Func<T, ApplicationCallFilters, T> wrap)
         where T : class => Array.ConvertAll(
             Resolve<T>(registrations),
@@ -85,7 +83,7 @@ internal sealed partial class ApplicationCallFilters(
     private sealed class IncomingFilter(IIncomingGrainCallFilter filter, ApplicationCallFilters owner) : IIncomingGrainCallFilter
     {
         public Task Invoke(IIncomingGrainCallContext context) =>
-            owner.IsInternal(context) && !IsExternalClient(context.SourceId) ? context.Invoke() : filter.Invoke(context);
+            owner.IsInternal(context) && !OrleansNames.IsExternalClient(context.SourceId) ? context.Invoke() : filter.Invoke(context);
     }
 
     private sealed class OutgoingFilter(IOutgoingGrainCallFilter filter, ApplicationCallFilters owner) : IOutgoingGrainCallFilter

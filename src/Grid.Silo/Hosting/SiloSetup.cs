@@ -45,7 +45,7 @@ internal sealed class SiloSetup(IServiceCollection services)
     /// <summary>Whether the application builds the whole silo in code, which selects the rules of <see cref="ManualSilo"/>.</summary>
     public bool IsManual => !PrefersConfiguration && ClustersItself;
 
-    /// <summary>Whether the effective table is Orleans' development table, whose registration directly follows that of its type.</summary>
+    /// <summary>Whether the effective table is Orleans' development table.</summary>
     public bool UsesDevelopmentClustering => IsTableWrapped ? HadDevelopmentClustering : IsDevelopment(_services);
 
     /// <summary>Whether the application runs in <c>WebApplicationFactory</c>.</summary>
@@ -68,5 +68,5 @@ internal sealed class SiloSetup(IServiceCollection services)
     private static ServiceDescriptor? LastTable(IServiceCollection services) => services.LastOrDefault(Is<IMembershipTable>);
 
     private static bool IsDevelopment(IServiceCollection services) =>
-        LastTable(services) is { } table && services[services.IndexOf(table) - 1].ServiceType == OrleansTypes.DevelopmentTable;
+        LastTable(services) is { } table && OrleansRegistrations.IsDevelopmentTable(services, table);
 }

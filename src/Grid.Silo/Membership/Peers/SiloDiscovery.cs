@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Grid.Consensus;
+using Grid.Security.OrleansInternals;
 using Grid.Silo.Contracts;
 using Microsoft.Extensions.Logging;
 using Orleans.Metadata;
@@ -48,8 +49,7 @@ internal sealed partial class SiloDiscovery(
     public void Dispose() => _stopping.Dispose();
 
     /// <summary>A silo without Grid's assemblies cannot decode the request, and one that only references them rejects it.</summary>
-    private static bool ProvesAbsence(Exception failure) => failure is TypeLoadException
-        || (failure is OrleansMessageRejectionException && failure.Message.Contains("not active on this silo", StringComparison.Ordinal));
+    private static bool ProvesAbsence(Exception failure) => failure is TypeLoadException || OrleansErrors.IsMissingService(failure);
 
     private Task StartAsync(CancellationToken cancellation)
     {
