@@ -19,7 +19,7 @@ internal static class ClientConnectionHooks
     public static void AddLast(IServiceCollection services, Action<IConnectionBuilder> connect) =>
         services.ConfigureLast<ClientConnectionOptions>(options => options.ConfigureConnection(connect));
 
-    /// <summary>Adds a step that does nothing but count as the application's middleware, so that the client uses only grain calls.</summary>
+    /// <summary>Adds an empty step that counts as the application's middleware, so that the client uses only grain calls.</summary>
     public static void AddEmptyApplicationMiddleware(IServiceCollection services) =>
         services.Configure<ClientConnectionOptions>(static _ => { });
 

@@ -30,5 +30,6 @@ internal static class Outages
     };
 
     /// <summary>Returns whether the consumer may have started to handle a failed call.</summary>
-    public static bool LeftCallUnanswered(Exception error) => error is SiloUnavailableException || OrleansConventions.IsResponseTimeout(error);
+    public static bool LeftCallUnanswered(Exception error) =>
+        error is SiloUnavailableException || OrleansConventions.IsResponseTimeout(error);
 }
