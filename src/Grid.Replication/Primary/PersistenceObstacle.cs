@@ -18,8 +18,7 @@ internal sealed record PersistenceObstacle(string Reason, bool IsDiskFault)
     public static PersistenceObstacle OfDisk(CopyName copy, long persisted, int timeoutMs)
     {
         string reason = persisted < 0
-            ? $"the in-sync copy on silo {copy.Silo} is not persisted: " +
-                "the silo has no Grid:DataDirectory, runs an earlier version, or cannot write to its disk"
+            ? $"the in-sync copy on silo {copy.Silo} is not persisted: the silo has no Grid:DataDirectory or cannot write to its disk"
             : $"the disk of copy {copy} is behind by more than {timeoutMs} ms, or is still writing its first checkpoint";
         return new PersistenceObstacle(reason, IsDiskFault: true);
     }

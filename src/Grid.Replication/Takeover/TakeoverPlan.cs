@@ -30,7 +30,7 @@ public readonly record struct PolledCopy(
     /// <summary>How the copy was restored from disk, or null if it was not.</summary>
     public DiskOrigin? RestoredFrom { get; init; }
 
-    /// <summary>The copy's lineage. Empty from a silo of version 0.5.0.</summary>
+    /// <summary>The copy's lineage.</summary>
     internal Guid Lineage { get; init; }
 
     /// <summary>Whether the copy's whole log is on disk.</summary>

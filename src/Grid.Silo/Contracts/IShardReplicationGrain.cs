@@ -80,7 +80,7 @@ internal interface IReplicaGrain : IGrainWithStringKey
 {
     /// <summary>
     /// Asks the replica to attach to the primary of <paramref name="epoch"/>, even if it considers the link <paramref name="endedAttach"/>
-    /// to be open. <paramref name="primarySilo"/> is null from callers other than the primary, and before version 0.5.0.
+    /// to be open. <paramref name="primarySilo"/> is null from callers other than the primary.
     /// </summary>
     [Alias("Follow")]
     [AlwaysInterleave]
@@ -112,24 +112,22 @@ internal sealed record AttachCall
     /// <summary>The replica's span as a W3C traceparent, or null if it is not recorded.</summary>
     [Id(12)] public string? TraceParent { get; init; }
 
-    /// <summary>0 from older versions, whose replicas applied backpressure themselves.</summary>
+    /// <inheritdoc cref="AttachRequest.KeptBytesMax"/>
     [Id(13)] public long KeptBytesMax { get; init; }
 
     [Id(14)] public long FailedSnapshot { get; init; }
 
-    /// <summary>
-    /// Whether command items may be sent by <see cref="Services.IGridSiloService.ReplicateAsync"/>. False from versions without that method.
-    /// </summary>
+    /// <summary>Whether command items may use the shared link. False if a setting or a subscriber requires the command stream.</summary>
     [Id(15)] public bool TakesPairCalls { get; init; }
 
-    /// <summary>The highest format level that the replica supports; 0 from version 0.1.0.</summary>
+    /// <summary>The highest format level that the replica supports.</summary>
     [Id(16)] public int SupportedFormatLevel { get; init; }
 
-    /// <summary>False from versions without delta syncs.</summary>
+    /// <inheritdoc cref="AttachRequest.AcceptsDelta"/>
     [Id(17)] public bool AcceptsDelta { get; init; }
 
-    /// <summary>The zone of the replica's silo, whose facts can arrive later than this call. Null before version 0.6.0.</summary>
-    [Id(18)] public string? Zone { get; init; }
+    /// <summary>The zone of the replica's silo, whose facts can arrive later than this call.</summary>
+    [Id(18)] public string Zone { get; init; } = "";
 
     /// <summary>0 from version 0.6.0, whose replicas need heartbeats in a sync window.</summary>
     [Id(19)] public int MaxWaitMs { get; init; }
@@ -189,12 +187,10 @@ internal readonly record struct AcknowledgeCall(
     [property: Id(7)] long Kept,
     [property: Id(8)] long SentAtMs)
 {
-    /// <summary>
-    /// <see cref="Acknowledgement.Persisted"/> plus one, so that the 0 from older versions means that the copy is not on disk.
-    /// </summary>
+    /// <summary><see cref="Acknowledgement.Persisted"/> plus one, so 0 means that the copy is not on disk.</summary>
     [Id(9)] public long PersistedBefore { get; init; }
 
-    /// <summary><see cref="Acknowledgement.Memory"/>. Older versions send 0, which means no memory pressure.</summary>
+    /// <inheritdoc cref="Acknowledgement.Memory"/>
     [Id(10)] public int Memory { get; init; }
 
     /// <inheritdoc cref="Acknowledgement.WantsReadLease"/>

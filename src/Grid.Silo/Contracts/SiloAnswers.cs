@@ -26,7 +26,7 @@ internal readonly record struct LeaseCall(
 [GenerateSerializer, Immutable, Alias("Grid.PairAnswer")]
 internal sealed record PairAnswer([property: Id(0)] AcknowledgeCall[] Acknowledgements, [property: Id(1)] int[] Absent)
 {
-    /// <summary>Whether the silo also accepts these calls on a direct connection. False from earlier versions.</summary>
+    /// <summary>Always true, because a primary of version 0.6.0 opens a direct connection only after such a response.</summary>
     [Id(2)] public bool TakesConnections { get; init; }
 }
 

@@ -7,7 +7,10 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Silo.Pairs;
 
 /// <summary>Sends the replicas' acknowledgements to the silos of their primaries.</summary>
-/// <remarks>Thread-safe. Acknowledgements are cumulative, so losing one is harmless.</remarks>
+/// <remarks>
+/// Thread-safe. Acknowledgements are cumulative, so losing one is harmless. These use Orleans calls, because a silo of version 0.6.0
+/// accepts acknowledgements on a direct connection only in the response to its own call.
+/// </remarks>
 internal sealed partial class AcknowledgementSender
 {
     private readonly PrimaryMap _primaries;

@@ -13,8 +13,8 @@ namespace Grid.Silo.Pairs;
 /// whereas each Orleans call wakes several threads on both silos.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Callers use Orleans calls unless <see cref="IsAvailable"/>: a silo of version 0.3.0 has no duplex connection, and neither
-/// kind of request may wait long behind replication data. Calls have no timers; the connection's watchdog ends those to a silent silo.
+/// Thread-safe. Callers use Orleans calls unless <see cref="IsAvailable"/>: two silos may have no duplex connection, and neither kind of
+/// request may wait long behind replication data. Calls have no timers; the connection's watchdog ends those to a silent silo.
 /// Their continuations run on the thread that reads the connection, and must not block.
 /// </remarks>
 internal sealed class ControlCalls(ISiloConnections connections, TimeProvider time)

@@ -17,7 +17,7 @@ namespace Grid.Silo.Pairs;
 /// </summary>
 /// <remarks>
 /// Thread-safe. Two silos share one duplex connection for each lane, which the one with the lower name opens. While that isn't open, as
-/// with a silo that has fewer lanes or version 0.3.0, the other one uses a connection of its own.
+/// with a silo that has fewer lanes, the other one uses a connection of its own.
 /// Each stream namespace has a separate connection once it is needed.
 /// </remarks>
 internal sealed class PairConnections(
@@ -44,7 +44,7 @@ internal sealed class PairConnections(
         return FindAccepted(route) ?? (_kept.TryGetValue(route, out ConnectionSlot? kept) ? kept.Current : null);
     }
 
-    /// <summary>Starts connecting to a silo that has announced support for direct connections.</summary>
+    /// <summary>Starts connecting to a silo on every lane.</summary>
     /// <returns>A task that completes after the first attempt, whether or not it succeeds.</returns>
     public Task Want(string silo) =>
         Task.WhenAll(Enumerable.Range(0, lanes.Count).Select(lane => Keep(new Route(silo, lane))?.Attempt ?? Task.CompletedTask));

@@ -39,8 +39,7 @@ internal sealed class SiloPeers(IServiceProvider services, IGridSiloServiceClien
             foreach ((PairLink link, PooledBuffer item) in items)
                 bundle.Add(link.Shard, item);
             PairAnswer answer = await service.ReplicateAsync(bundle).ConfigureAwait(false);
-            if (answer.TakesConnections)
-                _ = connections.Want(silo);
+            _ = connections.Want(silo);
 
             PairResults results = new();
             foreach (AcknowledgeCall acknowledgement in answer.Acknowledgements)

@@ -15,7 +15,10 @@ namespace Grid.Silo.Shards;
 /// Sends the lease requests of this silo's primaries to the silos of their copies and returns the grants. They use the direct connection
 /// while <see cref="ControlCalls"/> allows it, and otherwise Orleans calls, which replication data cannot delay.
 /// </summary>
-/// <remarks>Thread-safe. A failed call never blocks the next one, because primaries cannot serve without leases.</remarks>
+/// <remarks>
+/// Thread-safe. A failed call never blocks the next one, because primaries cannot serve without leases. An Orleans call carries
+/// <see cref="LeaseCall"/> values, not the bytes of <see cref="ControlFrames"/>, because a silo of version 0.6.0 sends and expects them.
+/// </remarks>
 internal sealed partial class LeaseRenewals
 {
     /// <summary>A call waits for as long as its leases last, but a revocation has no duration.</summary>

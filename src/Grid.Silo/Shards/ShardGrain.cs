@@ -14,7 +14,6 @@ using Grid.Silo.Commands;
 using Grid.Silo.CommandStream;
 using Grid.Silo.Contracts;
 using Grid.Silo.Keyspaces;
-using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Grid.Silo.Requests;
 using Grid.Silo.Shards;
@@ -48,7 +47,6 @@ internal sealed partial class ShardGrain(
     ShardSupervisor supervisor,
     ShardMessenger messenger,
     PrimaryMap primaries,
-    SiloFactsCache silos,
     IOptions<GridZoneOptions> zone,
     GridSettings settings,
     TimeProvider time) : Grain, IShardGrain, IShardReplicationGrain, IPrimaryTurns, IDisposable
@@ -125,7 +123,7 @@ internal sealed partial class ShardGrain(
             return AttachAnswer.NotPrimary;
 
         // An older silo is active for a moment before it reads the format level and stops.
-        if (Math.Max(call.SupportedFormatLevel, FormatLevels.Initial) < format.Level)
+        if (call.SupportedFormatLevel < format.Level)
             return AttachAnswer.Later;
         AttachAnswer answer = AttachAnswer.NotPrimary;
         await _host!.RunAsync(
@@ -137,7 +135,7 @@ internal sealed partial class ShardGrain(
             call.ToRequest() with
             {
                 AcceptsSharedLink = call.TakesPairCalls && _streams!.AllowsSharedLink,
-                IsCrossZone = (call.Zone ?? silos.Of(call.Silo).Zone) != zone.Value.Zone,
+                IsCrossZone = call.Zone != zone.Value.Zone,
             });
         return answer;
     }

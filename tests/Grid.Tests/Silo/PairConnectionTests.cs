@@ -76,20 +76,15 @@ public sealed class PairConnectionTests : IDisposable
     }
 
     [Fact]
-    public async Task Items_use_a_connection_once_the_silo_supports_it_and_calls_after_it_is_cut()
+    public async Task Items_use_a_connection_after_the_first_response_and_calls_after_it_is_cut()
     {
-        // A silo of an earlier version does not respond.
         TaskCompletionSource<string> first = new(TaskCreationOptions.RunContinuationsAsynchronously);
         CommandLink link = _sender.Open(Other, 1, first.SetResult);
         Send(link);
         (_, TaskCompletionSource<PairAnswer> answer) = await _silo.NextAsync();
+        Assert.Null(_connections.Find(Other));
         answer.SetResult(new PairAnswer([], [1]));
         await first.Task.WaitAsync(Limit, Ending);
-        Assert.Equal(0, _peers.Tries);
-
-        Send(link);
-        (_, answer) = await _silo.NextAsync();
-        answer.SetResult(new PairAnswer([], []) { TakesConnections = true });
         await ConnectAsync();
 
         // The other silo has no copy, and its listener reports that.
