@@ -18,7 +18,7 @@ public sealed partial class Keyspace
     /// <exception cref="MalformedException">The edit does not match the entry, so the log does not belong to this copy.</exception>
     internal int Edit(ReadOnlySpan<byte> key, ulong hash, EntryType? created, ref SpanReader edits, long expiryMs, ulong version)
     {
-        Check(key, [], expiryMs);
+        _limits.Check(key, [], expiryMs);
         KeyspaceContents contents = _contents ?? MakeContents();
         _indexes?.BeforeChange(key, hash);
         int applied = new CollectionMutation(_store, this, contents, key, hash, expiryMs, version).Edit(created, ref edits);
@@ -32,7 +32,7 @@ public sealed partial class Keyspace
     /// <exception cref="MalformedException">The key was already loaded. The input is corrupt; discard the store.</exception>
     internal void LoadPiece(in CollectionPiece piece)
     {
-        Check(piece.Key, [], piece.ExpiryUnixMs);
+        _limits.Check(piece.Key, [], piece.ExpiryUnixMs);
         if (_store.HasSnapshots)
             throw new InvalidOperationException("A store that is being loaded cannot have an active snapshot.");
         KeyspaceContents contents = _contents ?? MakeContents();

@@ -5,19 +5,15 @@ using Grid.Storage.Records;
 
 namespace Grid.Storage;
 
-/// <summary>Memory accounting and eviction candidates. The store never evicts entries itself.</summary>
+/// <summary>Memory accounting, eviction candidates and idle entries. The store never removes entries itself.</summary>
 public sealed partial class Keyspace
 {
     /// <summary>The number of entries in one sample.</summary>
     internal const int SampleEntries = 16;
 
-    /// <summary>The change in bytes at which the process-wide counter is updated, to avoid contention on every write.</summary>
-    private const long MaxUnreportedBytes = 16 << 10;
-
     private KeyActivity _activity;
     private VictimSampler? _victims;
-    private long _reportedFreeBytes;
-    private long _reportedUsageBytes;
+    private MemoryReporter _memoryReporter;
 
     /// <summary>The memory used by the entries' slots, arrays and trees and by secondary indexes, without the hash index and free slots.</summary>
     public long EntryBytes => _contents is { } contents ? contents.Heap.UsedBytes + contents.Heap.LargeBytes + TreeBytes : 0;
@@ -70,6 +66,21 @@ public sealed partial class Keyspace
         return search.Found;
     }
 
+    /// <summary>Starts tracking idle time. Existing entries count as used now, unless the same timeout is already tracked.</summary>
+    /// <param name="idleMs">The idle timeout for <see cref="FindIdle"/>, in milliseconds, or 0 to stop tracking.</param>
+    public void TrackIdle(long idleMs) => _activity.TrackIdle(idleMs, Entries);
+
+    /// <summary>Scans the next entries in hash order, at a pace that visits every entry often enough. Call it periodically.</summary>
+    /// <param name="monotonicMs">The current monotonic time, in milliseconds.</param>
+    /// <param name="nowMs">The current Unix time in milliseconds. Expired entries are left to <see cref="ShardStore.FindExpired"/>.</param>
+    /// <param name="sink">Receives the entries that exceeded the timeout of <see cref="TrackIdle"/>. Its return value is ignored.</param>
+    public void FindIdle(long monotonicMs, long nowMs, IExpiredSink sink)
+    {
+        ArgumentNullException.ThrowIfNull(sink);
+        if (_activity.Idle is { } idle)
+            IdleSearch.Continue(this, idle, monotonicMs, nowMs, sink);
+    }
+
     /// <summary>Releases all of the keyspace's memory. It must not be used afterward.</summary>
     internal void End()
     {
@@ -78,15 +89,6 @@ public sealed partial class Keyspace
         ReportMemoryUsage();
     }
 
-    /// <summary>Updates the memory budget. The pool counts whole pages, so this subtracts free slots and adds the use tables.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void ReportMemoryUsage()
-    {
-        long free = _contents?.Heap.FreeBytes ?? 0;
-        long uses = _activity.Bytes;
-        if ((free, uses) == (_reportedFreeBytes, _reportedUsageBytes))
-            return;
-        _store.Memory.Take(uses - _reportedUsageBytes - free + _reportedFreeBytes);
-        (_reportedFreeBytes, _reportedUsageBytes) = (free, uses);
-    }
+    private void ReportMemoryUsage() => _memoryReporter.Report(_store.Memory, _contents?.Heap.FreeBytes ?? 0, _activity.Bytes);
 }

@@ -29,7 +29,7 @@ public sealed partial class Keyspace
     /// <exception cref="MalformedException">No collection is being moved.</exception>
     internal void MoveTo(ReadOnlySpan<byte> key, ulong hash, long expiryMs, ulong version)
     {
-        Check(key, [], expiryMs);
+        _limits.Check(key, [], expiryMs);
         MovingCollection moving = _store.Moving ?? throw new MalformedException("A move has no source.");
         KeyspaceContents contents = _contents ?? MakeContents();
         if (contents != moving.Source)

@@ -18,7 +18,7 @@ public sealed partial class Keyspace
     /// <exception cref="MalformedException">The patch does not match the entry, so the log does not belong to this copy.</exception>
     internal void Patch(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> patch, long expiryMs, ulong version)
     {
-        Check(key, [], expiryMs);
+        _limits.Check(key, [], expiryMs);
         if (_contents is not { } contents
             || !contents.Index.Locate(key, hash, out SlotPlace place)
             || new Record(ref contents.Heap.At(place.Address)) is not { IsCollection: false } old)
@@ -26,7 +26,7 @@ public sealed partial class Keyspace
             throw new MalformedException("A patch refers to a string that this copy does not have.");
         }
 
-        int length = StringPart.LengthAfter(patch, old.ValueLength, _valueBytesMax);
+        int length = StringPart.LengthAfter(patch, old.ValueLength, _limits.MaxValueBytes);
         if (!Record.NeedsArray(key.Length, length))
         {
             Span<byte> value = stackalloc byte[Math.Min(length, SizeClasses.SlotBytesMax)];

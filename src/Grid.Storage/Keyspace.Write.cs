@@ -21,7 +21,7 @@ public sealed partial class Keyspace
     [MethodImpl(MethodImplOptions.NoInlining)]
     public void Set(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryMs, ulong version)
     {
-        Check(key, value, expiryMs);
+        _limits.Check(key, value, expiryMs);
         KeyspaceContents contents = _contents ?? MakeContents();
         _indexes?.BeforeChange(key, hash);
         if (_store.HasSnapshots || !contents.TryRewrite(key, hash, value, expiryMs, version))
@@ -106,7 +106,7 @@ public sealed partial class Keyspace
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public EntryHandle Load(ReadOnlySpan<byte> key, ulong hash, ReadOnlySpan<byte> value, long expiryMs)
     {
-        Check(key, value, expiryMs);
+        _limits.Check(key, value, expiryMs);
         if (_store.HasSnapshots)
             throw new InvalidOperationException("A store that is being loaded cannot have an active snapshot.");
         KeyspaceContents contents = _contents ?? MakeContents();
@@ -156,23 +156,9 @@ public sealed partial class Keyspace
         _store.NoteVersion(version);
         if (contents.Heap.NeedsCompaction(_freeSlotsDivisor))
             contents.Compact(MovesPerWrite);
-        if (Math.Abs(contents.Heap.FreeBytes - _reportedFreeBytes) > MaxUnreportedBytes)
+        if (_memoryReporter.IsDue(contents.Heap.FreeBytes))
             ReportMemoryUsage();
         _store.ReclaimAlongWrite();
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void Check(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryMs)
-    {
-        if (key.Length > _keyBytesMax || value.Length > _valueBytesMax || expiryMs < 0)
-            Refuse(key.Length, value.Length, expiryMs);
-    }
-
-    private void Refuse(int keyLength, int valueLength, long expiryMs)
-    {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(keyLength, _keyBytesMax, "key");
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(valueLength, _valueBytesMax, "value");
-        ArgumentOutOfRangeException.ThrowIfNegative(expiryMs);
     }
 
     /// <summary>Writes a whole record as one step of a mutation. It preserves the old one for snapshots, and releases its tree.</summary>

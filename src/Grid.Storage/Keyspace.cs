@@ -1,6 +1,4 @@
 using System.Runtime.CompilerServices;
-using Grid.Formats.Collections;
-using Grid.Storage.Collections;
 using Grid.Storage.Index;
 using Grid.Storage.Records;
 
@@ -21,8 +19,7 @@ public sealed partial class Keyspace
     private readonly ShardStore _store;
     private readonly SequenceStripes _stripes = new();
     private readonly SharedReader _sharedReader;
-    private readonly int _keyBytesMax;
-    private readonly int _valueBytesMax;
+    private readonly EntryLimits _limits;
     private readonly int _freeSlotsDivisor;
     private KeyspaceContents? _contents;
     private SharedCounters _sharedCounters;
@@ -38,8 +35,7 @@ public sealed partial class Keyspace
         Name = name;
         Ordinal = ordinal;
         _sharedReader = new SharedReader(store.Pool, _stripes);
-        _keyBytesMax = store.Options.KeyBytesMax;
-        _valueBytesMax = store.Options.ValueBytesMax;
+        _limits = new EntryLimits(store.Options);
         _freeSlotsDivisor = store.Options.FreeSlotsDivisor;
     }
 
@@ -147,15 +143,26 @@ public sealed partial class Keyspace
         }
 
         entry = new EntryView(new Record(ref contents!.Heap.At(address)));
-        return HasExpired(entry, nowMs) ? EntryState.Expired : EntryState.Live;
+        return contents.HasExpired(entry, nowMs) ? EntryState.Expired : EntryState.Live;
     }
 
     /// <summary>Returns an entry that a lookup has found. The store must not have changed since.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal EntryView At(ulong address) => new(new Record(ref _contents!.Heap.At(address)));
 
-    /// <summary>A hash also expires with the last of its fields.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool HasExpired(in EntryView entry, long nowMs) => entry.IsExpiredAt(nowMs)
-        || (entry.Type == ExpiringHashLayout.Type && FieldExpiries.HaveAllPassed(new StoredCollection(entry.Stored), _store.Nodes, nowMs));
+    /// <summary>
+    /// Enumerates entries in hash order. The cursor is the first hash not yet returned, so it is valid on every copy and across mutations.
+    /// An entry that exists throughout the scan is returned exactly once.
+    /// </summary>
+    /// <param name="cursor">0 to start, or the result of the previous call.</param>
+    /// <param name="entriesMax">The maximum number of entries to visit. Only keys with identical hashes can exceed it.</param>
+    /// <param name="bytesMax">The maximum key and value bytes to return. The last entry can exceed it.</param>
+    /// <param name="nowMs">The current Unix time in milliseconds, or 0 to include expired entries.</param>
+    /// <param name="sink">Receives the entries.</param>
+    /// <returns>The next cursor, or 0 at the end.</returns>
+    public ulong Scan(ulong cursor, int entriesMax, int bytesMax, long nowMs, IEntrySink sink)
+    {
+        ArgumentNullException.ThrowIfNull(sink);
+        return _contents is { } contents ? HashOrderScan.ReadSlice(contents, cursor, entriesMax, bytesMax, nowMs, sink) : 0;
+    }
 }

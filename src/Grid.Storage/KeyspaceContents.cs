@@ -66,6 +66,11 @@ internal sealed class KeyspaceContents
         return isTree;
     }
 
+    /// <summary>Returns whether an entry has expired. A hash also expires with the last of its fields.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool HasExpired(in EntryView entry, long nowMs) => entry.IsExpiredAt(nowMs)
+        || (entry.Type == ExpiringHashLayout.Type && FieldExpiries.HaveAllPassed(new StoredCollection(entry.Stored), _nodes, nowMs));
+
     /// <inheritdoc cref="IRecordVisitor.FirstExpiryOf"/>
     public long FirstExpiryOf(Record collection) =>
         Math.Min(collection.HasExpiry ? collection.Expiry : long.MaxValue, FieldExpiries.Earliest(new StoredCollection(collection.Value), _nodes));

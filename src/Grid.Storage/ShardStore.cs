@@ -1,5 +1,6 @@
 using Grid.Formats.Mutations;
 using Grid.Storage.Collections;
+using Grid.Storage.Records;
 
 namespace Grid.Storage;
 
@@ -167,7 +168,7 @@ public sealed partial class ShardStore : IDisposable
         ArgumentNullException.ThrowIfNull(sink);
         for (; _expiryWalkAt < _keyspaces.Count; _expiryWalkAt++)
         {
-            if (!_keyspaces[_expiryWalkAt].WalkExpired(nowMs, ref slotsMax, sink))
+            if (!ExpiryWalk.Continue(_keyspaces[_expiryWalkAt], nowMs, ref slotsMax, sink))
                 return false;
         }
 
