@@ -104,14 +104,4 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
         Copy.CutTail(offset - 1);
         return NoMemory;
     }
-
-    /// <summary>
-    /// Drops the backlog if the barrier does not fit. No term can begin without a barrier, and this may be the only usable copy.
-    /// </summary>
-    public void MakeRoomForBarrier()
-    {
-        Copy.History.Reserve();
-        if (!TryReserve(1, out _))
-            Copy.Log.DropBefore(Committed + 1, bytesKept: 0);
-    }
 }

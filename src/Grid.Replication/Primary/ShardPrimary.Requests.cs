@@ -144,15 +144,14 @@ public sealed partial class ShardPrimary
     /// <summary>Handles the outcome of <see cref="IStoreGateway.Save"/>.</summary>
     internal void OnSaved(StoreBatch batch, Instant now)
     {
-        Stores.Find(batch.Keyspace)!.Saver.OnEnded();
+        Stores.OnSaved(batch);
         AdvanceStores(now);
     }
 
     /// <summary>Handles the outcome of <see cref="IStoreGateway.Await"/>.</summary>
     internal void OnBarrierEnded(StoreBarrier barrier, Instant now)
     {
-        barrier.HasEnded = true;
-        Stores.Wake(isUrgent: true);
+        Stores.OnBarrierEnded(barrier);
         AdvanceStores(now);
     }
 

@@ -1,4 +1,3 @@
-using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Replication.Capacity;
 using Grid.Replication.CommandStream;
@@ -33,7 +32,7 @@ namespace Grid.Replication.Primary;
 public sealed partial class ShardPrimary
 {
     private readonly ShardCopy _copy;
-    private readonly long _ownerToken;
+    private readonly CopyOwnership _ownership;
     private readonly IPrimaryOutput _output;
     private readonly long _epoch;
     private readonly PrimaryTerm _term;
@@ -57,6 +56,7 @@ public sealed partial class ShardPrimary
     private readonly RequestIntake _intake;
     private readonly TransactionDriver _transactions;
     private readonly BackgroundWrites _background;
+    private readonly MemoryUpkeep _memory;
     private readonly RestDetector _rest;
     private Action _wake = static () => { };
 
@@ -75,7 +75,7 @@ public sealed partial class ShardPrimary
         if (record.Epoch <= copy.History.LastEpoch)
             throw new InvalidOperationException($"Epoch {record.Epoch} is not above epoch {copy.History.LastEpoch} of the copy's log.");
         _copy = copy;
-        _ownerToken = ownerToken;
+        _ownership = new CopyOwnership(copy, ownerToken, record.Epoch);
         _output = output;
         _epoch = record.Epoch;
         _clients = new ClientOrder(options, copy.Sessions);
@@ -99,6 +99,7 @@ public sealed partial class ShardPrimary
         _intake = new RequestIntake(_term, _clients, _executor, _replies, _watchers, _committer, _handOver, _pause);
         _transactions = new TransactionDriver(_term, _executor, _replies, _watchers, _committer, _sender, _handOver, _pause);
         _background = new BackgroundWrites(_term, _executor, _admission, _committer, _sender, _handOver);
+        _memory = new MemoryUpkeep(_term, _links, _replicas, _executor);
         _rest = new RestDetector(_term, _links, _executor, _replies, _clients, _handOver, _replicas.FullSyncs);
     }
 
@@ -121,7 +122,7 @@ public sealed partial class ShardPrimary
     internal bool HasStarted => _term.EpochStart > 0;
 
     /// <summary>Whether the term continues, and the copy has neither a new owner nor a higher epoch.</summary>
-    internal bool OwnsCopy => !_term.IsOver && _copy.IsOwnedBy(_ownerToken) && _copy.EpochSeen <= _epoch;
+    internal bool OwnsCopy => !_term.IsOver && _ownership.IsValid();
 
     /// <summary>Whether the term is not ending and no handover is in progress that a reply could advance.</summary>
     internal bool IsSteady => OwnsCopy && !_handOver.IsPending;
@@ -142,34 +143,11 @@ public sealed partial class ShardPrimary
     /// <param name="now">The current time.</param>
     public void Start(IReadOnlyCollection<string> aliveSilos, Instant now)
     {
-        _term.Committed = Math.Min(_copy.CommittedSeen, LogEnd);
-
-        // Stop local reads before uncommitted data becomes visible.
-        _copy.FreshAtMs = long.MinValue;
-        try
-        {
-            _copy.ApplyUpTo(_copy.Log.EndOffset);
-        }
-        finally
-        {
-            // Also when applying runs out of memory: the copy may then become a replica, and its tail is still uncommitted.
-            _copy.CommittedSeen = Committed;
-        }
-
-        // This copy does not know which positions earlier primaries gave out.
-        if (LogEnd > 0)
-            _copy.Log.Readers.NotePosition(LogEnd);
-        _copy.Observe(_epoch, Record.Version);
-        _copy.Lineage = Record.Lineage;
+        TermStart.AdoptCopy(_term);
         _copy.Store.Memory.UseClock.AdvanceTo(now.UnixMs);
         _term.Account = _term.Ledger.Join(_copy.Shard, _epoch, _wake);
         _executor.Keyspaces.RestoreKeyspaces();
-        _term.MakeRoomForBarrier();
-        _term.EpochStart = _term.Append(Mutation.WriteBarrier(_copy.Log.Reserve(_epoch, 1)));
-
-        // Everything that earlier terms acknowledged as persisted is in the adopted log.
-        _inSync.Promised = _term.EpochStart;
-        _copy.History.Begin(_epoch, _term.EpochStart);
+        TermStart.AppendBarrier(_term);
         Transactions.Restore(now);
         Stores.Restore(now);
         _output.Report(PrimaryEvent.ReignBegan, _copy.Name.Silo, $"epoch {_epoch} from offset {_term.EpochStart}, {Record}");
@@ -215,7 +193,7 @@ public sealed partial class ShardPrimary
 
         _intake.Tick(now);
         if (hasUpkeep)
-            ReleaseMemory(now);
+            _memory.Tick(now);
         _sender.SendHeartbeats(now);
         if (hasUpkeep)
             _replicas.AskForReplicas(now);
@@ -293,18 +271,6 @@ public sealed partial class ShardPrimary
         _output.StepDown(reason);
     }
 
-    private void ReleaseMemory(Instant now)
-    {
-        _replicas.FullSyncs.AbortWhenTooLarge(now);
-        _replicas.Retention.TrimByAge(Committed, now.MonotonicMs);
-        _replicas.Retention.TrimObsolete(_copy.Store, Committed, now.MonotonicMs);
-        _term.HasActivity |= _copy.Store.Maintain(_term.Options.UpkeepSteps);
-        _copy.Sampler.Large.Prune(_copy.Store, now);
-        _executor.Entries.ShrinkIfIdle(_executor.Keyspaces, now.MonotonicMs);
-        foreach (PrimaryLink link in _links)
-            link.Packer?.ShrinkIfIdle(now.MonotonicMs);
-    }
-
     private void AdvanceHandOver(Instant now)
     {
         switch (_handOver.Advance(_transactions.HasOpenTransactions, now))
@@ -325,18 +291,14 @@ public sealed partial class ShardPrimary
             _intake.Held.ExecuteAll(this, now);
     }
 
-    /// <summary>
-    /// Returns whether the term continues. Steps down if the owner token is void or the silo has seen a higher epoch. Without that check, a
-    /// deposed primary that never writes the record would not notice, and its copy would never become a replica.
-    /// </summary>
+    /// <summary>Returns whether the term continues. Steps down if the primary has lost its <see cref="CopyOwnership"/>.</summary>
     private bool IsStillPrimary()
     {
         if (_term.IsOver)
             return false;
-        bool owns = _copy.IsOwnedBy(_ownerToken);
-        if (owns && _copy.EpochSeen <= _epoch)
+        if (_ownership.IsValid())
             return true;
-        StepDown(owns ? $"Shard {_copy.Shard} has advanced to epoch {_copy.EpochSeen}." : "The copy was taken over by another owner.");
+        StepDown(_ownership.DescribeLoss());
         return false;
     }
 }

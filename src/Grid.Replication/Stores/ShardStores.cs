@@ -137,6 +137,14 @@ internal sealed class ShardStores
         Wake(isUrgent: true);
     }
 
+    public void OnSaved(StoreBatch batch) => Find(batch.Keyspace)!.Saver.OnEnded();
+
+    public void OnBarrierEnded(StoreBarrier barrier)
+    {
+        barrier.HasEnded = true;
+        Wake(isUrgent: true);
+    }
+
     /// <summary>Makes all marked entries skip the write delay.</summary>
     public void Hurry()
     {
