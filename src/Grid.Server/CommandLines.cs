@@ -4,6 +4,7 @@ using System.CommandLine.Parsing;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
 using Grid.Server.Configuration;
+using Grid.Server.Formatting;
 using Grid.Server.Help;
 
 namespace Grid.Server;

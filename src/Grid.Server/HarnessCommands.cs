@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Runtime.CompilerServices;
 using Grid.Harness;
 using Grid.Server.Clusters;
+using Grid.Server.Commands;
 using Grid.Server.Configuration;
 using Grid.Server.Serving;
 

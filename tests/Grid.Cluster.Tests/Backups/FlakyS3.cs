@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 using Grid.Cluster.Tests.Server;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups.Stores;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;

@@ -6,7 +6,7 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Routing;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Following;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Restores;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Backups;

@@ -3,7 +3,7 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Mutations;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Restores;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Backups;

@@ -3,7 +3,7 @@ using Amazon.S3;
 using Azure.Storage.Blobs;
 using Grid.Cluster.Tests.Observability;
 using Grid.Cluster.Tests.Server;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups.Stores;
 using Grid.Testing;
 using Xunit;
 

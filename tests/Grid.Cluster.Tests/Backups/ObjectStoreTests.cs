@@ -1,5 +1,5 @@
 using Grid.Cluster.Tests.Server;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups.Stores;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Backups;

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Backups.Continuous;
-using Grid.Server.Commands.Backups.Stores;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
+using Grid.Server.Backups.Stores;
+using Grid.Server.Formatting;
+using Grid.Server.Restores;
+using Grid.Server.Transfer;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Backups;

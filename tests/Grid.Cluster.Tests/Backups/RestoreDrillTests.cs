@@ -2,9 +2,10 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Observability;
 using Grid.Cluster.Tests.Server;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Backups.Continuous;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
+using Grid.Server.Backups.Stores;
+using Grid.Server.Formatting;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Backups;

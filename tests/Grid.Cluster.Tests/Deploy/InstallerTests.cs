@@ -3,7 +3,7 @@ using Grid.Cluster.Tests.Server;
 using Grid.Cluster.Tests.Upgrades;
 using Grid.Server;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Hosts;
+using Grid.Server.Installation.Programs;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Deploy;

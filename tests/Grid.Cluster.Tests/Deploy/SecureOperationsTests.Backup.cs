@@ -2,9 +2,9 @@ using System.Text.Json;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Backups.Continuous;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
+using Grid.Server.Backups.Stores;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

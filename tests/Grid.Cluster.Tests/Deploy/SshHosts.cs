@@ -1,5 +1,5 @@
 using Grid.Cluster.Tests.Server;
-using Grid.Server.Commands.Hosts;
+using Grid.Server.Installation.Programs;
 using Grid.Testing;
 using Xunit;
 

@@ -3,7 +3,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Deploy;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
-using Grid.Server.Commands.Certificates;
+using Grid.Server.Certificates;
 using Grid.Silo;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

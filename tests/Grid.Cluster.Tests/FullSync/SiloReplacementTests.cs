@@ -4,7 +4,7 @@ using Grid.Cluster.Tests.Deploy;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Rollouts;
+using Grid.Server.Installation.Rollouts;
 using Grid.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

@@ -4,8 +4,8 @@ using Grid.Client.Contracts.Operator;
 using Grid.Harness.Bench;
 using Grid.Server;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Entries;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Formatting;
+using Grid.Server.Transfer;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Server;

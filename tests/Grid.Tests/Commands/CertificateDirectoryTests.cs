@@ -2,7 +2,7 @@ using Grid.Client;
 using Grid.Client.Security;
 using Grid.Security;
 using Grid.Server;
-using Grid.Server.Commands.Certificates;
+using Grid.Server.Certificates;
 using Xunit;
 
 namespace Grid.Tests.Commands;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Grid.Admin.Data;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Xunit;

@@ -1,6 +1,6 @@
 using Grid.Server;
-using Grid.Server.Commands.Transfer;
 using Grid.Server.Configuration;
+using Grid.Server.Transfer;
 using Xunit;
 
 namespace Grid.Tests.Commands;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Grid.Server;
+using Grid.Server.Formatting;
 using Xunit;
 
 namespace Grid.Tests.Commands;

@@ -1,7 +1,7 @@
 using System.Text;
 using Grid.Formats.Checksums;
 using Grid.Formats.Collections;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Grid.Tests.Formats.Rdb;
 using Xunit;
 

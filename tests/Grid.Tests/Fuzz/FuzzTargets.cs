@@ -19,7 +19,7 @@ using Grid.Replication.Sessions;
 using Grid.Security;
 using Grid.Security.OrleansInternals;
 using Grid.Security.Users;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Backups;
 using Grid.Testing;
 using Grid.Tests.Formats;
 using Grid.Tests.Formats.Rdb;

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Grid.Server;
-using Grid.Server.Clusters;
+using Grid.Server.Commands;
 using Grid.Tests.Replication.Rigs;
 using Xunit;
 

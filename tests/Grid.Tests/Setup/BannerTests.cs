@@ -1,7 +1,7 @@
 using System.Net;
 using Grid.Server.Clusters;
+using Grid.Server.Formatting;
 using Grid.Server.Serving;
-using Grid.Server.Terminals;
 using Xunit;
 
 namespace Grid.Tests.Setup;

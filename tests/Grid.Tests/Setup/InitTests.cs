@@ -2,8 +2,8 @@ using System.Net;
 using Grid.Security.Users;
 using Grid.Server;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Init;
 using Grid.Server.Configuration;
+using Grid.Server.Installation;
 using Grid.Silo;
 using Xunit;
 
@@ -58,7 +58,7 @@ public sealed class InitTests : IDisposable
     {
         Assert.Contains("1 to 4096", Refusal(() => Plan(Addresses).With(0, null, null)));
         Assert.Contains("one zone for each", Refusal(() => Plan(Addresses).With(null, "a,b", null)));
-        Assert.Contains("both select port 8080", Refusal(() => Plan(Addresses).With(null, null, new BackupSettings("/backups", 8080))));
+        Assert.Contains("both select port 8080", Refusal(() => Plan(Addresses).With(null, null, new PlannedBackup("/backups", 8080))));
         foreach (string location in (string[])["", "backups", "ftp://host", "s3://", "/my backups"])
             Refusal(() => BackupService.Validate(location, 9464, SiloRunner.Systemd));
     }
@@ -73,7 +73,7 @@ public sealed class InitTests : IDisposable
             }
             """);
 
-        BackupSettings backup = new("/backups", 9464) { Host = "host1", Retain = "30d" };
+        PlannedBackup backup = new("/backups", 9464) { Host = "host1", Retain = "30d" };
         Assert.Equal(new ClusterManifest(SiloRunner.Systemd, "/opt/tool", 8080) { Backup = backup }, ClusterManifest.Read(_home.FullName, []));
     }
 
@@ -90,7 +90,7 @@ public sealed class InitTests : IDisposable
     [Fact]
     public void Every_silo_has_valid_production_settings_and_only_the_owner_can_read_secrets()
     {
-        BackupSettings backup = BackupService.Validate("s3://bucket/grid", 9464, SiloRunner.Systemd);
+        PlannedBackup backup = BackupService.Validate("s3://bucket/grid", 9464, SiloRunner.Systemd);
         string root = ClusterFiles.Write(Plan(Addresses, ports: Ports with { Resp = 6379 }).With(30, "z1, z2,z3", backup), Output);
 
         string password = File.ReadAllText(Path.Combine(root, "admin", "password")).Trim();

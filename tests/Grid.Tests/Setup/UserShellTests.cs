@@ -1,4 +1,4 @@
-using Grid.Server.Terminals;
+using Grid.Server.Formatting;
 using Xunit;
 
 namespace Grid.Tests.Setup;

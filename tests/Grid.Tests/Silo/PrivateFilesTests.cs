@@ -2,7 +2,7 @@ using System.Runtime.Versioning;
 using Grid.Consensus;
 using Grid.Node.Disks;
 using Grid.Node.Files;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Formats.Oracles;
 using Microsoft.Win32.SafeHandles;
 using Xunit;

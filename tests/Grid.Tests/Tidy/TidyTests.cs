@@ -60,7 +60,11 @@ public sealed partial class TidyTests
     [Fact]
     public void Files_with_data_are_created_only_through_PrivateFiles()
     {
-        string[] folders = [.. SiloFolders, "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/"];
+        string[] folders =
+        [
+            .. SiloFolders, "src/Grid.Server/Backups/", "src/Grid.Server/Restores/", "src/Grid.Server/Transfer/",
+            "src/Grid.Server/Commands/Backups/", "src/Grid.Server/Commands/Transfer/",
+        ];
         IEnumerable<string> creations = Sources()
             .Where(file => folders.Any(folder => Shown(file).StartsWith(folder, StringComparison.Ordinal)))
             .Where(static file => Path.GetFileName(file) != "PrivateFiles.cs")

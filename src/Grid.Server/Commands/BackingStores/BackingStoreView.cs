@@ -1,7 +1,7 @@
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 using Spectre.Console;
 

@@ -1,12 +1,14 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
+using Grid.Server.Backups.Stores;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Backups.Continuous;
-using Grid.Server.Commands.Backups.Stores;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Serving;
 using Grid.Server.Terminals;
+using Grid.Server.Transfer;
 using Grid.Silo.Cuts;
 using Microsoft.Extensions.Hosting;
 

@@ -1,10 +1,12 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Net;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Stores;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Backups.Stores;
-using Grid.Server.Commands.Entries;
 using Grid.Server.Commands.Transfer;
+using Grid.Server.Formatting;
+using Grid.Server.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 

@@ -1,7 +1,9 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Stores;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Restores;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Backups;

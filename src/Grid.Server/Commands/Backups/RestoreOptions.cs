@@ -1,11 +1,10 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Grid.Client.Contracts.Operator;
-using Grid.Server.Clusters;
-using Grid.Server.Commands.Backups.Stores;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Backups.Stores;
 using Grid.Server.Commands.Transfer;
-using Grid.Server.Terminals;
+using Grid.Server.Formatting;
+using Grid.Server.Restores;
 
 namespace Grid.Server.Commands.Backups;
 

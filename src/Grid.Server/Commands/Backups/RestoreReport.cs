@@ -1,5 +1,8 @@
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Backups;
+using Grid.Server.Formatting;
+using Grid.Server.Restores;
 using Grid.Server.Terminals;
+using Grid.Server.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using Grid.Server.Certificates;
 
 namespace Grid.Server.Commands.Certificates;
 

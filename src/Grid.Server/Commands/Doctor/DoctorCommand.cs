@@ -3,10 +3,10 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Formats.Operations;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Following;
 using Grid.Server.Commands.Operations;
 using Grid.Server.Commands.Status;
 using Grid.Server.Configuration;
+using Grid.Server.Formatting;
 using Grid.Server.Stores;
 using Grid.Server.Terminals;
 

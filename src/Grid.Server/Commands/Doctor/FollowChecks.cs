@@ -1,5 +1,5 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Server.Commands.Following;
+using Grid.Server.Clusters;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Doctor;

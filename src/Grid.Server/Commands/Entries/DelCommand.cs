@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Entries;

@@ -3,6 +3,8 @@ using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Formats.Binary;
 using Grid.Formats.Collections;
+using Grid.Server.Clusters;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Entries;

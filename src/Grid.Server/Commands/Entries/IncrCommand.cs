@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Entries;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Grid.Client;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Entries;

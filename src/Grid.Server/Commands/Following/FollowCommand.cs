@@ -3,7 +3,7 @@ using System.CommandLine.Parsing;
 using Grid.Admin;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Following;

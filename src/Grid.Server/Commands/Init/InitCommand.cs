@@ -1,7 +1,9 @@
 using System.CommandLine;
 using Grid.Client.Hosting;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups.Stores;
 using Grid.Server.Configuration;
+using Grid.Server.Formatting;
+using Grid.Server.Installation;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Init;
@@ -65,7 +67,7 @@ internal static class InitCommand
             ClusterPorts ports = new(
                 parsed.GetValue(siloPort), parsed.GetValue(gatewayPort), parsed.GetValue(httpPort), parsed.GetValue(respPort) ?? 0);
             ClusterPlan plan = ClusterPlan.Create(parsed.GetValue(hosts)!, runner, ports, HostNames.Resolve);
-            BackupSettings? service =
+            PlannedBackup? service =
                 parsed.GetValue(backup) is { } location ? BackupService.Validate(location, parsed.GetValue(backupPort), plan.Runner) : null;
             plan = plan.With(parsed.GetValue(shards), parsed.GetValue(zones), service);
             string directory = parsed.GetValue(output) ?? (runner == SiloRunner.Application ? "." : ClusterFiles.DefaultName);

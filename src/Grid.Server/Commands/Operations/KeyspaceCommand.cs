@@ -5,8 +5,8 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Client.Keyspaces;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Entries;
 using Grid.Server.Commands.Status;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Operations;

@@ -4,6 +4,7 @@ using Grid.Client;
 using Grid.Client.Queries;
 using Grid.Formats.Queries;
 using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Queries;

@@ -1,5 +1,5 @@
 using System.Text;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 
 namespace Grid.Server.Commands.Queues;
 

@@ -2,11 +2,13 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using Grid.Client.Hosting;
 using Grid.Node.Files;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups.Stores;
 using Grid.Server.Commands.Certificates;
-using Grid.Server.Commands.Hosts;
-using Grid.Server.Commands.Init;
 using Grid.Server.Configuration;
+using Grid.Server.Installation;
+using Grid.Server.Installation.Hosts;
+using Grid.Server.Installation.Programs;
+using Grid.Server.Installation.Rollouts;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Rollouts;
@@ -143,12 +145,12 @@ internal static class ClusterCommand
         return Define(backup, (parsed, rollout, _) =>
         {
             ClusterDirectory cluster = rollout.Cluster;
-            BackupSettings? current = cluster.Manifest.Backup;
+            PlannedBackup? current = cluster.Manifest.Backup;
             int metricsPort = parsed.GetValue(port) ?? current?.MetricsPort ?? BackupService.DefaultMetricsPort;
             string location = parsed.GetValue(url) ?? current?.Location
                 ?? throw new CommandException(ExitCode.Usage, "the cluster has no backup service yet. Specify the backup's URL.");
             bool hasUsers = parsed.GetValue(url) is not null || current is { Users: true };
-            BackupSettings settings = BackupService.Validate(location, metricsPort, cluster.Runner) with { Users = hasUsers };
+            PlannedBackup settings = BackupService.Validate(location, metricsPort, cluster.Runner) with { Users = hasUsers };
             rollout.Cluster = BackupService.AddTo(cluster, settings);
             rollout.Cluster.Save();
             return BackupRollout.RunAsync(rollout);

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 using Spectre.Console;
 

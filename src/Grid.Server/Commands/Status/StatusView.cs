@@ -4,7 +4,7 @@ using Grid.Admin;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.BackingStores;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 using Grid.Storage;
 using Spectre.Console;

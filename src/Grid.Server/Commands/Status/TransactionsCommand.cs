@@ -3,7 +3,7 @@ using System.Text;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 using Spectre.Console;
 

@@ -3,9 +3,10 @@ using System.Diagnostics;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Entries;
-using Grid.Server.Commands.Transfer.Rows;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
+using Grid.Server.Transfer;
+using Grid.Server.Transfer.Rows;
 using Grid.Silo;
 using Grid.Silo.Cuts;
 

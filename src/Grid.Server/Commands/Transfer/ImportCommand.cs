@@ -7,9 +7,10 @@ using Grid.Formats;
 using Grid.Formats.Collections;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Entries;
-using Grid.Server.Commands.Transfer.Rows;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
+using Grid.Server.Transfer;
+using Grid.Server.Transfer.Rows;
 
 namespace Grid.Server.Commands.Transfer;
 

@@ -1,6 +1,6 @@
 using Grid.Server;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups.Stores;
+using Grid.Server.Formatting;
 using Xunit;
 
 namespace Grid.Tests.Commands.Backups;

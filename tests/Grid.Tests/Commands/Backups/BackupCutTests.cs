@@ -1,6 +1,6 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Backups;
 using Grid.Silo.Cuts;
 using Grid.Tests.Simulation;
 using Xunit;

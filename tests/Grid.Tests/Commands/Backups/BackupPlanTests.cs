@@ -1,5 +1,5 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Backups;
 using Xunit;
 
 namespace Grid.Tests.Commands.Backups;

@@ -1,7 +1,8 @@
 using Grid.Replication.Disk;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Backups.Continuous;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
+using Grid.Server.Backups.Stores;
+using Grid.Server.Restores;
 using Grid.Tests.Commands.Transfer;
 using Xunit;
 

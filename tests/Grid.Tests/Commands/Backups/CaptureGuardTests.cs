@@ -1,7 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Server;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Backups;
+using Grid.Server.Transfer;
 using Grid.Tests.Simulation;
 using Xunit;
 

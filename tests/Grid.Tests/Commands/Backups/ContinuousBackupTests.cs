@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using Grid.Server;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Backups.Continuous;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
+using Grid.Server.Backups.Stores;
+using Grid.Server.Restores;
 using Xunit;
 
 namespace Grid.Tests.Commands.Backups;

@@ -1,4 +1,4 @@
-using Grid.Server.Commands.Backups;
+using Grid.Server.Restores;
 using Xunit;
 
 namespace Grid.Tests.Commands.Backups;

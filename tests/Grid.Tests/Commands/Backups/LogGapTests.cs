@@ -2,7 +2,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Formats.Snapshots;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
-using Grid.Server.Commands.Backups.Continuous;
+using Grid.Server.Backups.Continuous;
 using Grid.Silo.Snapshots;
 using Grid.Tests.Simulation;
 using Xunit;

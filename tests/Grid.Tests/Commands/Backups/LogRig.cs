@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Backups.Continuous;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
 
 namespace Grid.Tests.Commands.Backups;
 

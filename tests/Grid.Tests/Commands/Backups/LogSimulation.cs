@@ -5,8 +5,9 @@ using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Formats.Transactions;
-using Grid.Server.Commands.Backups;
-using Grid.Server.Commands.Backups.Continuous;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
+using Grid.Server.Restores;
 using Grid.Silo.Cuts;
 using Microsoft.Extensions.Time.Testing;
 

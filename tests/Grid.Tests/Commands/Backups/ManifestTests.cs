@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Grid.Node.Disks;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Backups;
 using Xunit;
 
 namespace Grid.Tests.Commands.Backups;

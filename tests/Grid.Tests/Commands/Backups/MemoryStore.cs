@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Grid.Server.Commands.Backups.Stores;
+using Grid.Server.Backups.Stores;
 
 namespace Grid.Tests.Commands.Backups;
 

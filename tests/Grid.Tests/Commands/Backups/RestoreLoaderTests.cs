@@ -3,7 +3,7 @@ using Grid.Client;
 using Grid.Formats.Buffers;
 using Grid.Formats.Following;
 using Grid.Formats.Operations;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Restores;
 using Grid.Tests.Following.Simulated;
 using Grid.Tests.Replication.Rigs;
 using Xunit;

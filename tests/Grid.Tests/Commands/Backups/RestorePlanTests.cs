@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Server;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Restores;
 using Xunit;
 
 namespace Grid.Tests.Commands.Backups;

@@ -1,6 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Replication.Records;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Backups;
 using Grid.Tests.Simulation;
 using Xunit;
 

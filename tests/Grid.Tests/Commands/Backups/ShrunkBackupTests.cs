@@ -1,6 +1,6 @@
 using System.Text;
 using Grid.Formats.Mutations;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Backups;
 using Grid.Tests.Simulation;
 using Xunit;
 

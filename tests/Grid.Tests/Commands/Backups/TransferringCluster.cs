@@ -1,7 +1,7 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Mutations;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Backups;
 using Grid.Silo.Cuts;
 
 namespace Grid.Tests.Commands.Backups;

@@ -1,7 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using Grid.Server;
-using Grid.Server.Commands.Hosts;
+using Grid.Server.Installation.Programs;
 using Xunit;
 
 namespace Grid.Tests.Commands.Hosts;

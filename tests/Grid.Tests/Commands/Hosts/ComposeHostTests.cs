@@ -1,6 +1,7 @@
 using Grid.Server;
-using Grid.Server.Commands.Hosts;
-using Grid.Server.Commands.Init;
+using Grid.Server.Installation;
+using Grid.Server.Installation.Hosts;
+using Grid.Server.Installation.Programs;
 using Xunit;
 
 namespace Grid.Tests.Commands.Hosts;

@@ -2,9 +2,9 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Grid.Client.Contracts.Operator;
 using Grid.Server;
-using Grid.Server.Commands.Hosts;
-using Grid.Server.Commands.Init;
-using Grid.Server.Commands.Rollouts;
+using Grid.Server.Installation;
+using Grid.Server.Installation.Hosts;
+using Grid.Server.Installation.Rollouts;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
@@ -151,7 +151,7 @@ internal sealed class ModelCluster : IClusterControl
 
         public Task StopAsync() => cluster.Change(() => Running = null);
 
-        public Task<Func<Task<ServiceLog>>> RestartBackupAsync(BackupSettings backup) => throw new NotSupportedException();
+        public Task<Func<Task<ServiceLog>>> RestartBackupAsync(PlannedBackup backup) => throw new NotSupportedException();
 
         public Task StageAsync(string program) => cluster.Change(() => _staged = program);
 

@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Grid.Server;
-using Grid.Server.Commands.Init;
-using Grid.Server.Commands.Rollouts;
+using Grid.Server.Installation;
+using Grid.Server.Installation.Rollouts;
 using Xunit;
 
 namespace Grid.Tests.Commands.Rollouts;

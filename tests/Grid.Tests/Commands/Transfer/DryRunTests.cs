@@ -1,4 +1,4 @@
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Formats.Rdb;
 using Xunit;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using Grid.Node.Files;
 using Grid.Server;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Formats.Oracles;
 using Xunit;
 

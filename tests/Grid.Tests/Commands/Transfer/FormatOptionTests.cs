@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text;
-using Grid.Server.Commands.Transfer.Rows;
+using Grid.Server.Commands.Transfer;
 using Grid.Tests.Formats.Oracles;
 using Grid.Tests.Pages;
 using Xunit;

@@ -1,7 +1,7 @@
 using Grid.Client;
 using Grid.Formats.Collections;
 using Grid.Formats.Rdb;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Formats.Rdb;
 using Xunit;
 using static Grid.Tests.Commands.Transfer.ImportRunTests;

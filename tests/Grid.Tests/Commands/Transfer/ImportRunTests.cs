@@ -1,7 +1,7 @@
 using System.Text;
 using Grid.Client;
 using Grid.Formats.Rdb;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Formats.Rdb;
 using Xunit;
 

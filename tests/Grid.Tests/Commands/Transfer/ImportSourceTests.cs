@@ -4,7 +4,7 @@ using Grid.Formats;
 using Grid.Formats.Aof;
 using Grid.Formats.Vcs;
 using Grid.Server;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Formats;
 using Grid.Tests.Formats.Oracles;
 using Grid.Tests.Formats.Rdb;

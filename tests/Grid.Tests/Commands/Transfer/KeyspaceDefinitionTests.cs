@@ -1,6 +1,6 @@
 using System.Text;
 using Grid.Client;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Xunit;
 
 namespace Grid.Tests.Commands.Transfer;

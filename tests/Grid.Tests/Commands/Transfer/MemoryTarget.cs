@@ -5,7 +5,7 @@ using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Formats.Collections;
 using Grid.Formats.Rdb;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Engine;
 
 namespace Grid.Tests.Commands.Transfer;

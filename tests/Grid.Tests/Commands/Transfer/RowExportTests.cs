@@ -3,7 +3,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using CsCheck;
 using Grid.Formats.Rdb;
-using Grid.Server.Commands.Transfer.Rows;
+using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer.Rows;
 using Xunit;
 
 namespace Grid.Tests.Commands.Transfer;

@@ -3,7 +3,8 @@ using System.Text;
 using CsCheck;
 using Grid.Server;
 using Grid.Server.Commands.Transfer;
-using Grid.Server.Commands.Transfer.Rows;
+using Grid.Server.Transfer;
+using Grid.Server.Transfer.Rows;
 using Xunit;
 
 namespace Grid.Tests.Commands.Transfer;

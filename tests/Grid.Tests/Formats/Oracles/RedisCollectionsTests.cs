@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using Grid.Formats.Checksums;
 using Grid.Formats.Rdb;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Testing;
 using Grid.Tests.Commands.Transfer;
 using Grid.Tests.Engine;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Grid.Formats.Rdb;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Commands.Transfer;
 using Grid.Tests.Engine;
 using Grid.Tests.Engine.Differential;

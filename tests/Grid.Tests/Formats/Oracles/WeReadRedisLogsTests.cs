@@ -1,5 +1,5 @@
 using System.Globalization;
-using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer;
 using Grid.Tests.Commands.Transfer;
 using Xunit;
 

@@ -1,0 +1,76 @@
+namespace Grid.Server.Installation.Rollouts;
+
+/// <summary><c>grid cluster start</c> and <c>stop</c>. Unlike a rollout, they act on all silos together.</summary>
+internal sealed class ClusterStart(Rollout rollout)
+{
+    private static readonly TimeSpan ExitCheckPeriod = TimeSpan.FromSeconds(10);
+
+    private IReadOnlyList<PlannedSilo> Silos => rollout.Cluster.Silos;
+
+    /// <summary>Installs and starts the silos after every host has passed its checks, and waits until the cluster is ready.</summary>
+    public async Task StartAsync()
+    {
+        await ExpectReachableAsync();
+        foreach (PlannedSilo silo in Silos)
+        {
+            rollout.Report(silo, "checking.");
+            await rollout.HostOf(silo).PrepareAsync(model: null);
+        }
+
+        foreach (PlannedSilo silo in Silos)
+        {
+            rollout.Report(silo, "starting.");
+            await rollout.HostOf(silo).StartAsync();
+        }
+
+        rollout.Report("Waiting for the cluster.");
+        await WaitUntilReadyAsync();
+        rollout.Report("The cluster is ready.");
+    }
+
+    /// <summary>Stops the silos concurrently, so that none hands its shards to a silo that is about to stop.</summary>
+    public async Task StopAsync()
+    {
+        await ExpectReachableAsync();
+        await Task.WhenAll(Silos.Select(silo => rollout.HostOf(silo).StopAsync()));
+        rollout.Report("The cluster has stopped.");
+    }
+
+    /// <summary>A name can be reassigned to a machine of another cluster, so this also compares the certificate authorities.</summary>
+    private async Task ExpectReachableAsync()
+    {
+        foreach (PlannedSilo silo in Silos)
+        {
+            if (await rollout.IsForeignAsync(silo))
+                throw new CommandException(ExitCode.Failed, $"the silo on {silo.Host} belongs to another cluster: its ca.crt differs.");
+        }
+    }
+
+    private async Task WaitUntilReadyAsync()
+    {
+        string[] names = [.. Silos.Select(static silo => silo.Name)];
+        long began = rollout.Time.GetTimestamp();
+        long checkedAt = began;
+        string? reported = null;
+        while (await rollout.SampleAsync(status => RolloutHealth.CheckReady(status, names)) is (_, { } obstacle))
+        {
+            if (rollout.Time.GetElapsedTime(checkedAt) > ExitCheckPeriod)
+            {
+                foreach (PlannedSilo silo in Silos)
+                    await rollout.ExpectRunningAsync(silo);
+                if (obstacle != reported)
+                    rollout.Report($"Still waiting, because {obstacle}.");
+                reported = obstacle;
+                checkedAt = rollout.Time.GetTimestamp();
+            }
+
+            if (rollout.Time.GetElapsedTime(began) > rollout.MaxWait)
+            {
+                throw new CommandException(
+                    ExitCode.Failed, $"the cluster is not ready after {rollout.MaxWait.TotalSeconds} s (--wait): {obstacle}.");
+            }
+
+            await rollout.Pause();
+        }
+    }
+}
