@@ -4,7 +4,6 @@ using System.CommandLine.Parsing;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
 using Grid.Server.Configuration;
-using Grid.Server.Formatting;
 using Grid.Server.Help;
 
 namespace Grid.Server;
@@ -12,13 +11,16 @@ namespace Grid.Server;
 /// <summary>Parses command lines and reports errors in plain words instead of .NET type names.</summary>
 internal static partial class CommandLines
 {
+    /// <summary>The parser configuration. Response files are disabled so that <c>@bob</c> is ordinary text.</summary>
+    public static ParserConfiguration Parsing { get; } = new() { ResponseFileTokenReplacer = null };
+
     /// <summary>Parses the arguments and writes any errors to <paramref name="errors"/>.</summary>
     public static bool TryParse(RootCommand root, string[] args, TextWriter errors, [NotNullWhen(true)] out ParseResult? parsed)
     {
         GridHelp.AddTo(root);
         try
         {
-            parsed = root.Parse(args, RawArguments.Parsing);
+            parsed = root.Parse(args, Parsing);
         }
         catch (InvalidOperationException unreadable)
         {

@@ -1,14 +1,15 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Grid.Formats.Snapshots;
+using Grid.Server.Backups.Stores;
 
 namespace Grid.Server.Backups;
 
 /// <summary>The names of backup files. Other files in the directory are never touched.</summary>
 internal static partial class BackupNames
 {
-    /// <summary>The suffix of a file that is being written.</summary>
-    public const string Temporary = ".tmp";
+    /// <inheritdoc cref="FolderStore.TemporarySuffix"/>
+    public const string Temporary = FolderStore.TemporarySuffix;
 
     public const string ManifestPrefix = "backup-";
     public const string DataPrefix = "shard-";

@@ -122,6 +122,11 @@ internal static class BackupPlan
     public static IReadOnlyList<BackupManifest> LargerThanNewest(IReadOnlyList<BackupManifest> readable) =>
         Protected(readable.Take(1), readable.Skip(1));
 
+    public static string ShrinkWarning(BackupManifest larger, BackupManifest newest) =>
+        $"warning: {DescribeLoss(larger, newest)}. If the cluster has lost data, run " +
+        (larger.Log is null ? $"'grid restore --backup {larger.Number}'. " : "'grid restore --at' with a time before the loss. ") +
+        "Otherwise, add --accept-shrink to let that backup expire.";
+
     /// <summary>Describes what an older backup has and a newer one lacks, as a clause.</summary>
     public static string DescribeLoss(BackupManifest older, BackupManifest newer)
     {

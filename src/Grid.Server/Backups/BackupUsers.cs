@@ -1,7 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
-using Grid.Server.Terminals;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Backups;
@@ -13,7 +12,8 @@ internal static class BackupUsers
         CallAsync(cluster, "the users cannot be read", static users => users.GetUsersVersionAsync(), cancellation);
 
     /// <summary>Reads the users. If they are not required and the caller may not read them, it warns and returns null.</summary>
-    public static async Task<UserRecord[]?> ReadAsync(ClusterConnection cluster, bool areRequired, CancellationToken cancellation)
+    public static async Task<UserRecord[]?> ReadAsync(
+        ClusterConnection cluster, bool areRequired, Action<string> note, CancellationToken cancellation)
     {
         try
         {
@@ -21,7 +21,7 @@ internal static class BackupUsers
         }
         catch (CommandException denied) when (denied.InnerException is GridAccessDeniedException && !areRequired)
         {
-            Terminal.Note($"warning: a restored cluster will have no users for its applications, because {denied.Message}");
+            note($"warning: a restored cluster will have no users for its applications, because {denied.Message}");
             return null;
         }
     }

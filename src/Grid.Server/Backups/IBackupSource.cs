@@ -42,9 +42,10 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
     /// <summary>Returns the source for one backup, and its <see cref="BackupSettings.ConfirmAsync"/>.</summary>
     /// <exception cref="CommandException">A keyspace is being rewritten.</exception>
     public static async Task<(IBackupSource Source, Func<Task> ConfirmAsync)> BeginAsync(
-        ClusterConnection cluster, ClusterStatus status, ICutSource? cut, bool allowsIncomplete, CancellationToken cancellation)
+        ClusterConnection cluster, ClusterStatus status, ICutSource? cut, bool allowsIncomplete, Action<string> note,
+        CancellationToken cancellation)
     {
-        CaptureGuard guard = new(() => CaptureGuard.ReadStateAsync(cluster, cut is not null, cancellation), [], allowsIncomplete);
+        CaptureGuard guard = new(() => CaptureGuard.ReadStateAsync(cluster, cut is not null, cancellation), [], allowsIncomplete, note);
         await guard.BeginAsync();
         IGrainFactory factory = cluster.Services.GetRequiredService<IGrainFactory>();
         IClusterManifestProvider provider = cluster.Services.GetRequiredService<IClusterManifestProvider>();

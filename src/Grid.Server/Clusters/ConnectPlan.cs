@@ -34,6 +34,9 @@ internal sealed record ConnectPlan
     /// <summary>The next step for the user if no silo responds.</summary>
     public string Advice { get; init; } = "Start one with 'grid serve', or specify a running one with --gateway HOST:PORT.";
 
+    /// <summary>Receives the notice that no silo has responded yet.</summary>
+    public Action<string> Note { get; init; } = static _ => { };
+
     /// <summary>A description of the connection target, for messages.</summary>
     public string Target => Gateways.Count > 0 ? string.Join(", ", Gateways) : $"the gateways that {Store} lists for cluster '{ClusterId}'";
 

@@ -1,12 +1,11 @@
 using System.Diagnostics;
 using Grid.Client;
 using Grid.Client.Hosting;
-using Grid.Server.Terminals;
 
 namespace Grid.Server.Clusters;
 
 /// <summary>
-/// Retries the connection for the whole timeout, because the silo may still be starting. Prints a notice after one second, because usually
+/// Retries the connection for the whole timeout, because the silo may still be starting. Reports a notice after one second, because usually
 /// no silo is running. Stops at once on errors that a retry cannot fix: a different cluster, required encryption or a rejected user.
 /// </summary>
 internal sealed class GatewayRetryFilter(ConnectPlan plan, IServiceProvider client) : IClientConnectionRetryFilter
@@ -30,7 +29,7 @@ internal sealed class GatewayRetryFilter(ConnectPlan plan, IServiceProvider clie
         if (!_reported && waited > SilentTime && plan.Timeout > 2 * SilentTime)
         {
             _reported = true;
-            Terminal.Note($"no silo of cluster '{plan.ClusterId}' has responded at {plan.Target} yet{Refusal(exception)}; waiting up to " +
+            plan.Note($"no silo of cluster '{plan.ClusterId}' has responded at {plan.Target} yet{Refusal(exception)}; waiting up to " +
                 $"{plan.Timeout.TotalSeconds:0.#} s. {plan.Advice}");
         }
 

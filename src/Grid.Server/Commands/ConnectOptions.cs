@@ -58,7 +58,7 @@ internal sealed class ConnectOptions
         ServerSettings settings = ServerSettings.Read(ServerConfiguration.Load(parsed.GetValue(_config), Overrides.ForCluster(parsed.GetValue(_cluster))));
         PasswordPrompt.Complete(settings.Security);
         ConnectPlan plan = ConnectPlan.Make(settings, parsed.GetValue(_gateway) ?? [], TimeSpan.FromSeconds(parsed.GetValue(_timeout)), parsed.GetValue(_verbose));
-        ClusterConnection cluster = await ClusterConnection.OpenAsync(plan, cancellation);
+        ClusterConnection cluster = await ClusterConnection.OpenAsync(plan with { Note = Terminal.Note }, cancellation);
         if (ChangingCommands.BulkWriteOf(parsed.CommandResult.Command) is { } kind)
             await AnnounceAsync(cluster, kind, cancellation);
         return cluster;

@@ -1,4 +1,3 @@
-using System.CommandLine.Parsing;
 using System.Globalization;
 using System.Text.RegularExpressions;
 
@@ -19,16 +18,6 @@ internal static partial class MomentText
     ];
 
     public static string Of(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
-
-    /// <summary>Parses the value of an option.</summary>
-    public static DateTimeOffset? Parse(ArgumentResult result)
-    {
-        string text = result.Tokens[^1].Value;
-        DateTimeOffset? time = TryParse(text, TimeProvider.System.GetUtcNow());
-        if (time is null)
-            result.AddError($"'{text}' is not a time with a zone; examples: 2027-03-01T14:30:00Z, 2027-03-01T15:30+01:00, \"10m ago\".");
-        return time;
-    }
 
     /// <summary>Returns null if the text is invalid.</summary>
     public static DateTimeOffset? TryParse(string text, DateTimeOffset now)

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.Text;
 using System.Text.Unicode;
 
@@ -11,9 +10,6 @@ internal static class RawArguments
 {
     private const char Replacement = '\uFFFD';
     private const string OwnCommandLine = "/proc/self/cmdline";
-
-    /// <summary>The parser configuration. Response files are disabled so that <c>@bob</c> is ordinary text.</summary>
-    public static ParserConfiguration Parsing { get; } = new() { ResponseFileTokenReplacer = null };
 
     /// <summary>Returns the original bytes of an argument that .NET altered while decoding, or null if it is unaltered.</summary>
     public static byte[]? ChangedIn(string text)

@@ -1,4 +1,3 @@
-using System.CommandLine.Parsing;
 using System.Globalization;
 
 namespace Grid.Server.Formatting;
@@ -9,16 +8,6 @@ namespace Grid.Server.Formatting;
 internal static class TimeText
 {
     private static readonly (string Unit, double Seconds)[] Units = [("ms", 0.001), ("s", 1), ("m", 60), ("h", 3600), ("d", 86400), ("", 1)];
-
-    /// <summary>Parses the value of an option.</summary>
-    public static TimeSpan? Parse(ArgumentResult result)
-    {
-        string text = result.Tokens[^1].Value;
-        if (TryParse(text, out TimeSpan time))
-            return time;
-        result.AddError($"'{text}' is not a valid duration; expected a positive number with ms, s, m, h or d, for example 30s.");
-        return null;
-    }
 
     /// <summary>Formats a duration in the largest unit that divides it evenly. The result can be parsed again.</summary>
     public static string Of(TimeSpan time)

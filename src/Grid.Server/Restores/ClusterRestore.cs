@@ -3,35 +3,50 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Backups;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Backups;
 using Grid.Server.Terminals;
 using Grid.Server.Transfer;
 
 namespace Grid.Server.Restores;
 
+/// <summary>The outcome of a restore that has written its entries.</summary>
+/// <param name="Session">The counts of the entries.</param>
+/// <param name="Definitions">The outcome of the keyspace definitions.</param>
+/// <param name="AddedUsers">The names of the added users, or null if users were not restored.</param>
+/// <param name="Took">The duration of the writes.</param>
+internal sealed record RestoreResult(RestoreSession Session, DefinitionRestorer Definitions, string[]? AddedUsers, TimeSpan Took)
+{
+    /// <exception cref="CommandException">The restored entries conflict with a unique index.</exception>
+    public void DemandNoConflicts()
+    {
+        if (Session.Conflicts > 0)
+            throw new CommandException(ExitCode.No, $"a unique index refused {Amounts.Count(Session.Conflicts)} of the backup's entries.");
+        if (Definitions.HasLostUniqueness)
+            throw new CommandException(ExitCode.No, "all entries were restored, but an index is not unique, because they have duplicates.");
+    }
+}
+
 /// <summary>Restores a verified backup into a cluster. All checks precede the first change.</summary>
-internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, RestoreSettings settings, RestoreReport report)
+internal sealed class ClusterRestore(
+    ClusterConnection cluster, string location, RestoreData data, RestoreRun run, RestoreSettings settings, IReporter reporter)
 {
     /// <summary>The state of the cluster's first restore, or null if the restore is unconditional.</summary>
     public InitialRestore? Initial { get; init; }
 
-    private RestoreData Data => report.Data;
-
     /// <summary>The definitions to apply, under their target names.</summary>
     private KeyspaceDefinition[] Definitions => field ??=
     [
-        .. (settings.IsEntriesOnly ? [] : Data.Metadata.Keyspaces ?? [])
+        .. (settings.IsEntriesOnly ? [] : data.Metadata.Keyspaces ?? [])
             .Select(one => settings.NameOf(one.Name) is { } target ? one with { Name = target } : null)
             .OfType<KeyspaceDefinition>(),
     ];
 
-    /// <summary>Plans the restore, and prints its warnings. A restore that earlier releases allowed runs online if it must.</summary>
+    /// <summary>Plans the restore, and reports its warnings. A restore that earlier releases allowed runs online if it must.</summary>
     /// <exception cref="CommandException">The restore is refused.</exception>
     public async Task<RestorePlan> PlanAsync(IEnumerable<string> written, CancellationToken cancellation)
     {
         if (Initial?.Remaining == RemainingRestore.Definitions)
         {
-            Terminal.Note("an earlier run has opened the keyspaces, so only their definitions and the users are completed.");
+            reporter.Note("an earlier run has opened the keyspaces, so only their definitions and the users are completed.");
             return new RestorePlan(settings, []);
         }
 
@@ -53,15 +68,15 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
                 $"tokens. To prevent that, {(survey.Obstacle is null ? "omit --online" : $"a restore needs {survey.Obstacle}")}");
         }
 
-        plan.Warnings.ForEach(static warning => Terminal.Note($"warning: {warning}."));
+        plan.Warnings.ForEach(warning => reporter.Note($"warning: {warning}."));
         return plan;
     }
 
-    public async Task PreviewAsync(RestorePlan plan, CancellationToken cancellation)
+    public async Task<KeyspaceChanges[]> PreviewAsync(RestorePlan plan, CancellationToken cancellation)
     {
         RestorePreview preview = new(cluster.Grid, plan, settings.Mode, cancellation);
         await run.ReadAsync(NamesOf(plan.All), preview, preview.DrainAsync, static _ => { }, cancellation);
-        (report with { Skipped = plan.Skipped }).PrintPreview(await preview.CompleteAsync(), run.Report.Expired);
+        return await preview.CompleteAsync();
     }
 
     /// <param name="plan">The plan.</param>
@@ -69,7 +84,7 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
     /// <param name="unusedEpoch">An epoch that the backup's cluster has not reached.</param>
     /// <param name="command">The command that resumes the restore.</param>
     /// <param name="cancellation">Interrupts the restore.</param>
-    public async Task RunAsync(
+    public async Task<RestoreResult> RunAsync(
         RestorePlan plan, IReadOnlyList<UserRecord>? users, long unusedEpoch, string command, CancellationToken cancellation)
     {
         UserRecord[]? added = users is null ? null : await BackupUsers.FindMissingAsync(cluster, users, cancellation);
@@ -77,12 +92,12 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
         if (Initial is not null)
             await Initial.DemandUnchangedAsync(cancellation);
         DefinitionRestorer definitions = await PrepareAsync(plan, cancellation);
-        Guid[] lineages = [.. Data.Backup.Shards.Select(static shard => shard.Lineage)];
-        RestoreRequest request = new(report.Folder, [.. NamesOf(plan.Closed)], settings.Mode, epoch, lineages, command)
+        Guid[] lineages = [.. data.Backup.Shards.Select(static shard => shard.Lineage)];
+        RestoreRequest request = new(location, [.. NamesOf(plan.Closed)], settings.Mode, epoch, lineages, command)
         {
             Readable = [.. plan.Readable],
         };
-        RestoreSession session = new(cluster, run, settings, definitions) { Checked = plan.Checked };
+        RestoreSession session = new(cluster, run, settings, definitions, reporter.Note) { Checked = plan.Checked };
         long began = Stopwatch.GetTimestamp();
         await WriteWithProgressAsync(session, request, plan, cancellation);
         await definitions.CompleteAsync(cancellation);
@@ -91,12 +106,7 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
             await Initial.CompleteAsync(added ?? [], cancellation);
         else if (added is { Length: > 0 })
             await BackupUsers.AddAsync(cluster, added, cancellation);
-        string[]? addedNames = added?.Select(static user => user.Name).ToArray();
-        (report with { Skipped = plan.Skipped }).Announce(run.Report, session, definitions, addedNames, took);
-        if (session.Conflicts > 0)
-            throw new CommandException(ExitCode.No, $"a unique index refused {Amounts.Count(session.Conflicts)} of the backup's entries.");
-        if (definitions.HasLostUniqueness)
-            throw new CommandException(ExitCode.No, "all entries were restored, but an index is not unique, because they have duplicates.");
+        return new RestoreResult(session, definitions, added?.Select(static user => user.Name).ToArray(), took);
     }
 
     private static HashSet<string> NamesOf(IEnumerable<TargetKeyspace> keyspaces) => [.. keyspaces.Select(static one => one.Name)];
@@ -119,10 +129,10 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
     private async Task<long> ReserveEpochAsync(long unusedEpoch, CancellationToken cancellation)
     {
         (long epoch, string? problem) = await EpochReservation.ReserveAsync(
-            Data.Source, unusedEpoch, Data.Reached ?? Data.Backup.Began, TimeProvider.System.GetUtcNow(), cancellation);
+            data.Source, unusedEpoch, data.Reached ?? data.Backup.Began, TimeProvider.System.GetUtcNow(), cancellation);
         if (problem is not null)
         {
-            Terminal.Note($"warning: this restore cannot be recorded in {report.Folder} ({problem}), so another cluster that is soon " +
+            reporter.Note($"warning: this restore cannot be recorded in {location} ({problem}), so another cluster that is soon " +
                 "restored from there can repeat its versions and fencing tokens.");
         }
 
@@ -157,7 +167,7 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
         async Task OnClosedAsync()
         {
             if (Initial is not null)
-                await Initial.StartAsync(new StartedRestore(request.Source, Data.Backup.Number, Data.Reached), cancellation);
+                await Initial.StartAsync(new StartedRestore(request.Source, data.Backup.Number, data.Reached), cancellation);
         }
     }
 
@@ -167,7 +177,7 @@ internal sealed class ClusterRestore(ClusterConnection cluster, RestoreRun run, 
     {
         try
         {
-            await Terminal.ProgressAsync($"restore {request.Source}", run.TotalBytes, bytes: true, async progress =>
+            await reporter.ProgressAsync($"restore {request.Source}", run.TotalBytes, bytes: true, async progress =>
             {
                 await WriteAsync(session, request, plan, progress, cancellation);
                 return true;

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
-using Grid.Server.Terminals;
 using Grid.Server.Transfer;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
@@ -59,8 +58,9 @@ internal sealed class InitialRestore
         : "the cluster has already been restored";
 
     /// <summary>Reads the state without the backup, which may no longer exist.</summary>
-    public static Task<InitialRestore> ReadAsync(ClusterConnection cluster, string location, CancellationToken cancellation) =>
-        RestoreRetry.RunAsync(_ => ReadOnceAsync(cluster, location, cancellation), cancellation);
+    public static Task<InitialRestore> ReadAsync(
+        ClusterConnection cluster, string location, Action<string> note, CancellationToken cancellation) =>
+        RestoreRetry.RunAsync(_ => ReadOnceAsync(cluster, location, note, cancellation), cancellation);
 
     /// <param name="state">The cluster's state.</param>
     /// <param name="isClosed">Whether an unfinished restore from the location keeps keyspaces closed.</param>
@@ -93,7 +93,8 @@ internal sealed class InitialRestore
     public Task CompleteAsync(UserRecord[] missingUsers, CancellationToken cancellation) =>
         RestoreRetry.RunAsync(() => _grain!.CompleteInitialRestoreAsync(missingUsers), cancellation);
 
-    private static async Task<InitialRestore> ReadOnceAsync(ClusterConnection cluster, string location, CancellationToken cancellation)
+    private static async Task<InitialRestore> ReadOnceAsync(
+        ClusterConnection cluster, string location, Action<string> note, CancellationToken cancellation)
     {
         ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
         IInitialRestoreGrain? grain = RestoreSurvey.AllSilosHave(cluster, status, InitialRestoreGrain.Type)
@@ -107,12 +108,12 @@ internal sealed class InitialRestore
             .Any(static keyspace => keyspace.Entries > 0);
         RemainingRestore remaining = Decide(state, isClosed, hasEntries);
         if (remaining == RemainingRestore.Nothing && state is null && grain is not null)
-            await TryRecordAsync(grain);
+            await TryRecordAsync(grain, note);
         return new InitialRestore(cluster, grain, state, remaining);
     }
 
     /// <summary>Without a record, the cluster would be restored if it ever became empty.</summary>
-    private static async Task TryRecordAsync(IInitialRestoreGrain grain)
+    private static async Task TryRecordAsync(IInitialRestoreGrain grain, Action<string> note)
     {
         try
         {
@@ -120,7 +121,7 @@ internal sealed class InitialRestore
         }
         catch (GridAccessDeniedException denied)
         {
-            Terminal.Note($"warning: failed to record that the cluster needs no restore: {denied.Message}");
+            note($"warning: failed to record that the cluster needs no restore: {denied.Message}");
         }
     }
 }

@@ -1,14 +1,9 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Server.Backups;
 using Grid.Server.Terminals;
 using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
 
 namespace Grid.Server.Restores;
-
-/// <summary>The least memory that one copy of some entries needs, in total and for the largest one.</summary>
-internal readonly record struct EntrySizes(long Bytes, long LargestBytes)
-{
-    public EntrySizes Add(EntrySizes other) => new(Bytes + other.Bytes, Math.Max(LargestBytes, other.LargestBytes));
-}
 
 /// <summary>The memory that a restore can use. It is an upper limit, so that a restore that can succeed is never refused.</summary>
 /// <param name="Bytes">The memory for one copy of the restored keyspaces.</param>

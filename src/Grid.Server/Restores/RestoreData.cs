@@ -26,6 +26,9 @@ internal sealed class RestoreData(BackupDirectory source, BackupManifest backup)
     /// <summary>The time up to which the log is applied, or null if it is not.</summary>
     public DateTimeOffset? Reached { get; private set; }
 
+    /// <summary>The text that follows the word "backup" in messages.</summary>
+    public string Name => Reached is null ? $"{backup.Number}" : $"{backup.Number} with its log";
+
     /// <summary>Whether all shards are of one instant, so that each write comes with all that were acknowledged before it.</summary>
     public bool IsCausal { get; private set; } = backup.Shards.Count == 1;
 

@@ -13,8 +13,8 @@ namespace Grid.Server.Restores;
 /// <summary>Writes a backup's entries to closed keyspaces, as the runner of the restore's link. Thread-safe.</summary>
 internal sealed class RestoreLoader : IBackupHandler
 {
-    /// <summary>A longer string is written in two parts, because a call with its batch can write only 63 MiB.</summary>
-    public const int MaxWholeStringBytes = 62 << 20;
+    /// <inheritdoc cref="EntryCounter.MaxWholeStringBytes"/>
+    public const int MaxWholeStringBytes = EntryCounter.MaxWholeStringBytes;
 
     private const int MaxBytesInFlight = 16 << 20;
     private const int MaxFilledBytes = 8 << 10;

@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Server.Backups;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Restores;

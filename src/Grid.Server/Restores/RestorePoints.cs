@@ -1,19 +1,28 @@
 using Grid.Server.Backups;
 using Grid.Server.Backups.Continuous;
 using Grid.Server.Formatting;
-using Grid.Server.Terminals;
 
 namespace Grid.Server.Restores;
 
 /// <summary>Lists what a location can restore, and selects the backup and the time that the options ask for.</summary>
-internal sealed class RestorePoints(string location, BackupList backups, LogCatalog log)
+internal sealed class RestorePoints(string location, BackupList backups, LogCatalog log, Action<string> note)
 {
+    public BackupList Backups => backups;
+
+    public LogCatalog Log => log;
+
+    /// <summary>Reads the catalog of a location. Later calls pass their warnings to <paramref name="note"/>.</summary>
     /// <exception cref="CommandException">The location has no backup.</exception>
-    public static async Task<RestorePoints> ReadAsync(BackupDirectory directory, string location, CancellationToken cancellation)
+    public static async Task<RestorePoints> ReadAsync(
+        BackupDirectory directory, string location, CancellationToken cancellation, Action<string>? note = null)
     {
         BackupList backups = await directory.ReadAllAsync(cancellation);
         if (backups.Numbers.Count > 0)
-            return new RestorePoints(location, backups, await LogCatalog.ReadAsync(directory, backups, cancellation));
+        {
+            LogCatalog log = await LogCatalog.ReadAsync(directory, backups, cancellation);
+            return new RestorePoints(location, backups, log, note ?? (static _ => { }));
+        }
+
         throw new CommandException(ExitCode.Usage, await directory.HasDataAsync(cancellation)
             ? $"{location} has no complete backup because the first backup was interrupted or is still running. Run 'grid backup' again."
             : $"{location} has no backup. Specify a location written by 'grid backup'.");
@@ -37,7 +46,7 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
         }
         else if (time is null && log.EndOf(Find(number!.Value)) is { } end)
         {
-            Terminal.Note($"warning: --backup alone omits the changes after that backup. For those, use --at {MomentText.Of(end)}.");
+            note($"warning: --backup alone omits the changes after that backup. For those, use --at {MomentText.Of(end)}.");
         }
 
         if (time is not { } at)
@@ -96,39 +105,14 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
         }
     }
 
-    public void Print(bool json)
+    public void WarnAboutFilesAndLosses()
     {
         WarnAboutFiles();
-        WarnAboutLosses();
-        BackupManifest[] oldestFirst = [.. log.Intact.Reverse()];
-        if (json)
-        {
-            Terminal.WriteJson(new
-            {
-                Directory = location,
-                Backups = oldestFirst.Select(static one => new { one.Number, one.Began, Entries = one.Entries(), Bytes = one.Bytes() }),
-                Restorable = log.Timeline.Ranges,
-                log.Timeline.Clears,
-                Problems = backups.Problems.Values.Concat(log.Problems),
-            });
-            return;
-        }
-
-        PrintSection("Backups, for --backup", oldestFirst.Select(static one =>
-            $"{one.Number}: {MomentText.Of(one.Began)}, {Amounts.Count(one.Entries())} entries in {Amounts.Bytes(one.Bytes())}"));
-        PrintSection("Restorable times, for --at", log.Timeline.Ranges.Select(static range =>
-            $"{MomentText.Of(range.From)} to {MomentText.Of(range.To)}"));
-        PrintSection("Cleared keyspaces", log.Timeline.Clears.Select(Describe));
+        foreach (string loss in DescribeLosses())
+            note($"warning: {loss}.");
     }
 
-    private static void PrintSection(string title, IEnumerable<string> lines)
-    {
-        Console.WriteLine($"{title}:");
-        foreach (string line in lines.DefaultIfEmpty("none"))
-            Console.WriteLine($"  {line}");
-    }
-
-    private static string Describe(KeyspaceClear clear) => clear.IsRestore
+    public static string Describe(KeyspaceClear clear) => clear.IsRestore
         ? $"'{clear.Keyspace}' was replaced in a restore by {MomentText.Of(clear.Seen)}; to undo it, use --at {MomentText.Of(clear.Before)}"
         : $"'{clear.Keyspace}' was cleared by {MomentText.Of(clear.Seen)}; for its entries, use --at {MomentText.Of(clear.Before)}";
 
@@ -164,21 +148,14 @@ internal sealed class RestorePoints(string location, BackupList backups, LogCata
     private void WarnAboutFiles()
     {
         foreach (string problem in backups.Problems.Values.Concat(log.Problems))
-            Terminal.Note($"warning: {problem}.");
-    }
-
-    private void WarnAboutLosses()
-    {
-        foreach (string loss in DescribeLosses())
-            Terminal.Note($"warning: {loss}.");
+            note($"warning: {problem}.");
     }
 
     /// <summary>Warns if the newest data, which is restored by default, may be from after a loss.</summary>
     private void WarnAboutNewest()
     {
-        WarnAboutFiles();
-        WarnAboutLosses();
+        WarnAboutFilesAndLosses();
         if (log.Timeline.FindLastLoss() is { } last)
-            Terminal.Note($"warning: keyspace {Describe(last)}. For all clears, see 'grid restore --list'.");
+            note($"warning: keyspace {Describe(last)}. For all clears, see 'grid restore --list'.");
     }
 }

@@ -4,7 +4,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Following;
 using Grid.Server.Clusters;
-using Grid.Server.Terminals;
 using Grid.Server.Transfer;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -12,7 +11,8 @@ namespace Grid.Server.Restores;
 
 /// <summary>Carries out a <see cref="RestorePlan"/> with verified data. Every step is safe to repeat.</summary>
 /// <remarks>See src/docs/internals/backup.md.</remarks>
-internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, RestoreSettings settings, DefinitionRestorer definitions)
+internal sealed class RestoreSession(
+    ClusterConnection cluster, RestoreRun run, RestoreSettings settings, DefinitionRestorer definitions, Action<string> note)
 {
     /// <summary>The code of the error for a run that is no longer the latest one of its link.</summary>
     public const string DisplacedCode = "FENCED";
@@ -104,7 +104,7 @@ internal sealed class RestoreSession(ClusterConnection cluster, RestoreRun run, 
             if (conflict is null)
                 Kept++;
             else if (++Conflicts <= MaxShownConflicts)
-                Terminal.Note($"warning: {conflict.Message}");
+                note($"warning: {conflict.Message}");
         }
     }
 

@@ -1,9 +1,7 @@
-using System.CommandLine;
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Operations;
 using Grid.Server.Clusters;
-using Grid.Server.Terminals;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Transfer;
@@ -18,16 +16,13 @@ internal sealed record RewriteState(FollowStatus[] Links, long Conversions = 0, 
 /// <param name="readState">Reads the cluster's state.</param>
 /// <param name="keyspaces">The keyspaces that are saved, or none for all.</param>
 /// <param name="allowsIncomplete">Whether a link's sync causes a warning instead of a failure.</param>
-internal sealed class CaptureGuard(Func<Task<RewriteState>> readState, IReadOnlyCollection<string> keyspaces, bool allowsIncomplete)
+/// <param name="note">Receives that warning.</param>
+internal sealed class CaptureGuard(
+    Func<Task<RewriteState>> readState, IReadOnlyCollection<string> keyspaces, bool allowsIncomplete, Action<string> note)
 {
-    private const string OptionName = "--allow-incomplete";
+    public const string OptionName = "--allow-incomplete";
 
     private RewriteState _before = new([]);
-
-    public static Option<bool> CreateOption() => new(OptionName)
-    {
-        Description = "Continue with a warning if a link ('grid follow') is still copying a keyspace, so that its data is incomplete.",
-    };
 
     /// <summary>Reads a cluster's state. Conversions matter only without a consistent cut, which detects them itself.</summary>
     public static async Task<RewriteState> ReadStateAsync(ClusterConnection cluster, bool hasCut, CancellationToken cancellation)
@@ -90,6 +85,6 @@ internal sealed class CaptureGuard(Func<Task<RewriteState>> readState, IReadOnly
             : $"Try again when the sync has ended ('grid follow status'), or add {OptionName}.";
         if (!allowsIncomplete)
             throw new CommandException(ExitCode.Failed, $"{problem} {remedy}");
-        Terminal.Note($"warning: {problem}");
+        note($"warning: {problem}");
     }
 }

@@ -4,8 +4,7 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Queries;
 using Grid.Formats.Binary;
 using Grid.Formats.Queries;
-using Grid.Server.Commands.Operations;
-using Grid.Server.Terminals;
+using Grid.Server.Formatting;
 
 namespace Grid.Server.Transfer;
 
@@ -99,7 +98,7 @@ internal sealed class DefinitionRestorer(IGrid grid)
             string name = definition.Name;
             if (definition.Limits is { } limits)
             {
-                string subject = $"the limits of '{name}' ({KeyspaceCommand.Describe(limits)})";
+                string subject = $"the limits of '{name}' ({KeyspaceText.Describe(limits)})";
                 await TryAsync(subject, () => RestoreLimitsAsync(name, limits, cancellation), cancellation);
             }
 
@@ -111,16 +110,6 @@ internal sealed class DefinitionRestorer(IGrid grid)
                     NotRestored.Add($"an index of '{name}': it needs a newer version of grid");
             }
         }
-    }
-
-    /// <summary>Prints the outcome. Warnings go to standard error.</summary>
-    /// <param name="output">The writer for what was restored, or null to print only the warnings.</param>
-    public void Print(TextWriter? output)
-    {
-        foreach (string restored in Restored)
-            output?.WriteLine($"Restored {restored}.");
-        foreach (string missing in NotRestored)
-            Terminal.Note($"warning: did not restore {missing}.");
     }
 
     private static IndexDefinition? TryDecode(byte[] encoded)
@@ -180,7 +169,8 @@ internal sealed class DefinitionRestorer(IGrid grid)
     {
         KeyspaceSettings current = await grid.GetKeyspaceSettingsAsync(keyspace, cancellation);
         if (KeyspaceDefinition.LimitsOf(current) is { } own)
-            return own == limits ? null : $"the keyspace keeps its own ({KeyspaceCommand.Describe(own)}). Change them with 'grid keyspace set'";
+            return own == limits ? null
+                : $"the keyspace keeps its own ({KeyspaceText.Describe(own)}). Change them with 'grid keyspace set'";
         await grid.ConfigureKeyspaceAsync(keyspace, limits with { Version = current.Version }, cancellation);
         return null;
     }

@@ -11,12 +11,14 @@ internal sealed class ExportTarget
 {
     private readonly string _path;
     private readonly FileKind _kind;
+    private readonly Func<Stream>? _openStandardOutput;
 
-    private ExportTarget(string name, string path, FileKind kind)
+    private ExportTarget(string name, string path, FileKind kind, Func<Stream>? openStandardOutput = null)
     {
         Name = name;
         _path = path;
         _kind = kind;
+        _openStandardOutput = openStandardOutput;
     }
 
     /// <summary>The display name, for messages.</summary>
@@ -26,7 +28,7 @@ internal sealed class ExportTarget
     public string FullName => IsStandardOutput ? "-" : _path;
 
     /// <summary>Whether the export goes to standard output, in which case nothing else may be written there.</summary>
-    public bool IsStandardOutput => _path.Length == 0;
+    public bool IsStandardOutput => _openStandardOutput is not null;
 
     /// <summary>Whether a failed export can start over.</summary>
     public bool CanRestart => _kind != FileKind.Stream;
@@ -34,12 +36,12 @@ internal sealed class ExportTarget
     /// <summary>A description of the target's state after a failed export.</summary>
     public string AfterFailure => _kind == FileKind.Stream ? $"the data written to {Name} is incomplete" : $"{Name} is unchanged";
 
+    public static ExportTarget OfStandardOutput(Func<Stream> open) => new("standard output", "", FileKind.Stream, open);
+
     /// <summary>Resolves a path to an export target.</summary>
     /// <exception cref="CommandException">The path cannot be written.</exception>
     public static ExportTarget Find(string path)
     {
-        if (path is "-" or "/dev/stdout" or "/dev/fd/1" or "/proc/self/fd/1")
-            return new ExportTarget("standard output", "", FileKind.Stream);
         string full = GivenPath.Full(path, "FILE");
         FileKind kind = FileStatus.Of(full).Kind;
         if (kind == FileKind.Folder)
@@ -60,7 +62,7 @@ internal sealed class ExportTarget
     {
         if (_kind != FileKind.Stream)
             return await ReplaceAsync(write);
-        await using Stream stream = IsStandardOutput ? Console.OpenStandardOutput() : await OpenAsync(_path, cancellation);
+        await using Stream stream = _openStandardOutput?.Invoke() ?? await OpenAsync(_path, cancellation);
         T written = await write(stream);
         await stream.FlushAsync(cancellation);
         return written;

@@ -25,8 +25,11 @@ internal sealed record ImportSource(string Title, IReadOnlyList<ImportPart> Part
 
     private const int PieceBytes = 128 << 10;
 
+    public static ImportSource OfStandardInput(Func<Stream> open) =>
+        new("standard input", [new ImportPart("standard input", long.MaxValue, 0, open)], IsLog: false, TotalBytes: 0);
+
     /// <summary>Resolves a path to an import source. A log is scanned once so that its end is known before anything is written.</summary>
-    /// <param name="path">A file, a manifest, a directory with a manifest, or <c>-</c> for standard input.</param>
+    /// <param name="path">A file, a manifest, or a directory with a manifest.</param>
     /// <param name="baseOnly">Whether to allow importing only a log's base file.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="CommandException">The path is not an importable source.</exception>
@@ -59,8 +62,6 @@ internal sealed record ImportSource(string Title, IReadOnlyList<ImportPart> Part
 
     private static async Task<ImportSource> InspectAsync(string path, bool baseOnly, CancellationToken cancellation)
     {
-        if (path == "-")
-            return new ImportSource("standard input", [new ImportPart("standard input", long.MaxValue, 0, Console.OpenStandardInput)], IsLog: false, TotalBytes: 0);
         string full = GivenPath.Full(path, "FILE");
         FileKind kind = FileStatus.Of(full).Kind;
         if (kind == FileKind.Folder)

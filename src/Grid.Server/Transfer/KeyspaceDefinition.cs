@@ -4,7 +4,6 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Queries;
-using Grid.Server.Terminals;
 using Grid.Silo.Cuts;
 
 namespace Grid.Server.Transfer;
@@ -39,10 +38,10 @@ internal sealed record KeyspaceDefinition
     public static KeyspaceSettings? LimitsOf(KeyspaceSettings settings) =>
         settings.WithoutRouting() with { Version = null } is var limits && limits != new KeyspaceSettings() ? limits : null;
 
-    /// <summary>Reads the definitions of all keyspaces that have one. If that fails, prints a warning, because the entries matter more.</summary>
+    /// <summary>Reads the definitions of all keyspaces that have one. A failure only warns, because the entries matter more.</summary>
     /// <returns>The definitions in name order, or null if they cannot be read.</returns>
     public static async Task<IReadOnlyList<KeyspaceDefinition>?> TryReadAllAsync(
-        IGrid grid, IGridOperatorGrain cluster, ClusterStatus status, CancellationToken cancellation)
+        IGrid grid, IGridOperatorGrain cluster, ClusterStatus status, Action<string> note, CancellationToken cancellation)
     {
         try
         {
@@ -50,7 +49,7 @@ internal sealed record KeyspaceDefinition
         }
         catch (Exception failure) when (failure is GridException or OrleansException or TimeoutException)
         {
-            Terminal.Note($"warning: only entries are written, without indexes, limits and routing: {failure.Message}");
+            note($"warning: only entries are written, without indexes, limits and routing: {failure.Message}");
             return null;
         }
     }

@@ -23,7 +23,7 @@ public sealed class RawArgumentsTests
     [Fact]
     public void An_argument_that_begins_with_an_at_sign_is_text()
     {
-        ParseResult parsed = GridCommand.Create().Parse(["set", "@bob", "@alice"], RawArguments.Parsing);
+        ParseResult parsed = GridCommand.Create().Parse(["set", "@bob", "@alice"], CommandLines.Parsing);
         Assert.Empty(parsed.Errors);
         Assert.Equal(["set", "@bob", "@alice"], parsed.Tokens.Select(static token => token.Value));
     }

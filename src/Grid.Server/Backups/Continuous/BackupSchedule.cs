@@ -1,5 +1,4 @@
 using Grid.Formats;
-using Grid.Server.Commands.Backups;
 using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
@@ -90,7 +89,7 @@ internal sealed class BackupSchedule(
     {
         (BackupList left, var spared) = await new BackupRetention(directory, settings.Backup, time).ApplyAsync(cancellation);
         foreach (BackupManifest larger in spared)
-            monitor.Note(BackupOutput.ShrinkWarning(larger, left.Newest!));
+            monitor.Note(BackupPlan.ShrinkWarning(larger, left.Newest!));
         foreach (string problem in left.Problems.Values)
             monitor.Note($"warning: {problem}. No data is deleted until that file expires or is removed.");
         if (left.Problems.Count > 0)

@@ -10,7 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Grid.Server.Backups.Continuous;
 
 /// <summary>Reads a cluster's logs with one call to each silo, and follows its primaries as they move.</summary>
-internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, BackupMonitor monitor) : ILogSource
+internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, BackupMonitor monitor, Action<string> note) : ILogSource
 {
     /// <summary>A stalled silo must not delay the others for long, but a large reply on a slow network must eventually arrive.</summary>
     private static readonly Backoff CallTimeout = new(TimeSpan.FromSeconds(4), TimeSpan.FromMinutes(1));
@@ -75,7 +75,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
         {
             long version = await BackupUsers.ReadVersionAsync(cluster, cancellation);
             if (version != _users?.Version)
-                _users = (version, await BackupUsers.ReadAsync(cluster, RequiresUsers, cancellation));
+                _users = (version, await BackupUsers.ReadAsync(cluster, RequiresUsers, note, cancellation));
         }
 
         // No time during a restore is restorable, so its keyspaces need no warning.
@@ -91,7 +91,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
     {
         ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
         ICutSource cut = new OperatorCutSource(cluster.Operator, status.FormatLevel);
-        return await ClusterSource.BeginAsync(cluster, status, cut, AllowsIncomplete, cancellation);
+        return await ClusterSource.BeginAsync(cluster, status, cut, AllowsIncomplete, note, cancellation);
     }
 
     private bool Lacks(string silo, string grainType) =>

@@ -6,6 +6,9 @@ namespace Grid.Server.Backups.Stores;
 /// <param name="folder">The directory, which is disposed with the store. A writer must hold its lock.</param>
 internal sealed class FolderStore(IDiskFolder folder) : IBackupStore
 {
+    /// <summary>The suffix of a file that is being written.</summary>
+    public const string TemporarySuffix = ".tmp";
+
     public bool IsLocal => true;
 
     public Task<IReadOnlyList<string>> ListAsync(string prefix, CancellationToken cancellation) =>
@@ -21,7 +24,7 @@ internal sealed class FolderStore(IDiskFolder folder) : IBackupStore
 
     public async Task WriteAsync(string name, IAsyncEnumerable<ArraySegment<byte>> parts, CancellationToken cancellation)
     {
-        string temporary = name + BackupNames.Temporary;
+        string temporary = name + TemporarySuffix;
         folder.Delete(temporary);
         using IDiskFile file = folder.Create(temporary);
         await foreach (ArraySegment<byte> part in parts.WithCancellation(cancellation))

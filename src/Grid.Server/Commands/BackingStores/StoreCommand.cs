@@ -241,7 +241,7 @@ internal static class StoreCommand
         {
             Description = "The maximum time to wait for the database. Default: 1m.",
             HelpName = "TIME",
-            CustomParser = TimeText.Parse,
+            CustomParser = TimeArguments.ParseDuration,
         };
         wait.Validators.Add(static result =>
         {

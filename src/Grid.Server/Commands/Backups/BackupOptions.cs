@@ -6,7 +6,6 @@ using Grid.Server.Backups.Stores;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Transfer;
 using Grid.Server.Formatting;
-using Grid.Server.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -67,7 +66,7 @@ internal sealed class BackupOptions
 
     public CutOption PerShard { get; } = new();
 
-    public Option<bool> AllowIncomplete { get; } = CaptureGuard.CreateOption();
+    public IncompleteOption AllowIncomplete { get; } = new();
 
     public Option<bool> Json { get; } = new("--json") { Description = "Print the result as JSON." };
 

@@ -7,11 +7,6 @@ namespace Grid.Server.Commands.Backups;
 /// <summary>Prints the result of a backup.</summary>
 internal static class BackupOutput
 {
-    public static string ShrinkWarning(BackupManifest larger, BackupManifest newest) =>
-        $"warning: {BackupPlan.DescribeLoss(larger, newest)}. If the cluster has lost data, run " +
-        (larger.Log is null ? $"'grid restore --backup {larger.Number}'. " : "'grid restore --at' with a time before the loss. ") +
-        "Otherwise, add --accept-shrink to let that backup expire.";
-
     public static void Announce(BackupReport report, string path, TimeSpan took, bool json)
     {
         BackupManifest made = report.Manifest;
@@ -20,7 +15,7 @@ internal static class BackupOutput
         int whole = report.Starts.Count - unchanged - changes;
         int primaries = report.Starts.Count(static start => start.IsPrimary);
         foreach (BackupManifest larger in report.Protected)
-            Terminal.Note(ShrinkWarning(larger, made));
+            Terminal.Note(BackupPlan.ShrinkWarning(larger, made));
         if (report.BeyondBacklog > 0)
             Terminal.Note(
                 $"{report.BeyondBacklog} shards were saved in full, because their backlogs no longer reach the previous backup. Allow " +

@@ -26,7 +26,7 @@ internal sealed class RestoreOptions
         Description = "The time to restore from a continuous backup, for example 2027-03-01T14:30:00Z or \"10m ago\". Exits with code 4 " +
             "if it is not restorable. Default: the newest data.",
         HelpName = "TIME",
-        CustomParser = MomentText.Parse,
+        CustomParser = TimeArguments.ParseMoment,
     };
 
     public Option<int?> Number { get; } = new("--backup")
@@ -154,7 +154,7 @@ internal sealed class RestoreOptions
     private static TimeSpan? ParseLifetime(ArgumentResult result)
     {
         if (result.Tokens[^1].Value is not [.., >= '0' and <= '9'])
-            return TimeText.Parse(result);
+            return TimeArguments.ParseDuration(result);
         result.AddError("--revive needs a unit, for example 12h or 30d.");
         return null;
     }

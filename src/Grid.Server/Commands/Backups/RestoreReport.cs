@@ -1,4 +1,6 @@
 using Grid.Server.Backups;
+using Grid.Server.Backups.Continuous;
+using Grid.Server.Commands.Transfer;
 using Grid.Server.Formatting;
 using Grid.Server.Restores;
 using Grid.Server.Terminals;
@@ -6,16 +8,37 @@ using Grid.Server.Transfer;
 
 namespace Grid.Server.Commands.Backups;
 
-/// <summary>Prints the result of checking or restoring a backup.</summary>
+/// <summary>Prints the result of listing, checking or restoring backups.</summary>
 internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
 {
     public BackupManifest Backup => Data.Backup;
 
-    /// <summary>The text that follows the word "backup" in messages.</summary>
-    public string Name => Data.Reached is null ? $"{Backup.Number}" : $"{Backup.Number} with its log";
+    private string Name => Data.Name;
 
-    /// <inheritdoc cref="RestorePlan.Skipped"/>
-    public IReadOnlyList<string> Skipped { get; init; } = [];
+    public static void PrintPoints(string location, RestorePoints points, bool json)
+    {
+        points.WarnAboutFilesAndLosses();
+        LogCatalog log = points.Log;
+        BackupManifest[] oldestFirst = [.. log.Intact.Reverse()];
+        if (json)
+        {
+            Terminal.WriteJson(new
+            {
+                Directory = location,
+                Backups = oldestFirst.Select(static one => new { one.Number, one.Began, Entries = one.Entries(), Bytes = one.Bytes() }),
+                Restorable = log.Timeline.Ranges,
+                log.Timeline.Clears,
+                Problems = points.Backups.Problems.Values.Concat(log.Problems),
+            });
+            return;
+        }
+
+        PrintSection("Backups, for --backup", oldestFirst.Select(static one =>
+            $"{one.Number}: {MomentText.Of(one.Began)}, {Amounts.Count(one.Entries())} entries in {Amounts.Bytes(one.Bytes())}"));
+        PrintSection("Restorable times, for --at", log.Timeline.Ranges.Select(static range =>
+            $"{MomentText.Of(range.From)} to {MomentText.Of(range.To)}"));
+        PrintSection("Cleared keyspaces", log.Timeline.Clears.Select(RestorePoints.Describe));
+    }
 
     public static void PrintNotRepeated(string folder, string reason, bool json)
     {
@@ -49,11 +72,12 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
                 $"{Moment}{List(keyspaces)}, {Backup.Shards.Count} shards in {Amounts.Bytes(Backup.Bytes())}.");
     }
 
-    public void PrintPreview(KeyspaceChanges[] changes, long expired)
+    public void PrintPreview(KeyspaceChanges[] changes, long expired, IReadOnlyList<string> skipped)
     {
         if (Json)
         {
-            Terminal.WriteJson(new { Directory = Folder, Backup.Number, At = Data.Reached, Changes = changes, Expired = expired, Skipped });
+            Terminal.WriteJson(
+                new { Directory = Folder, Backup.Number, At = Data.Reached, Changes = changes, Expired = expired, Skipped = skipped });
             return;
         }
 
@@ -68,8 +92,9 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
             Console.WriteLine($"{Amounts.Count(expired)} entries have expired. To restore them, add --revive.");
     }
 
-    public void Announce(ImportReport report, RestoreSession session, DefinitionRestorer definitions, string[]? addedUsers, TimeSpan took)
+    public void Announce(ImportReport report, RestoreResult result, IReadOnlyList<string> skipped)
     {
+        (RestoreSession session, DefinitionRestorer definitions, string[]? addedUsers, TimeSpan took) = result;
         WarnIfNoDefinitions();
         foreach (string keyspace in report.ByKeyspace.Keys.Where(SystemKeyspaces.NeedsRestart))
             Terminal.Note($"warning: restart the application's instances one at a time, because they keep '{keyspace}' in memory.");
@@ -85,7 +110,7 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
                 report.Written,
                 session.Kept,
                 session.Evicted,
-                Skipped,
+                Skipped = skipped,
                 report.Expired,
                 report.Repeated,
                 report.Bytes,
@@ -96,7 +121,7 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
                 AddedUsers = addedUsers,
                 Seconds = Math.Round(took.TotalSeconds, 3),
             });
-            definitions.Print(output: null);
+            DefinitionOutput.Print(definitions, output: null);
             return;
         }
 
@@ -109,7 +134,7 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
             Console.WriteLine($"{Amounts.Count(session.Kept)} keys of the backup already existed and were not changed.");
         if (report.Repeated > 0)
             Terminal.Note($"{Amounts.Count(report.Repeated)} writes were retried because the cluster was changing.");
-        definitions.Print(Console.Out);
+        DefinitionOutput.Print(definitions, Console.Out);
         Console.WriteLine(addedUsers is null
             ? "The users and the silos' configuration of this cluster are unchanged."
             : $"Added users: {string.Join(", ", addedUsers.DefaultIfEmpty("none"))}. Existing users are unchanged.");
@@ -125,6 +150,13 @@ internal sealed record RestoreReport(string Folder, RestoreData Data, bool Json)
             Terminal.Note(
                 $"warning: backup {Backup.Number} has only entries, without indexes, limits and single-shard settings. Create those with " +
                 "'grid index create' and 'grid keyspace set'; --single-shard works only on an empty keyspace, before the restore.");
+    }
+
+    private static void PrintSection(string title, IEnumerable<string> lines)
+    {
+        Console.WriteLine($"{title}:");
+        foreach (string line in lines.DefaultIfEmpty("none"))
+            Console.WriteLine($"  {line}");
     }
 
     private static string List(IReadOnlyDictionary<string, long> keyspaces) =>

@@ -107,7 +107,8 @@ internal static class DoctorCommand
         bool isExpected = IsRemote(settings, gateways);
         try
         {
-            await using ClusterConnection cluster = await ClusterConnection.OpenAsync(ConnectPlan.Make(settings, gateways, timeout, verbose: false), cancellation);
+            ConnectPlan plan = ConnectPlan.Make(settings, gateways, timeout, verbose: false) with { Note = Terminal.Note };
+            await using ClusterConnection cluster = await ClusterConnection.OpenAsync(plan, cancellation);
 
             // The connection succeeded, so a later failure is an error and not a cluster that has yet to start.
             isExpected = true;

@@ -21,7 +21,7 @@ internal static class IncrCommand
         {
             Description = "The time to live if the counter is created, such as 500ms, 30s, 15m, 12h or 7d.",
             HelpName = "TIME",
-            CustomParser = result => TimeText.Parse(result),
+            CustomParser = TimeArguments.ParseDuration,
         };
         EntryOptions entry = new();
         Command incr = new("incr", "Add to a counter and print its new value. A missing key counts as 0.") { key, entry.KeyHex, by, ttl };

@@ -18,7 +18,7 @@ internal static class SetCommand
         {
             Description = "The time to live, such as 500ms, 30s, 15m, 12h or 7d.",
             HelpName = "TIME",
-            CustomParser = result => TimeText.Parse(result),
+            CustomParser = TimeArguments.ParseDuration,
         };
         Option<bool> keepTtl = new("--keep-ttl") { Description = "Keep the entry's current expiry time." };
         Option<bool> ifAbsent = new("--if-absent") { Description = "Write only if the key does not exist." };

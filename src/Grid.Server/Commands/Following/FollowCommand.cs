@@ -3,7 +3,6 @@ using System.CommandLine.Parsing;
 using Grid.Admin;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
-using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.Following;
@@ -94,7 +93,7 @@ internal static class FollowCommand
         {
             Description = "How long to wait for the source's last changes, such as 30s or 5m. Default: 1m.",
             HelpName = "TIME",
-            CustomParser = TimeText.Parse,
+            CustomParser = TimeArguments.ParseDuration,
         };
         Option<string?> reverse = new("--reverse") { Description = "The URL at which a source that is a Grid then follows this cluster.", HelpName = "URL" };
         SecretOptions secrets = new("reverse", "this cluster");

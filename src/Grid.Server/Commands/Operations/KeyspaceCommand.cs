@@ -149,15 +149,6 @@ internal static class KeyspaceCommand
     ];
 
     /// <summary>Describes the settings in plain text.</summary>
-    internal static string Describe(KeyspaceSettings settings) => string.Join(", ",
-        settings.EntriesMax is { } entries ? $"at most {Amounts.Count(entries)} entries" : "no entry limit",
-        settings.BytesMax is { } bytes ? $"at most {Amounts.Bytes(bytes)}" : "no size limit",
-        settings.Eviction == KeyspaceEviction.None ? "no eviction" : $"eviction {settings.Eviction}",
-        settings.TimeToLive is { } time ? $"default time to live {TimeText.Of(time)}" : "no default time to live",
-        settings.IdleTime is { } idle ? $"idle timeout {TimeText.Of(idle)}" : "no idle timeout")
-        + (settings.SingleShard is true ? ", in a single shard" : "")
-        + (settings.PrefixRuleText is { Length: > 0 } rules ? $", prefix rules {rules}" : "");
-
     private static void Announce(KeyspaceAnswer answer, string keyspace)
     {
         if (answer.Silent.Length > 0)
@@ -165,7 +156,7 @@ internal static class KeyspaceCommand
                 $"version use only their own configuration.");
         Console.Out.WriteLine(
             $"Keyspace '{keyspace}', as set by {(answer.Settings.Version > 0 ? "the cluster" : "the silos' configuration")}: " +
-            $"{Describe(answer.Settings)}.");
+            $"{KeyspaceText.Describe(answer.Settings)}.");
     }
 
     internal static KeyspaceSettingsCalls CallsOf(ClusterConnection cluster) => new(cluster.Services, own: null, cluster.Plan.Timeout);
@@ -198,5 +189,6 @@ internal static class KeyspaceCommand
     }
 
     /// <summary>Parses a duration. Returns zero for <c>none</c>.</summary>
-    private static TimeSpan? ReadTime(ArgumentResult result) => result.Tokens[^1].Value is "none" ? TimeSpan.Zero : TimeText.Parse(result);
+    private static TimeSpan? ReadTime(ArgumentResult result) =>
+        result.Tokens[^1].Value is "none" ? TimeSpan.Zero : TimeArguments.ParseDuration(result);
 }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using Grid.Client.Hosting;
-using Grid.Node.Files;
 using Grid.Server.Backups.Stores;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Configuration;
@@ -62,10 +61,7 @@ internal static class ClusterCommand
         return Define(add, async (parsed, rollout, _) =>
         {
             await new HostAddition(rollout, HostNames.Resolve).RunAsync(ClusterPlan.Normalize(parsed.GetValue(host)!), parsed.GetValue(zone));
-
-            // The service needs the new gateway, but its host may be the lost one that this silo replaces.
-            if (rollout.Cluster.Manifest.Backup?.Host is not { } backupHost || await IsMemberAsync(rollout, backupHost))
-                await BackupRollout.RunAsync(rollout);
+            await BackupRollout.RunAfterAdditionAsync(rollout);
         });
     }
 
@@ -142,19 +138,7 @@ internal static class ClusterCommand
         };
         Option<int?> port = new("--backup-port") { Description = "The port for its metrics. Default: unchanged, or 9464.", HelpName = "PORT" };
         Command backup = new("backup", "Run the continuous backup as a service, or change its location.") { url, port };
-        return Define(backup, (parsed, rollout, _) =>
-        {
-            ClusterDirectory cluster = rollout.Cluster;
-            PlannedBackup? current = cluster.Manifest.Backup;
-            int metricsPort = parsed.GetValue(port) ?? current?.MetricsPort ?? BackupService.DefaultMetricsPort;
-            string location = parsed.GetValue(url) ?? current?.Location
-                ?? throw new CommandException(ExitCode.Usage, "the cluster has no backup service yet. Specify the backup's URL.");
-            bool hasUsers = parsed.GetValue(url) is not null || current is { Users: true };
-            PlannedBackup settings = BackupService.Validate(location, metricsPort, cluster.Runner) with { Users = hasUsers };
-            rollout.Cluster = BackupService.AddTo(cluster, settings);
-            rollout.Cluster.Save();
-            return BackupRollout.RunAsync(rollout);
-        });
+        return Define(backup, (parsed, rollout, _) => BackupRollout.ChangeAsync(rollout, parsed.GetValue(url), parsed.GetValue(port)));
     }
 
     private static Dictionary<string, string?> ParseEdits(string[] assignments, string[] removals)
@@ -176,9 +160,6 @@ internal static class ClusterCommand
                 throw new CommandException(ExitCode.Usage, $"{key} is specified more than once.");
         }
     }
-
-    private static async Task<bool> IsMemberAsync(Rollout rollout, string name) =>
-        RolloutHealth.Find(await rollout.Control.GetStatusAsync(), name) is not null;
 
     /// <summary>Adds the shared options, and runs the work while the directory is locked.</summary>
     private static Command Define(Command command, Work work)
@@ -221,12 +202,13 @@ internal static class ClusterCommand
     {
         if (ClusterDirectory.Read(root).Runner == SiloRunner.Application && parsed.CommandResult.Command.Name != Renew)
             throw new CommandException(ExitCode.Usage, "your application hosts these silos, so change them through its own deployment.");
-        await using FileStream held = Lock(root);
+        await using FileStream held = Rollout.LockDirectory(root);
         ClusterDirectory cluster = ClusterDirectory.Read(root);
-        HostFactory hosts = new(new ProgramRunner(root, cancellation), root);
+        Func<string, string>? askPassword = Console.IsInputRedirected ? null : PasswordPrompt.Ask;
+        HostFactory hosts = new(new ProgramRunner(root, cancellation), root, Terminal.Note, askPassword);
         await using IClusterControl control = cluster.Runner == SiloRunner.Compose
             ? new ComposeControl(hosts.Docker)
-            : new GatewayControl(cluster.PathOf(ClusterFiles.Administrator, ServerConfiguration.FileName), cancellation);
+            : new GatewayControl(cluster.PathOf(ClusterFiles.Administrator, ServerConfiguration.FileName), Terminal.Note, cancellation);
         Rollout rollout = new(cluster, control, hosts.Create, Console.Out)
         {
             MaxWait = maxWait,
@@ -234,18 +216,5 @@ internal static class ClusterCommand
             Pause = () => Task.Delay(TimeSpan.FromSeconds(1), cancellation),
         };
         await work(parsed, rollout, hosts.Docker);
-    }
-
-    /// <summary>Two concurrent rollouts could each stop a silo. The operating system releases the lock of a killed command.</summary>
-    private static FileStream Lock(string root)
-    {
-        try
-        {
-            return PrivateFiles.Open(Path.Combine(root, ".lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
-        }
-        catch (IOException held)
-        {
-            throw new CommandException(ExitCode.Failed, $"another 'grid cluster' command may be running: {held.Message}", held);
-        }
     }
 }

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
-using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 using Spectre.Console;
 
@@ -27,7 +26,7 @@ internal static class EventsCommand
         {
             Description = "Show only events newer than this, such as 30s, 10m or 2h.",
             HelpName = "TIME",
-            CustomParser = TimeText.Parse,
+            CustomParser = TimeArguments.ParseDuration,
         };
         Option<int> most = new("--most")
         {

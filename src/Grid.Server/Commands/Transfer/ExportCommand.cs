@@ -1,13 +1,11 @@
 using System.CommandLine;
 using System.Diagnostics;
-using Grid.Client.Contracts.Operator;
 using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
 using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 using Grid.Server.Transfer;
 using Grid.Server.Transfer.Rows;
-using Grid.Silo;
 using Grid.Silo.Cuts;
 
 namespace Grid.Server.Commands.Transfer;
@@ -53,7 +51,7 @@ internal static class ExportCommand
             Description = "CSV and JSON Lines: leave out binary entries and collections other than hashes, instead of failing.",
         };
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
-        Option<bool> allowIncomplete = CaptureGuard.CreateOption();
+        IncompleteOption allowIncomplete = new();
         CutOption perShard = new();
         ConnectOptions connect = new();
         Command export = new("export",
@@ -68,81 +66,38 @@ internal static class ExportCommand
             string[] chosen = parsed.GetValue(keyspace) ?? [];
             if (format != FileFormat.Rdb && chosen.Length != 1)
                 throw new CommandException(ExitCode.Usage, "a CSV or JSON Lines file holds one keyspace. Specify it with --keyspace.");
-            ExportTarget target = ExportTarget.Find(parsed.GetValue(file)!);
+            ExportTarget target = FindTarget(parsed.GetValue(file)!);
+            ExportRequest request = new(target, chosen)
+            {
+                Codec = parsed.GetValue(compression).ToCodec(),
+                Dialect = parsed.GetValue(newListpacks) ? ListpackDialect.Revised : ListpackDialect.Original,
+                FieldExpiry = parsed.GetValue(fieldExpiry),
+                IsPerShard = parsed.GetValue(perShard),
+                AllowsIncomplete = parsed.GetValue(allowIncomplete),
+            };
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
-            ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-            ICutSource? cutSource = perShard.SourceOf(parsed, cluster.Operator, status);
-            CaptureGuard guard = new(
-                () => CaptureGuard.ReadStateAsync(cluster, cutSource is not null, cancellation), chosen, parsed.GetValue(allowIncomplete));
-            await guard.BeginAsync();
-            KeyspacePage known = await cluster.Operator.GetKeyspacesAsync(null).WaitAsync(cancellation);
-            ExpectKnown(known, chosen);
-            ExportSettings settings = new(
-                parsed.GetValue(compression).ToCodec(),
-                parsed.GetValue(newListpacks) ? ListpackDialect.Revised : ListpackDialect.Original,
-                chosen.ToHashSet(StringComparer.Ordinal),
-                new DatabaseNumbers(
-                    chosen.Length > 0 ? chosen : known.Keyspaces.Select(static one => one.Name),
-                    await ReadRespDatabasesAsync(cluster.Operator, cancellation)),
-                (await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation) ?? [])
-                    .ToDictionary(static one => one.Name, static one => one.ToJson(), StringComparer.Ordinal))
-            { FieldExpiry = parsed.GetValue(fieldExpiry) };
-            ConsistentCut<ExportRead> cut = new(
-                cutSource,
-                status.Shards.Count,
-                async (shard, token) => new ExportRead(await cluster.Operator.OpenExportAsync(shard).WaitAsync(token)),
-                target.CanRestart ? new CutSettings() : new CutSettings { MaxRuns = 1 },
-                TimeProvider.System);
+            ClusterExport run = await ClusterExport.BeginAsync(cluster, request, TerminalReporter.Instance, cancellation);
             long began = Stopwatch.GetTimestamp();
-            int shards = status.Shards.Count;
             if (format == FileFormat.Rdb)
             {
-                ExportReport report =
-                    await WriteAsync(cut, target, shards, (stream, progress) => ReadAsync(stream.WriteAsync, progress), cancellation);
+                ExportReport report = await run.WriteRdbAsync(cancellation);
                 Announce(report, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
-                Warn(report, settings);
+                Warn(report, run.Settings);
             }
             else
             {
-                RowCounts counts = await WriteAsync(cut, target, shards, WriteRowsAsync, cancellation);
+                RowCounts counts = await RowExport.RunAsync(run, format, parsed.GetValue(skipUnsupported), cancellation);
                 AnnounceRows(counts, target, Stopwatch.GetElapsedTime(began), parsed.GetValue(json));
             }
 
             return ExitCode.Done;
-
-            async Task<ExportReport> ReadAsync(ExportWriter writer, Action<double> progress)
-            {
-                ExportReport read = await new RdbExport(cut, shards, settings, TimeProvider.System).RunAsync(writer, progress, cancellation);
-                await guard.ConfirmAsync();
-                return read;
-            }
-
-            async Task<RowCounts> WriteRowsAsync(Stream stream, Action<double> progress)
-            {
-                using RowExport rows = new(stream, format, parsed.GetValue(skipUnsupported));
-                await ReadAsync(rows.WriteAsync, progress);
-                return rows.Complete(cancellation);
-            }
         });
         return export;
     }
 
-    /// <summary>Rejects unknown keyspaces. A mistyped name would otherwise produce an empty file that looks like a valid export.</summary>
-    private static void ExpectKnown(KeyspacePage page, string[] chosen)
-    {
-        string[] known = [.. page.Keyspaces.Select(static one => one.Name)];
-        if (page.Silent.Count == 0 && chosen.FirstOrDefault(name => !known.Contains(name, StringComparer.Ordinal)) is { } missing)
-        {
-            string list = known.Length == 0 ? "none yet" : string.Join(", ", known);
-            throw new CommandException(ExitCode.No, $"there is no keyspace '{missing}'; nothing was written. The keyspaces are: {list}.");
-        }
-    }
-
-    /// <summary>Returns the silos' <c>Grid:RespDatabases</c>. Silos without a Redis port may leave it empty.</summary>
-    private static async Task<string> ReadRespDatabasesAsync(IGridOperatorGrain grid, CancellationToken cancellation) =>
-        (await grid.ExamineAsync().WaitAsync(cancellation))
-            .Select(static silo => silo.Settings.GetValueOrDefault(nameof(GridOptions.RespDatabases)))
-            .FirstOrDefault(static listed => !string.IsNullOrEmpty(listed)) ?? "";
+    private static ExportTarget FindTarget(string path) => path is "-" or "/dev/stdout" or "/dev/fd/1" or "/proc/self/fd/1"
+        ? ExportTarget.OfStandardOutput(Console.OpenStandardOutput)
+        : ExportTarget.Find(path);
 
     private static void Warn(ExportReport report, ExportSettings settings)
     {
@@ -164,38 +119,6 @@ internal static class ExportCommand
                 (settings.Dialect == ListpackDialect.Original
                     ? "Redis 8.8, Valkey 9.1 and later crash when they read it from this file; for those, export with --new-listpacks."
                     : "Servers before Redis 8.8 and Valkey 9.1 crash when they read it from this file; for those, omit --new-listpacks."));
-        }
-    }
-
-    private static async Task<T> WriteAsync<T>(
-        ConsistentCut<ExportRead> cut, ExportTarget target, int shards, Func<Stream, Action<double>, Task<T>> write,
-        CancellationToken cancellation)
-    {
-        try
-        {
-            // A pipe is opened before the cut, because that waits for its reader.
-            return await Terminal.ProgressAsync($"export {target.Name}", shards, bytes: false, progress => target.WriteAsync(
-                stream => cut.RunAsync(() => RunAsync(stream, progress), cancellation), cancellation));
-        }
-        catch (CutException failure) when (cut.IsNeeded)
-        {
-            string message = $"the export failed and {target.AfterFailure}: {failure.Message} {CutOption.Hint}";
-            throw new CommandException(ExitCode.Failed, message, failure);
-        }
-        catch (Exception failure) when (failure is CutException or NotSupportedException || CutPoint.IsTransient(failure))
-        {
-            throw new CommandException(ExitCode.Failed, $"the export failed and {target.AfterFailure}: {failure.Message}", failure);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException(ExitCode.Failed, $"{target.FullName} cannot be written: {failure.Message}", failure);
-        }
-
-        Task<T> RunAsync(Stream stream, Action<double> progress)
-        {
-            if (target.CanRestart)
-                stream.SetLength(0);
-            return write(stream, progress);
         }
     }
 

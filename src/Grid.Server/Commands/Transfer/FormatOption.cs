@@ -4,17 +4,9 @@ using System.Text.RegularExpressions;
 using Grid.Node.Files;
 using Grid.Server.Terminals;
 using Grid.Server.Transfer;
+using Grid.Server.Transfer.Rows;
 
 namespace Grid.Server.Commands.Transfer;
-
-/// <summary>The values of the <c>--format</c> option.</summary>
-internal enum FileFormat
-{
-    Rdb,
-    Csv,
-    Tsv,
-    Jsonl,
-}
 
 /// <summary>The <c>--format</c> option of <c>grid import</c> and <c>grid export</c>.</summary>
 internal sealed partial class FormatOption : Option<FileFormat?>

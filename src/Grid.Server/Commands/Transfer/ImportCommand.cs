@@ -1,11 +1,8 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Keyspaces;
-using Grid.Formats;
 using Grid.Formats.Collections;
-using Grid.Formats.Rdb;
 using Grid.Server.Clusters;
 using Grid.Server.Formatting;
 using Grid.Server.Terminals;
@@ -18,7 +15,8 @@ namespace Grid.Server.Commands.Transfer;
 internal static class ImportCommand
 {
     private const int PreviewRows = 5;
-    private const int RdbHeaderBytes = 9;
+
+    private static readonly TerminalReporter Reporter = TerminalReporter.Instance;
 
     public static Command Create()
     {
@@ -79,7 +77,10 @@ internal static class ImportCommand
 
         async Task ImportEntriesAsync(ParseResult parsed, CancellationToken cancellation)
         {
-            ImportSource source = await FindAsync(parsed.GetValue(file)!, parsed.GetValue(baseOnly), cancellation);
+            string path = parsed.GetValue(file)!;
+            ImportSource source = path == "-"
+                ? ImportSource.OfStandardInput(Console.OpenStandardInput)
+                : await FileImport.FindAsync(path, parsed.GetValue(baseOnly), cancellation);
             ImportSettings settings = new()
             {
                 Keyspaces = Keyspaces(parsed.GetValue(map) ?? []),
@@ -89,71 +90,37 @@ internal static class ImportCommand
             };
             bool isDryRun = parsed.GetValue(dryRun);
             await using ClusterConnection? cluster = isDryRun ? null : await connect.OpenAsync(parsed, cancellation);
-            using DryRunTarget nowhere = new();
-            DefinitionRestorer? definitions = cluster is null || writing.IsEntriesOnly(parsed) ? null : new(cluster.Grid);
-            using ImportRun run = new(
-                cluster is null ? nowhere : new GridTarget(cluster.Grid, settings.Durability, definitions),
-                settings with { OnDefinition = definitions is null ? null : definition => definitions.PrepareAsync(definition, cancellation) },
-                TimeProvider.System);
-            long began = Stopwatch.GetTimestamp();
-            await RunAsync(source.Title, source.TotalBytes, run.Report, isDryRun, progress => run.RunAsync(source, progress, cancellation));
-            TimeSpan took = Stopwatch.GetElapsedTime(began);
-            await (definitions?.CompleteAsync(cancellation) ?? Task.CompletedTask);
+            (ImportReport report, DefinitionRestorer? definitions, TimeSpan took) =
+                await new FileImport(cluster?.Grid, settings, Reporter).RunAsync(source, writing.IsEntriesOnly(parsed), cancellation);
             TextWriter? output = parsed.GetValue(json) ? null : settings.Skipped is null ? Console.Out : Console.Error;
             if (output is null)
-                WriteJson(run.Report, definitions, took, isDryRun);
+                WriteJson(report, definitions, took, isDryRun);
             else
-                Announce(run.Report, took, isDryRun, output);
-            definitions?.Print(output);
+                Announce(report, took, isDryRun, output);
+            if (definitions is not null)
+                DefinitionOutput.Print(definitions, output);
         }
 
         Task ImportRowsAsync(ParseResult parsed, FileFormat format, CancellationToken cancellation)
         {
             bool isDryRun = parsed.GetValue(dryRun);
             string keyspace = rows.KeyspaceOf(parsed, isDryRun);
-            ImportSettings settings = new() { Keyspaces = Keyspaces([]), Concurrency = writing.Concurrency(parsed) };
-            return ExamineRowsAsync(parsed.GetValue(file)!, format, rows.Read(parsed, format), WriteAsync, cancellation);
+            ImportSettings settings = new()
+            {
+                Keyspaces = Keyspaces([]),
+                Concurrency = writing.Concurrency(parsed),
+                Durability = writing.Durability(parsed),
+            };
+            return RowFileImport.ExamineAsync(
+                parsed.GetValue(file)!, Console.OpenStandardInput, format, rows.Read(parsed, format), Reporter, WriteAsync, cancellation);
 
             async Task WriteAsync(RowFile input, RowImport run)
             {
                 await using ClusterConnection? cluster = isDryRun ? null : await connect.OpenAsync(parsed, cancellation);
-                using DryRunTarget nowhere = new();
-                IImportTarget target = cluster is null ? nowhere : new GridTarget(cluster.Grid, writing.Durability(parsed));
-                using EntryWriter writer = new(target, settings, run.Report);
-                long began = Stopwatch.GetTimestamp();
-                await RunAsync(input.Title, input.Content.Length, run.Report, isDryRun, async progress =>
-                {
-                    input.ExpectUnchanged();
-                    await run.WriteAsync(writer, keyspace, progress, cancellation);
-                    input.ExpectUnchanged();
-                });
-                AnnounceRows(run, Stopwatch.GetElapsedTime(began), isDryRun, parsed.GetValue(json));
+                FileImport writes = new(cluster?.Grid, settings, Reporter);
+                TimeSpan took = await RowFileImport.WriteAsync(writes, input, run, keyspace, cancellation);
+                AnnounceRows(run, took, isDryRun, parsed.GetValue(json));
             }
-        }
-    }
-
-    /// <summary>Validates a file of rows, and then calls <paramref name="write"/>, which reports its own failures.</summary>
-    private static async Task ExamineRowsAsync(
-        string path, FileFormat format, RowSettings settings, Func<RowFile, RowImport, Task> write, CancellationToken cancellation)
-    {
-        bool isExamined = false;
-        try
-        {
-            using RowFile input = await RowFile.OpenAsync(path, cancellation);
-            using RowImport run = new(input.Content, format, settings);
-            await Terminal.ProgressAsync($"check {input.Title}", input.Content.Length, bytes: true, progress =>
-            {
-                run.Examine(progress, cancellation);
-                return Task.FromResult(true);
-            });
-            run.Notes.ForEach(Terminal.Note);
-            isExamined = true;
-            await write(input, run);
-        }
-        catch (Exception failure) when (!isExamined && failure is RowException or IOException or UnauthorizedAccessException)
-        {
-            string message = $"{RowFile.TitleOf(path)} cannot be imported, and nothing was written: {failure.Message}";
-            throw new CommandException(ExitCode.Failed, message, failure);
         }
     }
 
@@ -165,18 +132,6 @@ internal static class ImportCommand
             WriteJson(run.Report, definitions: null, took, isDryRun);
         else
             Announce(run.Report, took, isDryRun, Console.Out);
-    }
-
-    private static async Task<ImportSource> FindAsync(string path, bool baseOnly, CancellationToken cancellation)
-    {
-        try
-        {
-            return await ImportSource.FindAsync(path, baseOnly, cancellation);
-        }
-        catch (PayloadException corrupt)
-        {
-            throw new CommandException(ExitCode.Failed, $"{path} cannot be imported, and nothing was written: {corrupt.Message} {Advice(corrupt)}", corrupt);
-        }
     }
 
     private static Dictionary<int, string> Keyspaces(IEnumerable<string> maps)
@@ -199,71 +154,6 @@ internal static class ImportCommand
             throw CommandException.Usage(outside);
         }
     }
-
-    private static async Task RunAsync(string title, long totalBytes, ImportReport report, bool isDryRun, Func<Action<double>, Task> run)
-    {
-        try
-        {
-            await Terminal.ProgressAsync($"import {title}", totalBytes, bytes: true, async progress =>
-            {
-                await run(progress);
-                return true;
-            });
-        }
-        catch (PayloadException stopped)
-        {
-            throw Stopped($"{stopped.Message} {Advice(stopped)}", stopped);
-        }
-        catch (NotSupportedException impossible)
-        {
-            throw Stopped(
-                $"{impossible.Message}. Load it into a redis-server and import the RDB file that the server saves.", impossible);
-        }
-        catch (GridDuplicateException duplicate)
-        {
-            throw Stopped($"{duplicate.Message} Change the other entry or drop the index, and run the same command again.", duplicate);
-        }
-        catch (GridException failure)
-        {
-            throw Stopped(
-                $"a write failed: {failure.Message} When 'grid status' shows the shards online, run the same command again; rewriting the " +
-                $"imported entries is harmless.", failure);
-        }
-        catch (Exception invalid) when (invalid is ArgumentException or RowException)
-        {
-            throw Stopped(invalid.Message, invalid);
-        }
-        catch (IOException failure)
-        {
-            throw Stopped($"a read failed: {failure.Message}", failure);
-        }
-        catch (OperationCanceledException) when (!isDryRun)
-        {
-            throw new CommandException(ExitCode.Interrupted,
-                $"interrupted after writing {Amounts.Count(report.Written)} entries of {title}. Run the same command again to " +
-                $"finish.");
-        }
-
-        CommandException Stopped(string why, Exception failure) => new(
-            ExitCode.Failed,
-            $"the import of {title} {(isDryRun ? "would stop" : "stopped")} after writing {Amounts.Count(report.Written)} entries: {why}",
-            failure);
-    }
-
-    /// <summary>Returns advice for a file that cannot be parsed.</summary>
-    private static string Advice(PayloadException stopped) => stopped switch
-    {
-        { Fault: PayloadFault.Truncated } =>
-            "The file is truncated. Copy it again and rerun the command; rewriting the imported entries is harmless.",
-        RdbFormatException { Error: RdbError.Unsupported } =>
-            "The rest of the file was not read. A newer version of grid may support it. Otherwise, load the file into the server that " +
-            "wrote it, delete the keys of that type, save, and import the new file.",
-        { Fault: PayloadFault.Incompatible } =>
-            "A newer version of grid may support it. Otherwise, save the file without compression on the server that wrote it.",
-        RdbFormatException { Offset: <= RdbHeaderBytes } =>
-            "If it is a CSV or JSON Lines file, add --format csv or --format jsonl. Save a workbook as CSV, and unpack an archive.",
-        _ => "The file is corrupt. Copy it again, or examine it with redis-check-rdb or redis-check-aof.",
-    };
 
     private static void WriteJson(ImportReport report, DefinitionRestorer? definitions, TimeSpan took, bool isDryRun) => Terminal.WriteJson(new
     {

@@ -1,10 +1,9 @@
 using Grid.Server.Installation.Programs;
-using Grid.Server.Terminals;
 
 namespace Grid.Server.Installation.Hosts;
 
 /// <summary>Runs <c>docker</c> for the Compose project of a cluster.</summary>
-internal sealed class Docker(ProgramRunner runner)
+internal sealed class Docker(ProgramRunner runner, Action<string> note)
 {
     private const string Dockerfile = "deploy/docker/Dockerfile";
 
@@ -41,7 +40,7 @@ internal sealed class Docker(ProgramRunner runner)
                 $"Run this in a clone of that version of Grid first: docker build -f {Dockerfile} -t {image} .");
         }
 
-        Terminal.Note($"building the image {image}, which takes a few minutes.");
+        note($"building the image {image}, which takes a few minutes.");
         await RunAsync($"build the image {image}", "build", "-f", Path.Combine(clone, Dockerfile), "-t", image, clone);
         return await RunAsync($"find the image {image}", inspect);
     }

@@ -1,12 +1,12 @@
 using Grid.Server.Configuration;
 using Grid.Server.Formatting;
 using Grid.Server.Installation.Programs;
-using Grid.Server.Terminals;
 
 namespace Grid.Server.Installation.Hosts;
 
 /// <summary>A machine that runs its silo as a systemd service, and is changed by the <see cref="Installer"/>.</summary>
-internal sealed class SystemdHost(Installer installer, BuildCatalog builds, ClusterDirectory cluster, PlannedSilo silo) : ISiloHost
+internal sealed class SystemdHost(Installer installer, BuildCatalog builds, ClusterDirectory cluster, PlannedSilo silo, Action<string> note)
+    : ISiloHost
 {
     public async Task<string?> ReadAsync(string file) =>
         await RunAsync($"read {file}", $"read {file}") is { Length: > 0 } text ? text.TrimStart('\uFEFF') : null;
@@ -65,7 +65,7 @@ internal sealed class SystemdHost(Installer installer, BuildCatalog builds, Clus
         await RunAsync("store the program", "stage_program", build.Archive);
         if (facts.CanRun(build))
             return;
-        Terminal.Note($"{silo.Host} has no ASP.NET Core runtime, so it gets a copy of this machine's, version {Environment.Version}.");
+        note($"{silo.Host} has no ASP.NET Core runtime, so it gets a copy of this machine's, version {Environment.Version}.");
         await RunAsync("store the runtime", "stage_runtime", LocalRuntime.Archive);
     }
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Grid.Server.Terminals;
 
 namespace Grid.Server.Installation.Programs;
 
@@ -9,7 +8,9 @@ namespace Grid.Server.Installation.Programs;
 /// The user's login shell parses the remote command, and may be tcsh or fish. So the command has only plain words and single-quoted text
 /// without backslashes, exclamation marks or line breaks. The script itself travels as one line of the standard input.
 /// </remarks>
-internal sealed class Installer(ProgramRunner runner)
+/// <param name="runner">Runs ssh.</param>
+/// <param name="askPassword">Prompts for a sudo password, or null if nobody can answer.</param>
+internal sealed class Installer(ProgramRunner runner, Func<string, string>? askPassword)
 {
     private const int SudoRefused = 77;
     private const string LoadScript = """sh -c 'read -r line && script=$(echo $line | base64 -d) && eval "$script"' grid-installer""";
@@ -66,13 +67,13 @@ internal sealed class Installer(ProgramRunner runner)
                 $"cannot become root on {host}: {refusal}\nLog in as root, or add 'Defaults:USER !requiretty' to its sudoers file.");
         }
 
-        if (Console.IsInputRedirected)
+        if (askPassword is null)
         {
             throw new CommandException(ExitCode.Failed,
                 $"cannot become root on {host}: {refusal}\nLog in as root, allow sudo without a password, or run this in a terminal.");
         }
 
-        byte[] line = Encoding.UTF8.GetBytes($"{PasswordPrompt.Ask($"Password for sudo on {host}: ")}\n");
+        byte[] line = Encoding.UTF8.GetBytes($"{askPassword($"Password for sudo on {host}: ")}\n");
         (await SshAsync(host, $"{SudoWithPassword} sh -c :", line)).Expect($"become root on {host}");
         _passwordLines[host] = line;
     }

@@ -21,7 +21,7 @@ internal interface IClusterControl : IAsyncDisposable
 }
 
 /// <summary>Connects to the gateways at the first call.</summary>
-internal sealed class GatewayControl(string settingsFile, CancellationToken cancellation) : IClusterControl
+internal sealed class GatewayControl(string settingsFile, Action<string> note, CancellationToken cancellation) : IClusterControl
 {
     private const string Advice = "Unless the silos are still starting, check their logs and the firewall.";
 
@@ -54,7 +54,7 @@ internal sealed class GatewayControl(string settingsFile, CancellationToken canc
         if (_connection is null)
         {
             ServerSettings settings = ServerSettings.Read(ServerConfiguration.Load(settingsFile, Overrides.ForCluster(null)));
-            ConnectPlan plan = ConnectPlan.Make(settings, [], Timeout, verbose: false) with { Advice = Advice };
+            ConnectPlan plan = ConnectPlan.Make(settings, [], Timeout, verbose: false) with { Advice = Advice, Note = note };
             _connection = await ClusterConnection.OpenAsync(plan, cancellation);
         }
 

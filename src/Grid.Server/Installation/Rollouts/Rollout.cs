@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Node.Files;
 using Grid.Server.Installation.Hosts;
 
 namespace Grid.Server.Installation.Rollouts;
@@ -42,6 +43,19 @@ internal sealed class Rollout(
 
     /// <summary>Waits a second between two samples of the status.</summary>
     public required Func<Task> Pause { get; init; }
+
+    /// <summary>Two concurrent rollouts could each stop a silo. The operating system releases the lock of a killed command.</summary>
+    public static FileStream LockDirectory(string root)
+    {
+        try
+        {
+            return PrivateFiles.Open(Path.Combine(root, ".lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        }
+        catch (IOException held)
+        {
+            throw new CommandException(ExitCode.Failed, $"another 'grid cluster' command may be running: {held.Message}", held);
+        }
+    }
 
     public ISiloHost HostOf(PlannedSilo silo) => createHost(Cluster, silo);
 

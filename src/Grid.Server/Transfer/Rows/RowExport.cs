@@ -6,7 +6,6 @@ using Grid.Client;
 using Grid.Client.Serialization;
 using Grid.Formats.Collections;
 using Grid.Formats.Rdb;
-using Grid.Server.Commands.Transfer;
 using Grid.Server.Formatting;
 
 namespace Grid.Server.Transfer.Rows;
@@ -48,6 +47,20 @@ internal sealed class RowExport : IRdbCollectionHandler, IDisposable
         _lines = format == FileFormat.Jsonl ? new BufferedStream(output, 64 << 10) : ScratchFile.Create();
         _json = new Utf8JsonWriter(_row, JsonSettings.Writer);
         _rdb = new RdbReader(this, new RdbReaderOptions { KeyBytesMax = GridLimits.KeyBytesMax, ValueBytesMax = GridLimits.ValueBytesMax });
+    }
+
+    /// <summary>Writes an export as rows.</summary>
+    /// <exception cref="CommandException">The export failed.</exception>
+    public static Task<RowCounts> RunAsync(ClusterExport export, FileFormat format, bool skipsUnsupported, CancellationToken cancellation)
+    {
+        return export.WriteAsync(WriteRowsAsync, cancellation);
+
+        async Task<RowCounts> WriteRowsAsync(Stream stream, Action<double> progress)
+        {
+            using RowExport rows = new(stream, format, skipsUnsupported);
+            await export.ReadAsync(rows.WriteAsync, progress, cancellation);
+            return rows.Complete(cancellation);
+        }
     }
 
     /// <summary>Converts the next bytes of an uncompressed RDB file.</summary>

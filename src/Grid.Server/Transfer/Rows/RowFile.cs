@@ -24,9 +24,9 @@ internal sealed class RowFile : IDisposable
     public static string TitleOf(string path) => path == "-" ? "standard input" : Path.GetFileName(path);
 
     /// <summary>Opens a file, or standard input for <c>-</c>.</summary>
-    public static async Task<RowFile> OpenAsync(string path, CancellationToken cancellation)
+    public static async Task<RowFile> OpenAsync(string path, Func<Stream> openStandardInput, CancellationToken cancellation)
     {
-        Stream input = path == "-" ? Console.OpenStandardInput() : ImportSource.OpenFile(GivenPath.Full(path, "FILE"));
+        Stream input = path == "-" ? openStandardInput() : ImportSource.OpenFile(GivenPath.Full(path, "FILE"));
         if (input.CanSeek)
             return new RowFile(path, input);
         await using (input)

@@ -1,6 +1,5 @@
 using System.Text;
 using Grid.Client;
-using Grid.Server.Commands.Transfer;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Transfer.Rows;

@@ -20,7 +20,7 @@ public sealed class CaptureGuardTests
         _state = _state with { Links = [Complete with { IsReadable = false }] };
         Assert.Contains("keyspace orders may be incomplete", (await Assert.ThrowsAsync<CommandException>(NewGuard().BeginAsync)).Message);
         await NewGuard(allowsIncomplete: true).BeginAsync();
-        await new CaptureGuard(() => Task.FromResult(_state), ["carts"], allowsIncomplete: false).BeginAsync();
+        await new CaptureGuard(() => Task.FromResult(_state), ["carts"], allowsIncomplete: false, static _ => { }).BeginAsync();
     }
 
     [Fact]
@@ -62,5 +62,6 @@ public sealed class CaptureGuardTests
         await Assert.ThrowsAsync<CommandException>(guard.ConfirmAsync);
     }
 
-    private CaptureGuard NewGuard(bool allowsIncomplete = false) => new(() => Task.FromResult(_state), [], allowsIncomplete);
+    private CaptureGuard NewGuard(bool allowsIncomplete = false) =>
+        new(() => Task.FromResult(_state), [], allowsIncomplete, static _ => { });
 }

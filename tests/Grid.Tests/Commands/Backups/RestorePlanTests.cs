@@ -1,5 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Server;
+using Grid.Server.Backups;
 using Grid.Server.Restores;
 using Xunit;
 

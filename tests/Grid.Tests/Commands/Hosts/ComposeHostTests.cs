@@ -17,7 +17,7 @@ public sealed class ComposeHostTests : IDisposable
     {
         ClusterPlan plan = ClusterPlan.Create(["a b c"], SiloRunner.Compose, new ClusterPorts(11111, 30000, 8080), static _ => null);
         ClusterDirectory cluster = ClusterDirectory.Read(ClusterFiles.Write(plan, _home.FullName));
-        _host = new HostFactory(_docker, cluster.Root).Create(cluster, cluster.Silos[0]);
+        _host = new HostFactory(_docker, cluster.Root, static _ => { }, askPassword: null).Create(cluster, cluster.Silos[0]);
     }
 
     public void Dispose() => _home.Delete(recursive: true);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Grid.Server.Commands.Transfer;
+using Grid.Server.Transfer.Rows;
 using Grid.Tests.Formats.Oracles;
 using Grid.Tests.Pages;
 using Xunit;

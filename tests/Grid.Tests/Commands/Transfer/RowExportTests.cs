@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using CsCheck;
 using Grid.Formats.Rdb;
-using Grid.Server.Commands.Transfer;
 using Grid.Server.Transfer.Rows;
 using Xunit;
 
