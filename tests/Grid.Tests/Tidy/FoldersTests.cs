@@ -13,6 +13,7 @@ namespace Grid.Tests.Tidy;
 public sealed partial class FoldersTests
 {
     private const string Architecture = "src/docs/architecture.md";
+    private const string Server = "Grid.Server";
 
     /// <summary>
     /// Types whose namespace differs from their folder because other silo versions, operators or applications depend on the full name.
@@ -54,7 +55,20 @@ public sealed partial class FoldersTests
         ["GridRecordMissingException"] = "Grid.Silo.Services",
     };
 
-    private static readonly string[] Projects = ["Grid.Client", "Grid.Node", "Grid.Resp", "Grid.Silo"];
+    private static readonly string[] Projects = ["Grid.Client", "Grid.Node", "Grid.Resp", Server, "Grid.Silo"];
+
+    /// <summary>The uses of a higher folder that are accepted, each with its reason.</summary>
+    private static readonly (string Project, string Folder, string Used)[] AcceptedUses =
+    [
+        // The settings validate the connection strings of the stores, which are opened with those settings.
+        (Server, "Configuration", "Stores"),
+
+        // This is only a property of ASP.NET Core with the name of the class WebHost.
+        (Server, "Web/Admin", "Web"),
+    ];
+
+    /// <summary>The folders of Grid.Server that do the work of its commands, without the console.</summary>
+    private static readonly string[] Rooms = ["Backups", "Certificates", "Clusters", "Formatting", "Installation", "Restores", "Transfer"];
 
     public static TheoryData<string> Names => [.. Projects];
 
@@ -85,6 +99,7 @@ public sealed partial class FoldersTests
         Assert.True(homes.Count > files.Length / 2);
         string[] wrong = [.. files.SelectMany(file => UsedBy(file, project, homes)
             .Where(used => used.Folder != file.Folder && heights.TryGetValue(used.Folder, out int height) && height >= heights[file.Folder])
+            .Where(used => !AcceptedUses.Contains((project, file.Folder, used.Folder)))
             .Select(used => $"{file.Folder}/{file.Name} uses {used.Name} of {used.Folder}/"))];
         Assert.True(wrong.Length == 0, $"""
             {string.Join('\n', wrong)}
@@ -92,6 +107,34 @@ public sealed partial class FoldersTests
             - the file belongs into a folder further up, or what it uses into one further down; or
             - have what is above hand in what is needed: a value, a delegate, an interface that stands below; or
             - the order itself is wrong: change the picture.
+            """);
+    }
+
+    /// <remarks>Of the types in the namespace Terminals, only those that format numbers and check paths need no terminal.</remarks>
+    [Fact]
+    public void Backups_restores_transfers_and_installation_do_not_use_the_console()
+    {
+        string[] terminalTypes =
+        [
+            .. FilesOf(Server, ["Terminals"]).Concat(FilesOf("Grid.CommandLine", ["Terminals"]))
+                .SelectMany(static file => file.Types).Except(["Amounts", "GivenPath"]),
+        ];
+        Assert.Contains("Terminal", terminalTypes);
+        Regex forbidden = new($@"\b(System\.CommandLine|Spectre|Server\.Commands|Console|{string.Join('|', terminalTypes)})\b");
+
+        // Strings are searched too, because they can interpolate a call.
+        string[] wrong =
+        [
+            .. from room in Rooms
+               from file in Directory.EnumerateFiles(Path.Combine(HomeOf(Server), room), "*.cs", SearchOption.AllDirectories)
+               from line in File.ReadLines(file)
+               where !line.TrimStart().StartsWith("//", StringComparison.Ordinal)
+               from match in forbidden.Matches(line)
+               select $"{Path.GetRelativePath(HomeOf(Server), file)} uses {match.Value}",
+        ];
+        Assert.True(wrong.Length == 0, $"""
+            {string.Join('\n', wrong)}
+            Only a command parses arguments and prints. Return a result, throw a CommandException, or take a callback or an IReporter.
             """);
     }
 
