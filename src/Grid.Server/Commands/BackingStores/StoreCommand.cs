@@ -3,7 +3,7 @@ using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Entries;
+using Grid.Server.Formatting;
 using Grid.Server.Terminals;
 
 namespace Grid.Server.Commands.BackingStores;
@@ -241,7 +241,7 @@ internal static class StoreCommand
         {
             Description = "The maximum time to wait for the database. Default: 1m.",
             HelpName = "TIME",
-            CustomParser = TimeText.Parse,
+            CustomParser = TimeArguments.ParseDuration,
         };
         wait.Validators.Add(static result =>
         {

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Net;
+using Grid.Server.Backups;
+using Grid.Server.Backups.Stores;
 using Grid.Server.Clusters;
-using Grid.Server.Commands.Backups.Stores;
-using Grid.Server.Commands.Entries;
 using Grid.Server.Commands.Transfer;
+using Grid.Server.Formatting;
 
 namespace Grid.Server.Commands.Backups;
 
@@ -65,7 +66,7 @@ internal sealed class BackupOptions
 
     public CutOption PerShard { get; } = new();
 
-    public Option<bool> AllowIncomplete { get; } = CaptureGuard.CreateOption();
+    public IncompleteOption AllowIncomplete { get; } = new();
 
     public Option<bool> Json { get; } = new("--json") { Description = "Print the result as JSON." };
 

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Server;
-using Grid.Server.Commands.Backups;
+using Grid.Server.Backups;
+using Grid.Server.Restores;
 using Xunit;
 
 namespace Grid.Tests.Commands.Backups;

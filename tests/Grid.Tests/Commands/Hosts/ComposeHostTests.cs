@@ -1,6 +1,7 @@
 using Grid.Server;
-using Grid.Server.Commands.Hosts;
-using Grid.Server.Commands.Init;
+using Grid.Server.Installation;
+using Grid.Server.Installation.Hosts;
+using Grid.Server.Installation.Programs;
 using Xunit;
 
 namespace Grid.Tests.Commands.Hosts;
@@ -16,7 +17,7 @@ public sealed class ComposeHostTests : IDisposable
     {
         ClusterPlan plan = ClusterPlan.Create(["a b c"], SiloRunner.Compose, new ClusterPorts(11111, 30000, 8080), static _ => null);
         ClusterDirectory cluster = ClusterDirectory.Read(ClusterFiles.Write(plan, _home.FullName));
-        _host = new HostFactory(_docker, cluster.Root).Create(cluster, cluster.Silos[0]);
+        _host = new HostFactory(_docker, cluster.Root, static _ => { }, askPassword: null).Create(cluster, cluster.Silos[0]);
     }
 
     public void Dispose() => _home.Delete(recursive: true);
