@@ -56,8 +56,7 @@ public sealed class FailureTests(Installation installation) : Scenario(installat
     public async Task Delete_all_pods_at_once()
     {
         await ShareDefaultReleaseAsync();
-        Outcome outcome = await UnderLoadAsync("Delete all pods at once", Disruption.Outage, 3, _ =>
-            Shell.RunAsync("kubectl -n grid delete pods -l app.kubernetes.io/component=silo"));
+        Outcome outcome = await UnderLoadAsync("Delete all pods at once", Disruption.Outage, 3, _ => DeleteAllPodsAsync());
         Assert.Equal(0, outcome.MinReadySilos);
     }
 

@@ -126,6 +126,15 @@ public abstract class Scenario(Installation installation) : IAsyncLifetime
     /// <summary>Returns the silos' containers. A silo that restarts has a new one.</summary>
     private protected Container[] Containers() => [.. installation.Silos.Select(pod => ContainerOf(pod.Name()))];
 
+    /// <summary>Deletes the silos' pods and waits for their containers to exit.</summary>
+    /// <remarks>kubectl's own wait can last forever if a pod of the same name replaces a deleted one before it begins to watch.</remarks>
+    private protected async Task DeleteAllPodsAsync()
+    {
+        Container[] silos = Containers();
+        await Shell.RunAsync("kubectl -n grid delete pods -l app.kubernetes.io/component=silo --wait=false");
+        await Task.WhenAll(silos.Select(static silo => silo.Exit));
+    }
+
     /// <summary>Runs commands that must replace all three pods, one at a time and starting with the last.</summary>
     private protected async Task RollingUpdateAsync(string name, params string[] commands)
     {

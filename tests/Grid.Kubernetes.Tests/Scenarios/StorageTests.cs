@@ -37,8 +37,7 @@ public sealed class StorageTests(Installation installation) : Scenario(installat
 
         Outcome outcome = await UnderLoadAsync("Add disks, with metadata in Redis", 3, Guide.Read("Add or enlarge disks", 4));
         Assert.Equal(2, outcome.MinReadySilos);
-        outcome = await UnderLoadAsync("Delete all pods, with metadata in Redis", Disruption.Outage, 3, _ =>
-            Shell.RunAsync("kubectl -n grid delete pods -l app.kubernetes.io/component=silo"));
+        outcome = await UnderLoadAsync("Delete all pods, with metadata in Redis", Disruption.Outage, 3, _ => DeleteAllPodsAsync());
         Assert.Null(outcome.Status.Records);
         await using (ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync("grid-resp.grid:6379"))
             Assert.Equal("before", await redis.GetDatabase().StringGetAsync("written"));
