@@ -7,16 +7,16 @@ namespace Grid.Docs.Figures;
 internal static class FigurePages
 {
     public const string Benchmarks = "src/docs/reference/benchmarks.md";
+    public const string Readme = "README.md";
 
     private const string Chart = "images/bench-peak.svg";
     private const string ChartTitle = "Peak throughput with three copies, a disk and mutual TLS";
-
-    private static readonly string[] Pages = ["README.md", Benchmarks];
 
     /// <summary>The name of each table's block, and the part that measures it.</summary>
     public static (string Block, string Part, Func<JsonElement[], Table<JsonElement>> Build)[] Tables { get; } =
     [
         ("sync", "sync", FigureTables.Sync),
+        ("large-sync", "large-sync", FigureTables.Sync),
         ("everyday", "everyday", FigureTables.Everyday),
         ("embedded", "peak", FigureTables.Embedded),
         ("page", "page", FigureTables.Page),
@@ -27,6 +27,7 @@ internal static class FigurePages
         ("failover", "failover", FigureTables.Failover),
         ("memory", "memory", FigureTables.Memory),
         ("restore", "restore", FigureTables.Restore),
+        ("backup", "backup", FigureTables.Backup),
     ];
 
     /// <summary>Replaces each table that has valid reports, and leaves the others unchanged.</summary>
@@ -43,7 +44,7 @@ internal static class FigurePages
             {
                 string[] files = [.. Directory.GetFiles(folder, "*.json").Order(StringComparer.Ordinal)];
                 Table<JsonElement> table = build([.. files.Select(static file => JsonElement.Parse(File.ReadAllText(file)))]);
-                Fill(root, block, $"{table}\n\n{File.ReadAllText(Path.Combine(folder, "conditions.txt")).Trim()}");
+                Fill(root, Benchmarks, block, $"{table}\n\n{File.ReadAllText(Path.Combine(folder, "conditions.txt")).Trim()}");
                 if (block == "peak")
                     DrawChart(root, files.Single());
             }
@@ -55,18 +56,19 @@ internal static class FigurePages
             }
         }
 
+        Fill(root, Readme, Summary.Block, Summary.Of(File.ReadAllText(Path.Combine(root, Benchmarks))));
         return areValid;
     }
 
     private static void DrawChart(string root, string report)
     {
         File.WriteAllText(Path.Combine(root, "src/docs", Chart), BarChart.Draw(Report.Read(report, rowNames: null), ChartTitle));
-        Fill(root, "peak-chart", $"![{ChartTitle}.](../{Chart})");
+        Fill(root, Benchmarks, "peak-chart", $"![{ChartTitle}.](../{Chart})");
     }
 
-    private static void Fill(string root, string block, string contents)
+    private static void Fill(string root, string page, string block, string contents)
     {
-        foreach (string path in Pages.Select(page => Path.Combine(root, page)))
-            File.WriteAllText(path, MarkedBlock.Replace(File.ReadAllText(path), block, contents));
+        string path = Path.Combine(root, page);
+        File.WriteAllText(path, MarkedBlock.Replace(File.ReadAllText(path), block, contents));
     }
 }

@@ -159,6 +159,18 @@ internal static class FigureTables
         return table;
     }
 
+    public static Table<JsonElement> Backup(JsonElement[] reports)
+    {
+        ILookup<bool, JsonElement> rounds = reports.Single().Items().ToLookup(static round => round.GetProperty("backup").GetBoolean());
+        Table<JsonElement> table = new("Grid, 10,000 sets/s, no TLS", ("Continuous backup", rounds[true]), ("No backup", rounds[false]))
+        {
+            Ratios = [("Ratio", 0, 1)],
+        };
+        table.Add("CPU, % of a core", static round => 100 * round.Number("cores"));
+        table.Add("p99, ms", static round => round.Number("p99Ms"));
+        return table;
+    }
+
     /// <summary>Builds a table of some routes of the web application.</summary>
     private static Table<JsonElement> Requests(JsonElement report, params (string Route, string Label)[] routes)
     {

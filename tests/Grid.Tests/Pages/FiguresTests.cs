@@ -91,6 +91,26 @@ public sealed class FiguresTests
     }
 
     [Fact]
+    public void The_cost_of_a_backup_divides_the_rounds_with_one_by_those_without()
+    {
+        JsonElement report = JsonSerializer.SerializeToElement(new[] { Round(true, 0.6), Round(false, 0.5) });
+
+        Assert.Contains("| CPU, % of a core | 60 | 50 | 1.20 |", FigureTables.Backup([report]).ToString());
+
+        static object Round(bool backup, double cores) => new { backup, cores, p99Ms = 1 };
+    }
+
+    [Fact]
+    public void The_README_quotes_the_medians_of_the_benchmarks_page()
+    {
+        string benchmarks = string.Join('\n', Page.Read(FigurePages.Benchmarks).Lines);
+        string readme = string.Join('\n', Page.Read(FigurePages.Readme).Lines);
+
+        Assert.Equal(Summary.Of(benchmarks), MarkedBlock.Read(readme, Summary.Block));
+        Assert.Throws<InvalidDataException>(() => Summary.Of(MarkedBlock.Replace(benchmarks, "page", "")));
+    }
+
+    [Fact]
     public void A_peak_with_failed_calls_is_refused() => Assert.Throws<InvalidDataException>(
         () => FigureTables.Peak([JsonElement.Parse("""{ "tls": true, "failed": 1, "rows": [], "measurements": [] }""")]));
 
