@@ -14,6 +14,11 @@ internal sealed class DurableDelete(Func<string[], Durability?, Task> delete, Ti
     /// <summary>How long a refusal is remembered, which saves a cluster without disks a call for each save.</summary>
     public static readonly TimeSpan RefusalLifetime = TimeSpan.FromSeconds(10);
 
+    public const int MaxAttempts = 3;
+
+    /// <summary>The client's default timeout, so that a delete that has timed out is not repeated.</summary>
+    public static readonly TimeSpan MaxRetryTime = new GridClientOptions().Timeout;
+
     private long _refusedUntil = long.MinValue;
 
     public async Task RunAsync(string[] tokens)
@@ -22,7 +27,7 @@ internal sealed class DurableDelete(Func<string[], Durability?, Task> delete, Ti
         {
             try
             {
-                await delete(tokens, Durability.Persisted).ConfigureAwait(false);
+                await DeleteAsync(tokens, Durability.Persisted).ConfigureAwait(false);
                 return;
             }
             catch (GridNotPersistedException)
@@ -31,6 +36,27 @@ internal sealed class DurableDelete(Func<string[], Durability?, Task> delete, Ti
             }
         }
 
-        await delete(tokens, null).ConfigureAwait(false);
+        await DeleteAsync(tokens, null).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// During a failover, the client rejects a delete that waits for replicas if a later call has overtaken it. That call belongs to
+    /// another request, so their order does not matter.
+    /// </summary>
+    private async Task DeleteAsync(string[] tokens, Durability? durability)
+    {
+        long began = time.GetTimestamp();
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await delete(tokens, durability).ConfigureAwait(false);
+                return;
+            }
+            catch (GridNotEnoughReplicasException) when (attempt < MaxAttempts && time.GetElapsedTime(began) < MaxRetryTime)
+            {
+                // Nothing was changed.
+            }
+        }
     }
 }

@@ -182,6 +182,26 @@ public sealed class CacheEdgeTests(SqliteDatabase database) : IClassFixture<Sqli
         }
     }
 
+    [Theory]
+    [InlineData(1, false, 2, true)]
+    [InlineData(int.MaxValue, false, DurableDelete.MaxAttempts, false)]
+    [InlineData(1, true, 1, false)]
+    public async Task A_delete_without_enough_replicas_is_repeated_within_limits(int rejections, bool timesOut, int expected, bool succeeds)
+    {
+        FakeTimeProvider time = new();
+        int attempts = 0;
+
+        Exception? failure = await Record.ExceptionAsync(() => new DurableDelete(DeleteAsync, time).RunAsync(["token"]));
+
+        Assert.Equal((expected, succeeds), (attempts, failure is null));
+
+        Task DeleteAsync(string[] tokens, Durability? durability)
+        {
+            time.Advance(timesOut ? DurableDelete.MaxRetryTime : TimeSpan.Zero);
+            return ++attempts > rejections ? Task.CompletedTask : Task.FromException(new GridNotEnoughReplicasException("Overtaken."));
+        }
+    }
+
     private static T Open<T>(IServiceProvider app)
         where T : DbContext => app.GetRequiredService<IDbContextFactory<T>>().CreateDbContext();
 
