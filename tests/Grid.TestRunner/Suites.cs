@@ -38,8 +38,7 @@ internal sealed class Suites(Report report, CancellationToken stop)
             TestAsync(Tests("mutants", "Grid.Mutants.Tests", isIdle: true, "-maxThreads", "1")),
             RunComputingAsync());
 
-        // The examples log to the console, which matters only after a failure.
-        await Task.WhenAll(TestAsync(Tests("examples", "Grid.Examples", isIdle: false), isQuiet: true), RunWithSocketsAsync());
+        await Task.WhenAll(RunExamplesAndSmokeAsync(), RunRemainingAsync());
         await TestAsync(ClusterRun("cluster", "Suite!=Smoke&Suite!=Extended"));
         await background;
         if (isExtended)
@@ -71,10 +70,24 @@ internal sealed class Suites(Report report, CancellationToken stop)
 
     private async Task RunWithSocketsAsync()
     {
-        string filter = string.Join('&', Computing.Select(static name => $"FullyQualifiedName!~{UnitTests}.{name}."));
-        await TestAsync(Tests("remaining", UnitTests, isIdle: false, "-filterVSTest", filter));
-        await TestAsync(Tests("smoke", ClusterTests, isIdle: false, "-filterVSTest", "Suite=Smoke"));
+        await RunRemainingAsync();
+        await RunSmokeAsync();
     }
+
+    private async Task RunExamplesAndSmokeAsync()
+    {
+        // The examples log to the console, which matters only after a failure.
+        await TestAsync(Tests("examples", "Grid.Examples", isIdle: false), isQuiet: true);
+        await RunSmokeAsync();
+    }
+
+    private Task RunRemainingAsync()
+    {
+        string filter = string.Join('&', Computing.Select(static name => $"FullyQualifiedName!~{UnitTests}.{name}."));
+        return TestAsync(Tests("remaining", UnitTests, isIdle: false, "-filterVSTest", filter));
+    }
+
+    private Task RunSmokeAsync() => TestAsync(Tests("smoke", ClusterTests, isIdle: false, "-filterVSTest", "Suite=Smoke"));
 
     /// <summary>These tests start their silos from the ReadyToRun build.</summary>
     private static Step ClusterRun(string name, string filter) =>
