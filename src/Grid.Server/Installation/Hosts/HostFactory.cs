@@ -6,7 +6,7 @@ namespace Grid.Server.Installation.Hosts;
 /// <param name="runner">Runs ssh, docker and local silos.</param>
 /// <param name="clusterRoot">The cluster's directory.</param>
 /// <param name="note">Receives remarks about slow or unexpected steps.</param>
-/// <param name="askPassword">Prompts for a sudo password, or null if nobody can answer.</param>
+/// <param name="askPassword">Prompts for a sudo password, or null if the input is not interactive.</param>
 internal sealed class HostFactory(ProgramRunner runner, string clusterRoot, Action<string> note, Func<string, string>? askPassword)
 {
     private readonly Installer _installer = new(runner, askPassword);

@@ -9,7 +9,7 @@ namespace Grid.Server.Installation.Programs;
 /// without backslashes, exclamation marks or line breaks. The script itself travels as one line of the standard input.
 /// </remarks>
 /// <param name="runner">Runs ssh.</param>
-/// <param name="askPassword">Prompts for a sudo password, or null if nobody can answer.</param>
+/// <param name="askPassword">Prompts for a sudo password, or null if the input is not interactive.</param>
 internal sealed class Installer(ProgramRunner runner, Func<string, string>? askPassword)
 {
     private const int SudoRefused = 77;
