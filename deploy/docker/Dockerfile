@@ -7,7 +7,7 @@ ARG TARGETARCH=amd64
 WORKDIR /source
 
 # Copy the restore inputs first, so that packages are downloaded again only when these files change.
-COPY src/Directory.Build.props src/Directory.Build.targets src/Directory.Packages.props src/
+COPY src/Directory.Build.props src/Directory.Build.targets src/Directory.Packages.props src/Programs.props src/
 COPY src/Grid.Formats/Grid.Formats.csproj src/Grid.Formats/packages.lock.json src/Grid.Formats/
 COPY src/Grid.Storage/Grid.Storage.csproj src/Grid.Storage/packages.lock.json src/Grid.Storage/
 COPY src/Grid.Replication/Grid.Replication.csproj src/Grid.Replication/packages.lock.json src/Grid.Replication/
@@ -29,6 +29,7 @@ COPY src/Grid.EntityFrameworkCore/Grid.EntityFrameworkCore.csproj src/Grid.Entit
 COPY src/Grid.Admin/Grid.Admin.csproj src/Grid.Admin/packages.lock.json src/Grid.Admin/
 COPY src/Grid.Histories/Grid.Histories.csproj src/Grid.Histories/packages.lock.json src/Grid.Histories/
 COPY src/Grid.CommandLine/Grid.CommandLine.csproj src/Grid.CommandLine/packages.lock.json src/Grid.CommandLine/
+COPY src/Grid.Standalone/Grid.Standalone.csproj src/Grid.Standalone/packages.lock.json src/Grid.Standalone/
 COPY src/Grid.Harness/Grid.Harness.csproj src/Grid.Harness/packages.lock.json src/Grid.Harness/
 COPY src/Grid.Server/Grid.Server.csproj src/Grid.Server/packages.lock.json src/Grid.Server/
 RUN dotnet restore src/Grid.Server -p:ImageArchitecture=$TARGETARCH -p:RestoreLockedMode=true

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Grid.Client;
 using Grid.Harness.Bench;
 using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Streams;
@@ -9,38 +8,32 @@ using Grid.Harness.Bench.Transactions;
 using Grid.Harness.Chaos;
 using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Embedded;
-using Grid.Harness.Databases;
+using Grid.Server;
+using Grid.Server.Configuration;
+using Grid.Server.Serving;
 using Microsoft.Extensions.Hosting;
 
 namespace Grid.Harness;
 
-/// <summary>The commands and hidden options that this project adds to the <c>grid</c> program.</summary>
-public static class HarnessEntry
+/// <summary>The entry point of this program, to which <c>grid</c> passes the commands <c>bench</c> and <c>chaos</c>.</summary>
+internal static class HarnessEntry
 {
-    /// <summary>The option of <c>grid serve</c> that adds the consumers of a chaos run.</summary>
-    public const string ConsumersOption = ConsumerSettings.OptionName;
+    /// <summary>Creates the commands that users run.</summary>
+    public static Command[] CreateCommands() => [BenchCommand.Create(), ChaosCommand.Create()];
 
-    /// <summary>The option of <c>grid serve</c> that adds the backing stores of a run.</summary>
-    public const string DatabaseOption = HarnessDatabase.OptionName;
-
-    /// <summary>The hidden command that runs a silo of <c>grid bench sync</c>.</summary>
-    public const string SiloCommand = SyncBenchSilo.SiloCommand;
-
-    /// <summary>Creates <c>grid bench</c>.</summary>
-    /// <param name="connect">Connects to the cluster that the arguments name, and runs a load on it.</param>
-    public static Command CreateBench(Func<ParseResult, Func<IGrid, Task<LoadResult>>, CancellationToken, Task<LoadResult>> connect) =>
-        BenchCommand.Create(new BenchCommand.Connector(connect));
-
-    /// <summary>Creates <c>grid chaos</c>.</summary>
-    public static Command CreateChaos() => ChaosCommand.Create();
-
-    /// <summary>Runs a benchmark's child process if the arguments name one of the hidden commands. Otherwise returns null.</summary>
-    /// <param name="args">The arguments of the process.</param>
-    /// <param name="buildSilo">Builds the host of <c>grid serve</c> from settings.</param>
-    public static Task<int>? TryRunChild(string[] args, Func<string[], IHost> buildSilo) => args switch
+    private static Task<int> Main(string[] args)
     {
+        if (args is [ServeCommand.Name or SyncBenchSilo.SiloCommand, ..])
+            SiloRuntime.Configure();
+        return TryRunChild(args) ?? CommandRunner.RunAsync(static () => [.. CreateCommands()], args);
+    }
+
+    /// <summary>Runs a child process of a benchmark or a chaos run if the arguments name one. Otherwise returns null.</summary>
+    private static Task<int>? TryRunChild(string[] args) => args switch
+    {
+        [ServeCommand.Name, ..] => CommandRunner.RunAsync(static () => [ServeProcess.CreateCommand()], args),
         [StreamsBench.SiloCommand, .. string[] ports] => StreamsBench.RunSiloAsync(ports),
-        [SiloCommand, .. string[] settings] => SyncBenchSilo.RunAsync(buildSilo(settings)),
+        [SyncBenchSilo.SiloCommand, .. string[] settings] => SyncBenchSilo.RunAsync(BuildSilo(settings)),
         [BenchApplication.EmbeddedCommand, .. string[] settings] => BenchApplication.RunEmbeddedAsync(settings),
         [BenchApplication.ExternalCommand, .. string[] gateways] => BenchApplication.RunExternalAsync(gateways),
         [OrleansBank.SiloCommand, string first, string own, string gateway] =>
@@ -52,14 +45,8 @@ public static class HarnessEntry
         _ => null,
     };
 
-    /// <summary>Returns the changes to a silo for the values of <see cref="ConsumersOption"/> and <see cref="DatabaseOption"/>.</summary>
-    public static Action<ISiloBuilder>? ExtendSilo(string? consumers, string? database)
-    {
-        Action<ISiloBuilder>? extend = consumers is null ? null : ConsumerSettings.Parse(consumers).AddTo;
-        if (database is not null)
-            extend += silo => HarnessDatabase.AddStores(silo.Services, database);
-        return extend;
-    }
+    private static IHost BuildSilo(string[] settings) =>
+        SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, Overrides.Parse(settings, []))));
 
     private static int Port(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 }

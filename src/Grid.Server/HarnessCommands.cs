@@ -1,32 +1,84 @@
-using System.CommandLine;
-using System.Runtime.CompilerServices;
-using Grid.Harness;
-using Grid.Server.Clusters;
-using Grid.Server.Commands;
-using Grid.Server.Configuration;
-using Grid.Server.Serving;
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Grid.Server.Programs;
+using Grid.Server.Terminals;
 
 namespace Grid.Server;
 
-/// <summary>Connects the commands of Grid.Harness to this program's configuration, cluster connection and silo host.</summary>
-internal static class HarnessCommands
+/// <summary>Passes <c>grid bench</c> and <c>grid chaos</c> to the program Grid.Harness, which parses and runs them.</summary>
+internal static partial class HarnessCommands
 {
-    public static Command CreateBench()
+    public const string Bench = "bench";
+    public const string Chaos = "chaos";
+
+    /// <summary>
+    /// Returns whether the arguments name one of these commands. <c>--help</c> can precede the name, and so can the directive
+    /// <c>[suggest]</c> of a shell's completion, which passes the whole line as one argument.
+    /// </summary>
+    public static bool IsSelectedBy(string[] args) =>
+        Array.Find(args, static argument => argument is not ['-' or '[' or '/', ..])?.Split(' ')[0] is Bench or Chaos;
+
+    /// <summary>Runs the harness. On Unix it replaces this process, so that it has the same ID, signals and pipes.</summary>
+    /// <returns>The exit code.</returns>
+    public static int Run(string[] args)
     {
-        ConnectOptions connect = new();
-        Command bench = HarnessEntry.CreateBench(async (parsed, load, cancellation) =>
+        try
         {
-            await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
-            return await load(cluster.Grid);
-        });
-        connect.AddTo(bench);
-        return bench;
+            string[] command = [.. BundledProgram.Find(BundledProgram.Harness), .. args];
+            return OperatingSystem.IsWindows() ? RunAsChild(command) : throw ReplaceProcess(command);
+        }
+        catch (CommandException failure)
+        {
+            Console.Error.WriteLine($"grid: {failure.Message}");
+            return failure.ExitCode;
+        }
     }
 
-    public static Command CreateChaos() => HarnessEntry.CreateChaos();
+    /// <summary>Runs a program on this console, and returns its exit code.</summary>
+    /// <exception cref="CommandException">The program cannot start.</exception>
+    internal static int RunAsChild(string[] command)
+    {
+        // Windows sends Ctrl-C to both processes. This one stays until the child has cleaned up.
+        using Interruption interruption = new();
+        try
+        {
+            using Process child = Process.Start(command[0], command[1..]);
+            child.WaitForExit();
+            return child.ExitCode;
+        }
+        catch (Win32Exception failure)
+        {
+            throw StartFailure(command[0], failure.NativeErrorCode);
+        }
+    }
 
-    /// <summary>Runs a benchmark's child process if the arguments name one of the hidden commands. Otherwise returns null.</summary>
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    public static Task<int>? TryRunChild(string[] args) => HarnessEntry.TryRunChild(
-        args, static settings => SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, Overrides.Parse(settings, [])))));
+    /// <summary>Returns only if the program cannot start.</summary>
+    private static CommandException ReplaceProcess(string[] command)
+    {
+        RemoveDiagnosticSocket();
+        _ = Exec(command[0], [.. command, null]);
+        return StartFailure(command[0], Marshal.GetLastPInvokeError());
+    }
+
+    /// <summary>The harness's runtime listens at the same path. If the file remained, dotnet-trace could not attach.</summary>
+    private static void RemoveDiagnosticSocket()
+    {
+        try
+        {
+            foreach (string socket in Directory.GetFiles(Path.GetTempPath(), $"dotnet-diagnostic-{Environment.ProcessId}-*-socket"))
+                File.Delete(socket);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // A container can lack the directory. The command works without diagnostics.
+            return;
+        }
+    }
+
+    private static CommandException StartFailure(string program, int error) => new(
+        ExitCode.Failed, $"failed to start {program}: {Marshal.GetPInvokeErrorMessage(error).TrimEnd('.')}. Check that it is executable.");
+
+    [LibraryImport("libc", EntryPoint = "execvp", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Exec(string file, string?[] arguments);
 }

@@ -2,9 +2,9 @@ using System.Reflection;
 using System.Runtime.Loader;
 using Grid.Profiler;
 
-if (args is not [string build, string recordings, string profile])
+if (args is not [string build, string recordings, string owner, string profile])
 {
-    Console.Error.WriteLine("Usage: Grid.Profiler BUILD-FOLDER RECORDINGS-FOLDER ASSEMBLY-NAME.mibc");
+    Console.Error.WriteLine("Usage: Grid.Profiler BUILD-FOLDER RECORDINGS-FOLDER OWNER-ASSEMBLY PROFILE.mibc");
     return 2;
 }
 
@@ -14,7 +14,7 @@ MethodBase[] methods =
     .. Directory.GetFiles(recordings).SelectMany(File.ReadLines).Where(IsProductCode).Distinct().Order(StringComparer.Ordinal)
         .Select(MethodLine.Parse),
 ];
-MibcFile.Write(profile, owner: Path.GetFileNameWithoutExtension(profile), methods);
+MibcFile.Write(profile, owner, methods);
 Console.WriteLine($"Wrote {methods.Length} methods to {profile}.");
 return 0;
 

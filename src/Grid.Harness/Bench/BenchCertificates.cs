@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Grid.Harness.Processes;
+using Grid.Server.Programs;
 using StackExchange.Redis;
 
 namespace Grid.Harness.Bench;
@@ -21,7 +22,7 @@ internal sealed record BenchCertificates(string Folder)
 
     public static async Task<BenchCertificates> CreateAsync(string folder)
     {
-        await ProgramRun.RunAsync(required: true, [.. OwnProgram.Command(), "certificate", "init", folder]);
+        await ProgramRun.RunAsync(required: true, [.. BundledProgram.Find(BundledProgram.Grid), "certificate", "init", folder]);
         return new BenchCertificates(folder);
     }
 

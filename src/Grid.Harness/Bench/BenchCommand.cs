@@ -15,6 +15,8 @@ using Grid.Harness.Bench.Streams;
 using Grid.Harness.Bench.Sync;
 using Grid.Harness.Bench.Transactions;
 using Grid.Server;
+using Grid.Server.Clusters;
+using Grid.Server.Commands;
 using static Grid.Harness.Bench.Reports.ReportTable;
 
 namespace Grid.Harness.Bench;
@@ -22,11 +24,7 @@ namespace Grid.Harness.Bench;
 /// <summary><c>grid bench</c>: generates load on a cluster. Its subcommands start their own servers or measure one component.</summary>
 internal static class BenchCommand
 {
-    /// <summary>Connects to the cluster that the command line specifies, runs the load with its client, and disconnects.</summary>
-    public delegate Task<LoadResult> Connector(ParseResult parsed, Func<IGrid, Task<LoadResult>> load, CancellationToken cancellation);
-
-    /// <summary>Creates the command. The caller adds the options that <paramref name="connect"/> reads.</summary>
-    public static Command Create(Connector connect)
+    public static Command Create()
     {
         LoadBenchOptions defaults = new();
         Command command = new("bench", "Generate load on a cluster and report throughput, latency and errors.");
@@ -61,7 +59,8 @@ internal static class BenchCommand
         command.Add(QueriesBenchCommand.Create());
         command.Add(TransactionsBenchCommand.Create());
         command.Add(DatabaseBenchCommand.Create());
-        return command.Runs(async run =>
+        ConnectOptions connect = new();
+        command.Runs(async run =>
         {
             (int least, int most) = ParseSize(run.Get(size));
             LoadBenchOptions options = new()
@@ -89,10 +88,11 @@ internal static class BenchCommand
                 throw CommandException.Usage(outside);
             }
 
-            LoadResult result = await connect(
-                run.Parsed, grid => new LoadBench(grid, options, Report).RunAsync(run.Cancellation), run.Cancellation);
-            return Describe(result);
+            await using ClusterConnection cluster = await connect.OpenAsync(run.Parsed, run.Cancellation);
+            return Describe(await new LoadBench(cluster.Grid, options, Report).RunAsync(run.Cancellation));
         });
+        connect.AddTo(command);
+        return command;
     }
 
     /// <summary>Parses an operation mix such as <c>get=80,set=20</c>.</summary>

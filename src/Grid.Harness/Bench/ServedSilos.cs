@@ -39,7 +39,10 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
     /// <summary>The certificates of the silos and their clients, or null for no TLS.</summary>
     public BenchCertificates? Certificates { get; init; }
 
-    /// <summary>Further arguments of <c>grid serve</c>.</summary>
+    /// <summary>Whether the settings load this assembly for its procedures. <c>grid</c> can't resolve its dependencies.</summary>
+    public bool HasProcedures { get; init; }
+
+    /// <summary>The options that <see cref="ServeProcess"/> adds to those of <c>grid serve</c>.</summary>
     public string[] Arguments { get; init; } = [];
 
     /// <summary>The number of silos.</summary>
@@ -52,8 +55,11 @@ internal sealed class ServedSilos(int count, string folder, params (string Key, 
         string.Join(',', Enumerable.Range(0, Keepers).Select(voter => new IPEndPoint(IPAddress.Loopback, _ports[PortsOfSilo * voter])));
 
     /// <summary>Starts the process of a stopped silo without waiting for it to be ready.</summary>
-    public void Begin(int silo) =>
-        _silos[silo] = LoggedProcess.Start([.. OwnProgram.Command(), "serve", .. Arguments, .. Settings(silo)], TextWriter.Null, folder, ready: " is up: ");
+    public void Begin(int silo)
+    {
+        string[] serve = ServeProcess.CommandOf(needsHarness: HasProcedures || Arguments.Length > 0);
+        _silos[silo] = LoggedProcess.Start([.. serve, .. Arguments, .. Settings(silo)], TextWriter.Null, folder, ready: " is up: ");
+    }
 
     /// <summary>Waits until a started silo reports that it is up.</summary>
     /// <exception cref="CommandException">The silo exited. The message contains its output.</exception>

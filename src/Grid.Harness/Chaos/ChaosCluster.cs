@@ -206,7 +206,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
             return ChaosApplication.Of(_options).CommandOf(ChaosApplication.SiloCommand, $"{silo - Count}");
         return _options.IsEmbedded
             ? [.. OwnProgram.Command(), EmbeddedApplication.Command, EmbeddedLoad.FolderOf(_options), .. EmbeddedSettings(silo)]
-            : [.. OwnProgram.Command(), "serve", .. Settings(silo)];
+            : [.. ServeProcess.CommandOf(needsHarness: Consumers(silo).Length > 0 || Database is not null), .. Settings(silo)];
     }
 
     /// <summary>The application must not wait for the cluster, because its silos start one at a time.</summary>

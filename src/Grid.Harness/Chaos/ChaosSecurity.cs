@@ -1,5 +1,6 @@
 using Grid.Client;
 using Grid.Harness.Processes;
+using Grid.Server.Programs;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Harness.Chaos;
@@ -34,7 +35,8 @@ internal sealed record ChaosSecurity(string? Folder)
             return;
         string[] login = ["env", $"GRID__Security__Certificate={CertificateOf(Administrator)}"];
         string[] cluster = ["--cluster", ChaosCluster.Id, "--gateway", $"{ChaosCluster.GatewaysOf(1)[0]}", "--timeout", "60"];
-        string[] command = [.. login, .. OwnProgram.Command(), "user", "add", Application, "*=data", "--certificate", .. cluster];
+        string[] grid = BundledProgram.Find(BundledProgram.Grid);
+        string[] command = [.. login, .. grid, "user", "add", Application, "*=data", "--certificate", .. cluster];
         await ProgramRun.RunAsync(required: true, TimeSpan.FromMinutes(2), command);
     }
 
@@ -43,7 +45,7 @@ internal sealed record ChaosSecurity(string? Folder)
     public void LogInAsAdministrator(IServiceCollection services) => LogIn(services, Administrator);
 
     private static Task<string> RunAsync(params string[] arguments) =>
-        ProgramRun.RunAsync(required: true, [.. OwnProgram.Command(), .. arguments]);
+        ProgramRun.RunAsync(required: true, [.. BundledProgram.Find(BundledProgram.Grid), .. arguments]);
 
     private void LogIn(IServiceCollection services, string user)
     {

@@ -13,7 +13,7 @@ namespace Grid.Harness.Databases;
 /// <summary>A private PostgreSQL server with default durability, which backs keyspaces of the run's silos through EF Core.</summary>
 internal sealed class HarnessDatabase : IAsyncDisposable
 {
-    /// <summary>The hidden option of <c>grid serve</c> that names a file with the connection string, which contains a password.</summary>
+    /// <summary>The option of <see cref="ServeProcess"/> that names a file with the connection string, which has a password.</summary>
     public const string OptionName = "--harness-database";
 
     public const string WriteBehind = "write-behind";

@@ -10,7 +10,7 @@ internal static class OwnProgram
     public static IReadOnlyList<string> Command()
     {
         string binary = Environment.ProcessPath
-            ?? throw new InvalidOperationException("Cannot determine the path of this executable. Start the grid binary directly.");
+            ?? throw new InvalidOperationException("Cannot determine the path of this executable. Start it directly.");
         return Path.GetFileNameWithoutExtension(binary) == "dotnet" ? [binary, Environment.GetCommandLineArgs()[0]] : [binary];
     }
 

@@ -87,6 +87,17 @@ public sealed class DockerfileTests
     }
 
     [Fact]
+    public async Task The_image_runs_the_harness()
+    {
+        string app = await ImageApp.FolderAsync();
+        await using ChildProcess bench = ChildProcess.Start(Path.Combine(app, "grid"), ["bench", "--help"], app);
+
+        Assert.Equal(0, await bench.ExitAsync(TimeSpan.FromMinutes(2)));
+        Assert.Contains("--outstanding", bench.Output, StringComparison.Ordinal);
+        Assert.Equal(Suite.IsFullRun, IsReadyToRun(Path.Combine(app, "Grid.Harness.dll")));
+    }
+
+    [Fact]
     public async Task The_same_commands_without_an_engine_give_an_unprivileged_silo_that_writes_nothing()
     {
         string app = await ImageApp.FolderAsync();
@@ -115,7 +126,7 @@ public sealed class DockerfileTests
         HashSet<string> referenced = [];
 
         // The AWS SDK loads its token service by name. Azure.Identity only forwards its types to Azure.Core.
-        Queue<string> pending = new(["grid.dll", "AWSSDK.SecurityToken.dll", "Azure.Identity.dll"]);
+        Queue<string> pending = new(["grid.dll", "Grid.Harness.dll", "AWSSDK.SecurityToken.dll", "Azure.Identity.dll"]);
         while (pending.TryDequeue(out string? file))
         {
             if (!referenced.Add(file) || !File.Exists(Path.Combine(app, file)))

@@ -10,6 +10,7 @@ using Grid.Server;
 using Grid.Server.Certificates;
 using Grid.Server.Clusters;
 using Grid.Server.Configuration;
+using Grid.Tests.Commands;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
@@ -201,7 +202,7 @@ internal sealed class SecureCluster : IAsyncDisposable
     private static string[] WithTimeout(string[] arguments)
     {
         const string Option = "--timeout";
-        bool hasOption = GridCommand.Create().Parse(arguments).CommandResult.Command.Options.Any(static option => option.Name == Option);
+        bool hasOption = CommandTree.Create().Parse(arguments).CommandResult.Command.Options.Any(static option => option.Name == Option);
         return hasOption && !arguments.Contains(Option) ? [.. arguments, Option, "60"] : arguments;
     }
 

@@ -4,6 +4,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
 using Grid.Cluster.Tests.WorkQueues;
 using Grid.Server;
+using Grid.Tests.Commands;
 using Grid.WorkQueues;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
@@ -129,7 +130,7 @@ public sealed partial class SecureOperationsTests
     [Fact]
     public void Every_command_has_a_test_on_this_cluster()
     {
-        RootCommand root = GridCommand.Create();
+        RootCommand root = CommandTree.Create();
         IEnumerable<string> scripted = Scripts.Values.SelectMany(static steps => steps)
             .Select(step => ChangingCommands.PathOf(root.Parse(step.Line).CommandResult.Command));
         IEnumerable<string> all = DescendantsOf(root).Where(static command => command.Action is not null).Select(ChangingCommands.PathOf);

@@ -1,5 +1,5 @@
 using Grid.Cluster.Tests.Server;
-using Grid.Server.Installation.Programs;
+using Grid.Server.Programs;
 using Grid.Testing;
 using Xunit;
 
@@ -80,7 +80,7 @@ internal sealed class SshHosts(TemporaryDirectory home) : IAsyncDisposable
             ["SHARED"] = Shared,
             ["ENDPOINT"] = $"{host}:{_port}",
             ["LOGIN_SHELL"] = shell,
-            ["RUNTIME"] = hasRuntime ? Path.GetDirectoryName(LocalRuntime.Dotnet)! : "",
+            ["RUNTIME"] = hasRuntime ? Path.GetDirectoryName(DotnetInstallation.Executable)! : "",
             ["SERVICE_VARIABLES"] = string.Join(' ', [.. runtimeVariables, .. OperatorMachine.SiloVariables]),
         });
         await WaitUntilAsync(host, "true");

@@ -136,6 +136,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         await using ChildProcess silo = ChildProcess.Start(grid, ["serve", $"--silo-port={ports[0]}", $"--gateway-port={ports[1]}", $"--http-port={ports[2]}", "--first", $"127.0.0.1:{ports[0]}", "--Grid:ShardCount=4"], folder);
         await ManifestSilo.UntilAsync($"http://127.0.0.1:{ports[2]}/healthz/ready", HttpStatusCode.OK, silo);
         await workshop.RunAsync(folder, grid, "set", "hello", "world", "--gateway", $"127.0.0.1:{ports[1]}", "--timeout", "60");
+        await workshop.RunAsync(folder, grid, "bench", "--help");
         silo.Terminate();
         Assert.Equal(0, await silo.ExitAsync(TimeSpan.FromMinutes(2)));
     }
@@ -160,6 +161,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         string server = Path.Combine(folder, "tools", "server");
         Assert.Contains(server, options, StringComparison.Ordinal);
         await workshop.RunAsync(folder, "dotnet", Path.Combine(server, "grid.dll"), "config", "check");
+        await workshop.RunAsync(folder, "dotnet", Path.Combine(server, "grid.dll"), "bench", "--help");
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using Grid.Server;
 using Grid.Server.Configuration;
 using Grid.Silo;
+using Grid.Tests.Commands;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Server;
@@ -141,7 +142,7 @@ public sealed class ConfigurationTests
     [InlineData("status --timeout 0", "no time to wait")]
     [InlineData("frobnicate", "no verb")]
     public void A_wrong_command_line_is_an_error_before_anything_is_tried(string line, string why) =>
-        Assert.True(GridCommand.Create().Parse(line).Errors.Count > 0, why);
+        Assert.True(CommandTree.Create().Parse(line).Errors.Count > 0, why);
 
     [Theory]
     [InlineData("get a -k users --json --gateway 127.0.0.1:30001")]
@@ -155,7 +156,7 @@ public sealed class ConfigurationTests
     [InlineData("shard move 3 silo-1")]
     [InlineData("shard accept-loss 3 --yes")]
     public void A_right_command_line_is_none(string line) =>
-        Assert.Empty(GridCommand.Create().Parse(line).Errors);
+        Assert.Empty(CommandTree.Create().Parse(line).Errors);
 
     private static ServerSettings Read(string json, params string[] overrides)
     {

@@ -3,6 +3,7 @@ using Grid.Client;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Harness.Chaos.Delivery;
+using Grid.Server.Programs;
 using Grid.WorkQueues;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -34,7 +35,10 @@ public sealed class DeliveryUpgradeTests
         string[] keys =
             [.. Enumerable.Range(0, 12).Select(key => FaultyStreams.KeyOf($"stream-{key}", faults[key % faults.Length])), "explicit"];
         int sent = 0;
-        foreach ((int silo, string binary) in new[] { (0, GridBinary.Path), (1, GridBinary.Path), (0, previous.Server), (2, GridBinary.Path) })
+
+        // The previous release has the consumers in grid itself.
+        string current = Path.Combine(AppContext.BaseDirectory, BundledProgram.Harness);
+        foreach ((int silo, string binary) in new[] { (0, current), (1, current), (0, previous.Server), (2, current) })
         {
             await SendAsync();
             await cluster.ReplaceAsync(silo, binary);

@@ -2,7 +2,7 @@ using System.Net.Http.Headers;
 using System.Text;
 using Grid.Client;
 using Grid.Cluster.Tests.Server;
-using Grid.Server;
+using Grid.Tests.Commands;
 using Grid.WorkQueues;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -121,7 +121,7 @@ internal sealed class InterfaceSession(TemporaryDirectory home, GridProcesses si
     private async Task<ObservedResult> RunCommandAsync(string line, bool isExact)
     {
         string[] command = [.. line.Split(' ').Skip(1).Take(2)];
-        bool connects = GridCommand.Create().Parse(command).CommandResult.Command.Options.Any(static option => option.Name == "--gateway");
+        bool connects = CommandTree.Create().Parse(command).CommandResult.Command.Options.Any(static option => option.Name == "--gateway");
         string connection = connects ? $"--gateway 127.0.0.1:{silo.GatewayPort(0)} --timeout 60" : "";
         string script = $$"""grid() { "$0" "$@" {{connection}}; }; echo {{Secret}} | {{line}}""";
         Dictionary<string, string> variables = new(GridBinary.Runtime)

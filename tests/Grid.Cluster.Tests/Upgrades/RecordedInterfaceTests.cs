@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Grid.Cluster.Tests.Server;
-using Grid.Server;
+using Grid.Tests.Commands;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Upgrades;
@@ -51,7 +51,7 @@ public sealed partial class RecordedInterfaceTests
     {
         string manual = await PreviousRelease.ReadPagesAsync("*.md");
         string[] lines = [.. CommandLine().Matches(manual).Select(static match => match.Groups[1].Value)];
-        RootCommand root = GridCommand.Create();
+        RootCommand root = CommandTree.Create();
 
         Assert.NotEmpty(lines);
         Assert.All(lines, line => Assert.Empty(root.Parse(line).Errors));
@@ -61,7 +61,7 @@ public sealed partial class RecordedInterfaceTests
     public async Task Every_command_and_option_of_the_previous_reference_still_exists()
     {
         string[] sections = (await PreviousRelease.ReadPagesAsync("src/docs/reference/command-line.md")).Split("\n### `grid ")[1..];
-        Command root = GridCommand.Create();
+        Command root = CommandTree.Create();
 
         Assert.NotEmpty(sections);
         Assert.All(sections, section =>

@@ -26,16 +26,16 @@ public sealed class ReservedWordTests
     [InlineData("drop silo")]
     public void A_later_option_of_another_command_is_an_argument(string line)
     {
-        string[] later = [.. AllCommands(GridCommand.Create()).SelectMany(OptionsOf).Except(ReservedWords.All).Where(IsLong)];
+        string[] later = [.. AllCommands(CommandTree.Create()).SelectMany(OptionsOf).Except(ReservedWords.All).Where(IsLong)];
 
         Assert.Contains("--if-waiting", later);
-        Assert.All(later, word => Assert.True(IsValid(GridCommand.Create(), $"{line} {word}")));
+        Assert.All(later, word => Assert.True(IsValid(CommandTree.Create(), $"{line} {word}")));
     }
 
     [Fact]
     public void A_word_that_resembles_a_later_option_of_the_same_command_is_an_argument()
     {
-        RootCommand root = GridCommand.Create();
+        RootCommand root = CommandTree.Create();
         root.Subcommands.Single(static command => command.Name == "del").Add(new Option<bool>("--quarantine"));
 
         Assert.True(IsValid(root, "del key --quarantined"));
@@ -45,7 +45,7 @@ public sealed class ReservedWordTests
     [Fact]
     public void A_command_with_a_list_of_keys_has_no_later_option()
     {
-        RootCommand root = GridCommand.Create();
+        RootCommand root = CommandTree.Create();
         IEnumerable<string> commands = AllCommands(root)
             .Where(static command => command.Arguments.Any(static list => list is { Name: "KEY", Arity.MaximumNumberOfValues: > 1 }))
             .Select(static command => $"{command.Name}: {string.Join(' ', OptionsOf(command).Except(Connection.Split(' ')))}");

@@ -1,4 +1,5 @@
 using Grid.Server;
+using Grid.Tests.Commands;
 using Xunit;
 
 namespace Grid.Tests.Harness;
@@ -21,7 +22,7 @@ public sealed class OptionRangeTests
     public void An_out_of_range_value_is_reported_with_its_range(string line, string reported)
     {
         using StringWriter errors = new();
-        Assert.False(CommandLines.TryParse(GridCommand.Create(), line.Split(' '), errors, out _));
+        Assert.False(CommandLines.TryParse(CommandTree.Create(), line.Split(' '), errors, out _));
         Assert.Contains(reported, errors.ToString(), StringComparison.Ordinal);
     }
 }

@@ -2,6 +2,7 @@ using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
+using Grid.Tests.Commands;
 using Xunit;
 
 namespace Grid.Tests.Harness;
@@ -34,7 +35,7 @@ public sealed class PeersOptionsTests
     public void Numbers_have_their_ranges(string line, string reported)
     {
         StringWriter errors = new();
-        Assert.False(CommandLines.TryParse(GridCommand.Create(), ["bench", "peers", .. line.Split(' ')], errors, out _));
+        Assert.False(CommandLines.TryParse(CommandTree.Create(), ["bench", "peers", .. line.Split(' ')], errors, out _));
         Assert.Contains(reported, errors.ToString());
     }
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Grid.Server;
 using Grid.Server.Commands;
+using Grid.Tests.Commands;
 using Grid.Tests.Replication.Rigs;
 using Xunit;
 
@@ -38,7 +38,7 @@ public sealed partial class CommandLinePageTests
         .. Table(ConnectionRows),
         "",
         "## Commands",
-        .. GridCommand.Create().Subcommands.SelectMany(static command => Section(command, "grid")),
+        .. CommandTree.Create().Subcommands.SelectMany(static command => Section(command, "grid")),
     ];
 
     private static IEnumerable<string> Section(Command command, string parent)

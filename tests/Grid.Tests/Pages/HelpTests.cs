@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Grid.Server;
 using Grid.Server.Help;
+using Grid.Tests.Commands;
 using Xunit;
 
 namespace Grid.Tests.Pages;
@@ -8,7 +9,7 @@ namespace Grid.Tests.Pages;
 /// <summary>Checks the output of <c>--help</c>.</summary>
 public sealed class HelpTests
 {
-    private readonly RootCommand _root = GridCommand.Create();
+    private readonly RootCommand _root = CommandTree.Create();
 
     [Fact]
     public void The_first_help_has_one_short_line_for_each_command()
@@ -31,6 +32,10 @@ public sealed class HelpTests
 
     [Fact]
     public void A_placeholder_names_the_kind_of_value() => Assert.Contains("--many <NUMBER>", HelpOf(["bench"]), StringComparison.Ordinal);
+
+    [Fact]
+    public void The_usage_line_names_grid_in_any_program() =>
+        Assert.Contains("  grid chaos measure [options]", HelpOf(["chaos", "measure"]), StringComparison.Ordinal);
 
     private static IEnumerable<Command> DescendantsOf(Command command) =>
         command.Subcommands.Where(static inner => !inner.Hidden).SelectMany(static inner => DescendantsOf(inner).Prepend(inner));

@@ -1,6 +1,6 @@
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
-using Grid.Server;
+using Grid.Tests.Commands;
 using Xunit;
 
 namespace Grid.Tests.Pages;
@@ -79,7 +79,7 @@ public sealed partial class PagesTests
         Assert.NotEmpty(commands);
         IEnumerable<string> wrong =
             from command in commands
-            from error in GridCommand.Create().Parse(CommandLineParser.SplitCommandLine(command.Text).ToArray()).Errors
+            from error in CommandTree.Create().Parse(CommandLineParser.SplitCommandLine(command.Text).ToArray()).Errors
             select $"{command.Page}: grid {command.Text}: {error.Message}";
         AssertNone(wrong);
     }

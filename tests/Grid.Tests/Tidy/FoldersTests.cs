@@ -76,11 +76,14 @@ public sealed partial class FoldersTests
     [MemberData(nameof(Names))]
     public void The_picture_has_every_folder(string project)
     {
-        IEnumerable<string> folders = Directory.GetDirectories(HomeOf(project), "*", SearchOption.AllDirectories)
-            .Where(folder => Directory.EnumerateFiles(folder, "*.cs").Any())
-            .Select(folder => Path.GetRelativePath(HomeOf(project), folder).Replace('\\', '/'))
-            .Where(folder => folder.Split('/')[0] is not ("bin" or "obj"));
-        Assert.Equal(folders.Order(StringComparer.Ordinal), ReadPicture(project).Keys.Order(StringComparer.Ordinal));
+        IEnumerable<string> folders =
+            from home in HomesOf(project)
+            from folder in Directory.GetDirectories(home, "*", SearchOption.AllDirectories)
+            where Directory.EnumerateFiles(folder, "*.cs").Any()
+            let name = Path.GetRelativePath(home, folder).Replace('\\', '/')
+            where name.Split('/')[0] is not ("bin" or "obj")
+            select name;
+        Assert.Equal(folders.Distinct().Order(StringComparer.Ordinal), ReadPicture(project).Keys.Order(StringComparer.Ordinal));
     }
 
     [Theory]
@@ -126,11 +129,12 @@ public sealed partial class FoldersTests
         string[] wrong =
         [
             .. from room in Rooms
-               from file in Directory.EnumerateFiles(Path.Combine(HomeOf(Server), room), "*.cs", SearchOption.AllDirectories)
+               from folder in DirectoriesOf(Server, room)
+               from file in Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories)
                from line in File.ReadLines(file)
                where !line.TrimStart().StartsWith("//", StringComparison.Ordinal)
                from match in forbidden.Matches(line)
-               select $"{Path.GetRelativePath(HomeOf(Server), file)} uses {match.Value}",
+               select $"{Path.GetRelativePath(Page.Root, file)} uses {match.Value}",
         ];
         Assert.True(wrong.Length == 0, $"""
             {string.Join('\n', wrong)}
@@ -152,13 +156,24 @@ public sealed partial class FoldersTests
             KeptNamespaces.Select(kept => $"{kept.Value}.{kept.Key}"),
             static name => (typeof(GridOptions).Assembly.GetType(name) ?? typeof(IGrid).Assembly.GetType(name)) is null);
 
-    private static string HomeOf(string project) => Path.Combine(Page.Root, "src", project);
+    /// <summary>Grid.Standalone shares the namespaces and the diagram of Grid.Server.</summary>
+    private static IEnumerable<string> HomesOf(string project) =>
+        (project == Server ? [Server, "Grid.Standalone"] : new[] { project }).Select(static name => Path.Combine(Page.Root, "src", name));
+
+    private static string[] DirectoriesOf(string project, string folder)
+    {
+        string[] found = [.. HomesOf(project).Select(home => Path.Combine(home, folder)).Where(Directory.Exists)];
+        Assert.True(found.Length > 0, $"{project} has no folder {folder}.");
+        return found;
+    }
 
     private static string HeadingOf(string project) => $"## The folders of {project}";
 
     private static IEnumerable<Source> FilesOf(string project, IEnumerable<string> folders) =>
-        folders.SelectMany(folder => Directory.EnumerateFiles(Path.Combine(HomeOf(project), folder), "*.cs")).Select(file => new Source(
-            Path.GetRelativePath(HomeOf(project), Path.GetDirectoryName(file)!).Replace('\\', '/'), Path.GetFileName(file), $"\n{WithoutWords().Replace(File.ReadAllText(file), "")}"));
+        from folder in folders
+        from directory in DirectoriesOf(project, folder)
+        from file in Directory.EnumerateFiles(directory, "*.cs")
+        select new Source(folder, Path.GetFileName(file), $"\n{WithoutWords().Replace(File.ReadAllText(file), "")}");
 
     /// <summary>
     /// Returns the namespaces that a file imports, possibly for extension methods, and the visible types that it mentions.

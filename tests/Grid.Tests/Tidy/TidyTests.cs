@@ -179,7 +179,9 @@ public sealed partial class TidyTests
     public void Each_layer_refers_only_to_those_that_it_may(string project)
     {
         XDocument file = XDocument.Load(Path.Combine(Root(), "src", project, $"{project}.csproj"));
-        string[] references = [.. file.Descendants("ProjectReference").Select(reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value))];
+        IEnumerable<string> references = file.Descendants("ProjectReference")
+            .Where(static reference => reference.Attribute("ReferenceOutputAssembly")?.Value != "false")
+            .Select(static reference => Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value));
         Assert.True(Layers.TryGetValue(project, out string[]? allowed), $"{project} is missing among the projects on {Architecture}.");
         Assert.Empty(references.Except(allowed));
         if (PureLayers.Contains(project))
@@ -206,7 +208,9 @@ public sealed partial class TidyTests
     [Fact]
     public void A_command_is_in_the_file_named_after_it()
     {
-        IEnumerable<string> files = Sources().Where(file => Shown(file).Split('/') is ["src", "Grid.Server" or "Grid.Harness", ..]).Select(file => Path.GetFileName(file));
+        IEnumerable<string> files = Sources()
+            .Where(file => Shown(file).Split('/') is ["src", "Grid.Server" or "Grid.Standalone" or "Grid.Harness", ..])
+            .Select(file => Path.GetFileName(file));
         Assert.Empty(GridCommand.Create().Subcommands.Select(command => $"{char.ToUpperInvariant(command.Name[0])}{command.Name[1..]}Command.cs").Except(files));
     }
 

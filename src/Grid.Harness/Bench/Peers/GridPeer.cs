@@ -78,6 +78,7 @@ internal sealed class GridPeer(ServedSilos silos, PeersSetup setup, ClientApi ap
         {
             Keepers = setup.IsProduction ? setup.Servers : 1,
             Certificates = setup.Certificates,
+            HasProcedures = setup.HasCollections,
             HasRespPorts = setup is { Load: PeersLoad.RespBenchmark } or { IsProduction: true, Load: not PeersLoad.Applications },
         };
         GridPeer peer = new(silos, setup, api);

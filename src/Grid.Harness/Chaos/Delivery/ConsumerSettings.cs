@@ -6,7 +6,7 @@ using Orleans.Configuration;
 
 namespace Grid.Harness.Chaos.Delivery;
 
-/// <summary>Makes a silo of a chaos run consume events and jobs. The run passes it to <c>grid serve</c> in a hidden option.</summary>
+/// <summary>Makes a silo of a chaos run consume events and jobs. It is an option of <see cref="ServeProcess"/>.</summary>
 /// <param name="Silo">The silo's number.</param>
 /// <param name="Durability">The durability of the streams and queues.</param>
 /// <param name="Folder">The directory of the <see cref="DeliveryLog"/>.</param>

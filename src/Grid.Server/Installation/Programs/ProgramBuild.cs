@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using Grid.Server.Programs;
 
 namespace Grid.Server.Installation.Programs;
 
@@ -68,9 +69,7 @@ internal sealed class ProgramBuild
     {
         if (!File.Exists(Path.Combine(directory, Assembly)))
             throw new CommandException(ExitCode.Usage, $"{directory} is not a directory with {Assembly}. Specify one with --program.");
-        return File.Exists(Path.Combine(directory, "System.Private.CoreLib.dll"))
-            ? [Path.Combine(directory, "grid")]
-            : [LocalRuntime.Dotnet ?? "dotnet", Path.Combine(directory, Assembly)];
+        return BundledProgram.CommandOf(directory, BundledProgram.Grid);
     }
 
     private static ProgramBuild Read(string origin, Func<string> readDependencies, Func<byte[]> pack)

@@ -86,6 +86,7 @@ find_dotnet() {
 write_launcher() {
     if [ -e "$1/libcoreclr.so" ]; then
         chmod 755 "$1/grid"
+        [ ! -e "$1/Grid.Harness" ] || chmod 755 "$1/Grid.Harness"
         return
     fi
     runtime='$here/dotnet/dotnet'

@@ -99,7 +99,7 @@ internal sealed partial class ReadyReport(IHost host, ServerSettings settings, T
         Shards = status.Shards.Count,
         Silos = status.Silos.Count(static silo => silo.State == "Active"),
         Copies = status.Replicas + 1,
-        ReadyAfter = Stopwatch.GetElapsedTime(GridCommand.Began),
+        ReadyAfter = Stopwatch.GetElapsedTime(CommandRunner.Began),
         Clients = new IPEndPoint(settings.Address, settings.Silo.GatewayPort),
         AdminPage = settings.HttpPort == 0 ? null : new IPEndPoint(settings.HttpAddress, settings.HttpPort),
         Store = settings.Clustering.Provider switch

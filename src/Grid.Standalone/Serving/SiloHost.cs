@@ -47,7 +47,7 @@ internal static class SiloHost
         builder.Services.AddHostedService<WebHost>();
         if (SystemdReadiness.SocketPath.Length > 0)
             builder.Services.AddHostedService<SystemdReadiness>();
-        LoadOrleansParts(settings, hasHarness: extend is not null);
+        LoadOrleansParts(settings);
         builder.UseOrleans(silo =>
         {
             Configure(silo, settings);
@@ -60,14 +60,12 @@ internal static class SiloHost
     }
 
     /// <summary>
-    /// Orleans scans the assemblies that are loaded when it is added. This program does not list its references for that scan, so that a
-    /// silo loads neither the benchmarks nor the providers that it does not use.
+    /// Orleans scans the assemblies that are loaded when it is added. This library does not list its references for that scan, so that a
+    /// silo does not load the providers that it does not use.
     /// </summary>
-    private static void LoadOrleansParts(ServerSettings settings, bool hasHarness)
+    private static void LoadOrleansParts(ServerSettings settings)
     {
         List<string> names = ["Grid.Silo", "Grid.DurableStreams"];
-        if (hasHarness)
-            names.Add("Grid.Harness");
         if (settings.Silo.Reminders)
             names.Add("Grid.OrleansProviders");
         if (settings.Clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Redis))

@@ -12,7 +12,12 @@ internal sealed class GridHelp : SynchronousCommandLineAction
     /// <summary>Help doesn't need a command's required arguments.</summary>
     public override bool ClearsParseErrors => true;
 
-    public static void AddTo(RootCommand root) => root.Options.OfType<HelpOption>().Single().Action = new GridHelp();
+    public static void AddTo(RootCommand root)
+    {
+        // Users run the harness's commands through grid too.
+        root.HelpName = "grid";
+        root.Options.OfType<HelpOption>().Single().Action = new GridHelp();
+    }
 
     public override int Invoke(ParseResult parseResult)
     {

@@ -1,5 +1,3 @@
-using Grid.Harness;
-
 namespace Grid.Server.Serving;
 
 /// <summary>The runtime settings that suit a silo or a continuous backup. Other commands keep the defaults, as applications do.</summary>
@@ -10,12 +8,8 @@ internal static class SiloRuntime
     private const string NoCompiledInvokers = "Switch.System.Reflection.ForceInterpretedInvoke";
 
     /// <summary>Call this before anything uses the thread pool. The environment and the runtime configuration take precedence.</summary>
-    public static void Configure(string[] args)
+    public static void Configure()
     {
-        bool isContinuousBackup = args is ["backup", ..] && args.Contains("--continuous");
-        if (!isContinuousBackup && args is not ["serve" or HarnessEntry.SiloCommand, ..])
-            return;
-
         // A silo resolves its services at its start and for a new grain, which does not repay compiling code for each of them.
         if (!AppContext.TryGetSwitch(NoCompiledResolvers, out _))
             AppContext.SetSwitch(NoCompiledResolvers, true);

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Runtime.CompilerServices;
-using Grid.Harness;
 using Grid.Server.Configuration;
 
 namespace Grid.Server.Serving;
@@ -8,7 +6,11 @@ namespace Grid.Server.Serving;
 /// <summary><c>grid serve</c>: runs a silo until it receives a stop signal.</summary>
 internal static class ServeCommand
 {
-    public static Command Create()
+    public const string Name = "serve";
+
+    /// <summary>Creates the command.</summary>
+    /// <param name="extend">Returns the harness's changes to the silo, for the options that it adds to the command.</param>
+    public static Command Create(Func<ParseResult, Action<ISiloBuilder>?>? extend = null)
     {
         LayerOptions options = new();
         Option<int?> siloPort = new("--silo-port") { Description = "The port for other silos (Silo:SiloPort).", HelpName = "PORT" };
@@ -34,11 +36,9 @@ internal static class ServeCommand
             Description = "The addresses and silo ports of the cluster's seed silos (Clustering:Silos).",
             HelpName = "HOST:PORT,...",
         };
-        Option<string?> consumers = new(HarnessEntry.ConsumersOption) { Hidden = true };
-        Option<string?> database = new(HarnessEntry.DatabaseOption) { Hidden = true };
-        Command serve = new("serve", "Run a silo until SIGTERM or Ctrl-C.")
+        Command serve = new(Name, "Run a silo until SIGTERM or Ctrl-C.")
         {
-            siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first, consumers, database,
+            siloPort, gatewayPort, httpPort, respPort, singleShard, name, join, first,
         };
         options.AddTo(serve);
         serve.SetAction((parsed, _) => RunAsync(() => ServerSettings.Read(options.Load(
@@ -50,14 +50,13 @@ internal static class ServeCommand
             ("Grid:RespSingleShard", parsed.GetValue(singleShard) ? "true" : null),
             ("Silo:Name", parsed.GetValue(name)),
             ("Clustering:Silos", parsed.GetValue(join)),
-            ("Clustering:FirstSilo", parsed.GetValue(first))), startsSilo: true), parsed.GetValue(consumers), parsed.GetValue(database)));
+            ("Clustering:FirstSilo", parsed.GetValue(first))), startsSilo: true), extend?.Invoke(parsed)));
         return serve;
     }
 
-    private static async Task<int> RunAsync(Func<ServerSettings> readSettings, string? chaosConsumers, string? harnessDatabase)
+    private static async Task<int> RunAsync(Func<ServerSettings> readSettings, Action<ISiloBuilder>? extend)
     {
         using ServiceSignals signals = new();
-        Action<ISiloBuilder>? extend = (chaosConsumers ?? harnessDatabase) is null ? null : HarnessExtension(chaosConsumers, harnessDatabase);
         return OperatingSystem.IsWindows() && WindowsService.IsCurrentProcess
             ? await WindowsService.RunAsync(() => RunSiloAsync(readSettings(), extend, signals), signals.RequestStop)
             : await RunSiloAsync(readSettings(), extend, signals);
@@ -76,9 +75,4 @@ internal static class ServeCommand
             return ExitCode.Done;
         }
     }
-
-    /// <summary>This is a separate method so that an ordinary silo does not load Grid.Harness.</summary>
-    [MethodImpl(MethodImplOptions.NoInlining)]
-    private static Action<ISiloBuilder>? HarnessExtension(string? chaosConsumers, string? harnessDatabase) =>
-        HarnessEntry.ExtendSilo(chaosConsumers, harnessDatabase);
 }

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Reflection;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
@@ -19,6 +20,9 @@ internal sealed class ClusterConnection : IAsyncDisposable
 {
     private static readonly TimeSpan CallTime = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>The assemblies with the Orleans types of the commands. Orleans scans only those that are loaded when it is added.</summary>
+    private static readonly string[] OrleansParts = ["Grid.Silo", "Grid.DurableStreams", "Grid.OrleansProviders"];
 
     private readonly IHost _host;
 
@@ -78,6 +82,8 @@ internal sealed class ClusterConnection : IAsyncDisposable
         if (plan.Verbose)
             builder.Logging.SetMinimumLevel(LogLevel.Warning).AddSimpleConsole().AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         ToolTelemetry.Add(builder, plan.ClusterId);
+        foreach (string part in OrleansParts)
+            Assembly.Load(part);
         builder.UseOrleansClient(client =>
         {
             client.Configure<ClusterOptions>(cluster =>
