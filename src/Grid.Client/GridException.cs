@@ -37,6 +37,10 @@ public class GridException : Exception
     [field: NonSerialized]
     internal bool IsRejected { get; init; }
 
+    /// <summary>Whether the write lacks replicas and was rejected before its timeout, as it is when a later call overtakes it.</summary>
+    [field: NonSerialized]
+    internal bool IsRejectedEarly { get; init; }
+
     /// <summary>Whether the call is a pop with an unknown outcome, and the client puts back any elements that it has removed.</summary>
     [field: NonSerialized]
     internal bool PutsElementsBack { get; init; }

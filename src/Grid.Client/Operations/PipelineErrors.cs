@@ -108,6 +108,7 @@ internal static class PipelineErrors
         {
             Shard = shard,
             Keyspace = operation.Keyspace,
+            IsRejectedEarly = isOvertaken != false,
         };
     }
 

@@ -16,9 +16,6 @@ internal sealed class DurableDelete(Func<string[], Durability?, Task> delete, Ti
 
     public const int MaxAttempts = 3;
 
-    /// <summary>The client's default timeout, so that a delete that has timed out is not repeated.</summary>
-    public static readonly TimeSpan MaxRetryTime = new GridClientOptions().Timeout;
-
     private long _refusedUntil = long.MinValue;
 
     public async Task RunAsync(string[] tokens)
@@ -45,7 +42,6 @@ internal sealed class DurableDelete(Func<string[], Durability?, Task> delete, Ti
     /// </summary>
     private async Task DeleteAsync(string[] tokens, Durability? durability)
     {
-        long began = time.GetTimestamp();
         for (int attempt = 1; ; attempt++)
         {
             try
@@ -53,7 +49,7 @@ internal sealed class DurableDelete(Func<string[], Durability?, Task> delete, Ti
                 await delete(tokens, durability).ConfigureAwait(false);
                 return;
             }
-            catch (GridNotEnoughReplicasException) when (attempt < MaxAttempts && time.GetElapsedTime(began) < MaxRetryTime)
+            catch (GridNotEnoughReplicasException failure) when (failure.IsRejectedEarly && attempt < MaxAttempts)
             {
                 // Nothing was changed.
             }

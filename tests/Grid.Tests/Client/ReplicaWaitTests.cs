@@ -113,6 +113,7 @@ public sealed class ReplicaWaitTests
         GridNotEnoughReplicasException error = Assert.IsType<GridNotEnoughReplicasException>(set.Exception!.InnerException);
         Assert.Equal((0, "k"), (error.Shard, error.Keyspace));
         Assert.Contains("within 200 ms", error.Message, StringComparison.Ordinal);
+        Assert.False(error.IsRejectedEarly);
         _cluster.Shards[0].LacksReplicas = false;
         _cluster.Run(1000);
         Assert.Empty(_cluster.Shards[0].Applied);
@@ -125,7 +126,7 @@ public sealed class ReplicaWaitTests
         Task waiting = Keyspace.SetAsync("a"u8, "1"u8).AsTask();
         _cluster.Run(100);
         _cluster.Get(Keyspace.SetAsync("a"u8, "2"u8, default, new CallOptions { Durability = Durability.Primary }));
-        Assert.IsType<GridNotEnoughReplicasException>(waiting.Exception!.InnerException);
+        Assert.True(Assert.IsType<GridNotEnoughReplicasException>(waiting.Exception!.InnerException).IsRejectedEarly);
         _cluster.Shards[0].LacksReplicas = false;
         _cluster.Run(1000);
         Assert.Equal("2"u8, _cluster.Get(Keyspace.GetAsync("a"u8))!);

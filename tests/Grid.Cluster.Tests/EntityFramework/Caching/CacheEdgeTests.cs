@@ -183,23 +183,20 @@ public sealed class CacheEdgeTests(SqliteDatabase database) : IClassFixture<Sqli
     }
 
     [Theory]
-    [InlineData(1, false, 2, true)]
-    [InlineData(int.MaxValue, false, DurableDelete.MaxAttempts, false)]
-    [InlineData(1, true, 1, false)]
-    public async Task A_delete_without_enough_replicas_is_repeated_within_limits(int rejections, bool timesOut, int expected, bool succeeds)
+    [InlineData(1, true, 2, true)]
+    [InlineData(int.MaxValue, true, DurableDelete.MaxAttempts, false)]
+    [InlineData(1, false, 1, false)]
+    public async Task Only_an_overtaken_delete_is_repeated(int rejections, bool isOvertaken, int expected, bool succeeds)
     {
-        FakeTimeProvider time = new();
+        GridNotEnoughReplicasException rejection = new("Too few replicas.") { IsRejectedEarly = isOvertaken };
         int attempts = 0;
 
-        Exception? failure = await Record.ExceptionAsync(() => new DurableDelete(DeleteAsync, time).RunAsync(["token"]));
+        Exception? failure = await Record.ExceptionAsync(() => new DurableDelete(DeleteAsync, new FakeTimeProvider()).RunAsync(["token"]));
 
         Assert.Equal((expected, succeeds), (attempts, failure is null));
 
-        Task DeleteAsync(string[] tokens, Durability? durability)
-        {
-            time.Advance(timesOut ? DurableDelete.MaxRetryTime : TimeSpan.Zero);
-            return ++attempts > rejections ? Task.CompletedTask : Task.FromException(new GridNotEnoughReplicasException("Overtaken."));
-        }
+        Task DeleteAsync(string[] tokens, Durability? durability) =>
+            ++attempts > rejections ? Task.CompletedTask : Task.FromException(rejection);
     }
 
     private static T Open<T>(IServiceProvider app)
