@@ -8,9 +8,6 @@ namespace Grid.Server.Backups;
 /// <summary>The names of backup files. Other files in the directory are never touched.</summary>
 internal static partial class BackupNames
 {
-    /// <inheritdoc cref="FolderStore.TemporarySuffix"/>
-    public const string Temporary = FolderStore.TemporarySuffix;
-
     public const string ManifestPrefix = "backup-";
     public const string DataPrefix = "shard-";
     public const string SegmentPrefix = "log-";
@@ -38,7 +35,9 @@ internal static partial class BackupNames
     /// <summary>Returns the number of the backup that wrote a data file or a manifest, finished or not; null for other names.</summary>
     public static int? WriterOf(string name)
     {
-        string final = name.EndsWith(Temporary, StringComparison.Ordinal) ? name[..^Temporary.Length] : name;
+        string final = name.EndsWith(FolderStore.TemporarySuffix, StringComparison.Ordinal)
+            ? name[..^FolderStore.TemporarySuffix.Length]
+            : name;
         return NumberOf(final) ?? (int?)NumberIn(DataName().Match(final));
     }
 
@@ -46,7 +45,7 @@ internal static partial class BackupNames
 
     /// <summary>Returns whether the name is that of an unfinished backup file.</summary>
     public static bool IsTemporary(string name) =>
-        name.EndsWith(Temporary, StringComparison.Ordinal) && WriterOf(name) is not null;
+        name.EndsWith(FolderStore.TemporarySuffix, StringComparison.Ordinal) && WriterOf(name) is not null;
 
     private static long? NumberIn(Match match) =>
         match.Success ? long.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture) : null;

@@ -13,9 +13,6 @@ namespace Grid.Server.Restores;
 /// <summary>Writes a backup's entries to closed keyspaces, as the runner of the restore's link. Thread-safe.</summary>
 internal sealed class RestoreLoader : IBackupHandler
 {
-    /// <inheritdoc cref="EntryCounter.MaxWholeStringBytes"/>
-    public const int MaxWholeStringBytes = EntryCounter.MaxWholeStringBytes;
-
     private const int MaxBytesInFlight = 16 << 20;
     private const int MaxFilledBytes = 8 << 10;
 
@@ -91,7 +88,7 @@ internal sealed class RestoreLoader : IBackupHandler
 
     private void Set(ShardLoader shard, string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long expiryUnixMs)
     {
-        int first = Math.Min(value.Length, MaxWholeStringBytes);
+        int first = Math.Min(value.Length, EntryCounter.MaxWholeStringBytes);
         CommandBuilder set = CommandBuilder.Start("SET"u8).Add(key).Add(value[..first]);
         Add(shard, keyspace, expiryUnixMs == 0 ? set : set.Add("PXAT"u8).Add(expiryUnixMs));
         if (first < value.Length)

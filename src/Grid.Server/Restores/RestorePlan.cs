@@ -22,7 +22,7 @@ internal sealed record TargetKeyspace(string Name, long Entries)
 
     public bool HasUniqueIndex { get; init; }
 
-    /// <summary>Whether the backup has a string for it that is longer than <see cref="RestoreLoader.MaxWholeStringBytes"/>.</summary>
+    /// <summary>Whether the backup has a string for it that is longer than <see cref="EntryCounter.MaxWholeStringBytes"/>.</summary>
     public bool GetsSplitString { get; init; }
 
     /// <summary>Whether an unfinished restore keeps it closed.</summary>
@@ -87,7 +87,7 @@ internal sealed class RestorePlan
         if (Closed.Find(one => one.GetsSplitString && (mode == RestoreMode.Missing || one.HasUniqueIndex)) is { } large)
         {
             throw new CommandException(ExitCode.No,
-                $"nothing was written, because a value of more than {RestoreLoader.MaxWholeStringBytes >> 20} MiB cannot be merged into " +
+                $"nothing was written, because a value of more than {EntryCounter.MaxWholeStringBytes >> 20} MiB cannot be merged into " +
                 $"keyspace '{large.Name}'. Restore that keyspace separately, with --exact or alongside with --map.");
         }
     }
