@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Grid.Transport;
 
 namespace Grid.Node.FullSync;
 
@@ -11,6 +12,9 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     // A third of a normal thread's share, which is enough to make progress when clients saturate the CPU.
     private const int BackgroundNiceness = 5;
     private const int ThreadsMax = 16;
+
+    /// <summary>Longer than that of any other thread, so that those preempt these when they wake.</summary>
+    private static readonly TimeSpan TimeSlice = TimeSpan.FromMilliseconds(5);
 
     /// <summary>The scheduler that the current thread belongs to, if any.</summary>
     [ThreadStatic]
@@ -83,6 +87,7 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
         _owner = this;
         _yielder = new CpuYielder(TimeProvider.System, static () => Thread.Yield());
         Niceness.OfThisThread(BackgroundNiceness);
+        ThreadTimeSlice.Request(TimeSlice);
         while (TryTake(out Task? task))
             TryExecuteTask(task);
     }

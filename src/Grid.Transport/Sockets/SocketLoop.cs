@@ -11,6 +11,9 @@ namespace Grid.Transport.Sockets;
 /// </remarks>
 public sealed class SocketLoop : IDisposable
 {
+    /// <summary>Shorter than the default, so that a request need not wait while a busy thread, such as the JIT's, ends its slice.</summary>
+    private static readonly TimeSpan TimeSlice = TimeSpan.FromMicroseconds(500);
+
     [ThreadStatic]
     private static bool _isLoopThread;
 
@@ -95,6 +98,7 @@ public sealed class SocketLoop : IDisposable
     private void Run()
     {
         _isLoopThread = true;
+        ThreadTimeSlice.Request(TimeSlice);
         _readCpuTime = ThreadCpuTime.CreateReader();
         while (!_isDisposed)
             RunRound();
