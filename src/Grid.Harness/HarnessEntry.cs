@@ -45,8 +45,9 @@ internal static class HarnessEntry
         _ => null,
     };
 
+    /// <summary>A <c>silo.json</c> belongs to the user's cluster, whose data directory a benchmark must not use.</summary>
     private static IHost BuildSilo(string[] settings) =>
-        SiloHost.Build(ServerSettings.Read(ServerConfiguration.Load(null, Overrides.Parse(settings, []))));
+        SiloHost.Build(ServerSettings.Read(ServerConfiguration.LoadFrom(path: null, Overrides.Parse(settings, []))));
 
     private static int Port(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -17,7 +17,8 @@ internal static partial class HarnessCommands
     /// <c>[suggest]</c> of a shell's completion, which passes the whole line as one argument.
     /// </summary>
     public static bool IsSelectedBy(string[] args) =>
-        Array.Find(args, static argument => argument is not ['-' or '[' or '/', ..])?.Split(' ')[0] is Bench or Chaos;
+        Array.Find(args, static argument => argument is not ['-' or '[' or '/', ..])?.Split(' ')
+            is [Bench or Chaos, ..] or [BundledProgram.Grid, Bench or Chaos, ..];
 
     /// <summary>Runs the harness. On Unix it replaces this process, so that it has the same ID, signals and pipes.</summary>
     /// <returns>The exit code.</returns>
@@ -77,7 +78,8 @@ internal static partial class HarnessCommands
     }
 
     private static CommandException StartFailure(string program, int error) => new(
-        ExitCode.Failed, $"failed to start {program}: {Marshal.GetPInvokeErrorMessage(error).TrimEnd('.')}. Check that it is executable.");
+        ExitCode.Failed,
+        $"failed to start {program}: {Marshal.GetPInvokeErrorMessage(error).TrimEnd('.')}. Check that it exists and is executable.");
 
     [LibraryImport("libc", EntryPoint = "execvp", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Exec(string file, string?[] arguments);

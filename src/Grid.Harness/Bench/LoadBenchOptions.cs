@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Keyspaces;
 
 namespace Grid.Harness.Bench;
 
@@ -76,6 +77,7 @@ public sealed record LoadBenchOptions
         InRange(ManyKeys, 1, 10_000, "--many");
         InRange(Duration.TotalSeconds, 0.1, TimeSpan.FromDays(1).TotalSeconds, "--seconds");
         InRange(WarmUp.TotalSeconds, 0, TimeSpan.FromHours(1).TotalSeconds, "--warm-up");
+        Checks.KeyspaceName(Keyspace);
     }
 
     private static void InRange(double value, double min, double max, string name)

@@ -55,9 +55,15 @@ internal sealed class ServerConfiguration
     /// <param name="file">The file to load, or null to search the current directory and then the executable's directory.</param>
     /// <param name="overrides">The settings from the command line.</param>
     /// <exception cref="CommandException">The file is missing, unreadable or not valid JSON.</exception>
-    public static ServerConfiguration Load(string? file, IReadOnlyDictionary<string, string?> overrides)
+    public static ServerConfiguration Load(string? file, IReadOnlyDictionary<string, string?> overrides) =>
+        LoadFrom(file is null ? Find() : GivenPath.Full(file, "--config"), overrides);
+
+    /// <summary>Loads all layers without searching for a file.</summary>
+    /// <param name="path">The full path of the file, or null for none.</param>
+    /// <param name="overrides">The settings from the command line.</param>
+    /// <exception cref="CommandException">The file is missing, unreadable or not valid JSON.</exception>
+    public static ServerConfiguration LoadFrom(string? path, IReadOnlyDictionary<string, string?> overrides)
     {
-        string? path = file is null ? Find() : GivenPath.Full(file, "--config");
         ConfigurationBuilder builder = new();
         builder.AddInMemoryCollection(Defaults);
         if (path is not null)

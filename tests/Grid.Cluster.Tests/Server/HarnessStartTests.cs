@@ -1,4 +1,5 @@
 using Grid.Cluster.Tests.Deploy;
+using Grid.Harness.Bench.Sync;
 using Grid.Server;
 using Xunit;
 
@@ -16,6 +17,24 @@ public sealed class HarnessStartTests
 
         Assert.Contains("Did you mean --keys?", outcome.Expect(ExitCode.Usage).Errors, StringComparison.Ordinal);
         Assert.Contains("Run 'grid bench --help'", outcome.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_invalid_keyspace_is_a_usage_error() =>
+        (await RunAsync(OperatorMachine.Program, "bench", "--keyspace", "a b", "--gateway", "127.0.0.1:1")).Expect(ExitCode.Usage);
+
+    [Fact]
+    public async Task A_silo_of_a_benchmark_ignores_the_settings_file_of_the_user()
+    {
+        using TemporaryDirectory home = new();
+        await File.WriteAllTextAsync(Path.Combine(home.Sub("work"), "silo.json"), "not JSON", TestContext.Current.CancellationToken);
+
+        // The invalid setting ends the silo as soon as it has loaded its configuration.
+        string[] arguments = [Path.Combine(OperatorMachine.Program, "Grid.Harness.dll"), SyncBenchSilo.SiloCommand, "Grid:ShardCount=0"];
+        await using ChildProcess silo = ChildProcess.Start("dotnet", arguments, home.Sub("work"));
+
+        Assert.NotEqual(ExitCode.Done, await silo.ExitAsync(WaitLimit));
+        Assert.Contains("Grid:ShardCount", silo.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

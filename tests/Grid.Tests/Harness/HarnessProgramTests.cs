@@ -62,6 +62,7 @@ public sealed class HarnessProgramTests
     [InlineData(true, "bench", "--keys", "10")]
     [InlineData(true, "--help", "chaos")]
     [InlineData(true, "[suggest:9]", "bench --m")]
+    [InlineData(true, "[suggest:14]", "grid bench --m")]
     [InlineData(false, "get", "bench")]
     [InlineData(false, "--help")]
     [InlineData(false, "")]
