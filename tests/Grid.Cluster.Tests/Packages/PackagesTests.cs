@@ -136,7 +136,6 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         await using ChildProcess silo = ChildProcess.Start(grid, ["serve", $"--silo-port={ports[0]}", $"--gateway-port={ports[1]}", $"--http-port={ports[2]}", "--first", $"127.0.0.1:{ports[0]}", "--Grid:ShardCount=4"], folder);
         await ManifestSilo.UntilAsync($"http://127.0.0.1:{ports[2]}/healthz/ready", HttpStatusCode.OK, silo);
         await workshop.RunAsync(folder, grid, "set", "hello", "world", "--gateway", $"127.0.0.1:{ports[1]}", "--timeout", "60");
-        await workshop.RunAsync(folder, grid, "bench", "--help");
         silo.Terminate();
         Assert.Equal(0, await silo.ExitAsync(TimeSpan.FromMinutes(2)));
     }
@@ -161,7 +160,20 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         string server = Path.Combine(folder, "tools", "server");
         Assert.Contains(server, options, StringComparison.Ordinal);
         await workshop.RunAsync(folder, "dotnet", Path.Combine(server, "grid.dll"), "config", "check");
-        await workshop.RunAsync(folder, "dotnet", Path.Combine(server, "grid.dll"), "bench", "--help");
+    }
+
+    [Theory]
+    [InlineData("Grid.Server", "tools/net10.0/any")]
+    [InlineData("Grid.Aspire.Hosting", "tools/server")]
+    public async Task A_package_with_grid_also_runs_the_harness(string name, string server)
+    {
+        string folder = workshop.Folder($"harness-of-{name}");
+        string package = Directory.GetFiles(workshop.Packages, $"{name}.*.nupkg").Single();
+        await ZipFile.ExtractToDirectoryAsync(package, folder, TestContext.Current.CancellationToken);
+
+        string help = await workshop.RunAsync(folder, "dotnet", Path.Combine(folder, server, "grid.dll"), "bench", "--help");
+
+        Assert.Contains("--outstanding", help, StringComparison.Ordinal);
     }
 
     [Fact]
