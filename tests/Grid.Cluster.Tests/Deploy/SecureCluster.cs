@@ -58,6 +58,9 @@ internal sealed class SecureCluster : IAsyncDisposable
     /// <summary>The environment variables of the silos that are started from now on.</summary>
     public Dictionary<string, string> SiloEnvironment { get; } = [];
 
+    /// <summary>The binary of the silos that are started from now on.</summary>
+    public string SiloBinary { get; set; } = GridBinary.Path;
+
     public int SiloPort => _ports[0];
 
     public int GatewayPort => _ports[1];
@@ -106,8 +109,8 @@ internal sealed class SecureCluster : IAsyncDisposable
     {
         string[] arguments = ["serve", $"--Grid:RespPort={_ports[2]}", $"--Grid:RespAddress={Hosts[silo]}", .. _settings, .. settings];
         string[] command = _network is null
-            ? [GridBinary.Path, .. arguments]
-            : [.. _network.WithinSilo(silo), GridBinary.Path, .. arguments, $"--Grid:DataDirectory={DataOf(silo)}"];
+            ? [SiloBinary, .. arguments]
+            : [.. _network.WithinSilo(silo), SiloBinary, .. arguments, $"--Grid:DataDirectory={DataOf(silo)}"];
         return _silos[silo] = Track(ChildProcess.Start(command[0], command[1..], DirectoryOf(silo), SiloEnvironment));
     }
 
@@ -116,7 +119,7 @@ internal sealed class SecureCluster : IAsyncDisposable
     {
         string host = HostOf(SiloCount);
         string[] own = [$"--Silo:Name={host}", $"--Silo:Address={host}", "--Silo:HttpPort=0", $"--Grid:DataDirectory={DataOf(SiloCount)}"];
-        return Track(ChildProcess.Start(GridBinary.Path, ["serve", .. _settings, .. own], DirectoryOf(0)));
+        return Track(ChildProcess.Start(SiloBinary, ["serve", .. _settings, .. own], DirectoryOf(0)));
     }
 
     /// <summary>Sends SIGKILL to a silo and waits for its exit.</summary>

@@ -38,7 +38,7 @@ public sealed class StoreClusterTests : IAsyncLifetime
         using TemporaryDirectory home = new();
         await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous, [GridProcesses.NoFreezes, .. _database.SiloArguments]);
         string[] settings = [$"ConnectionStrings:grid={cluster.Gateways}"];
-        foreach ((int silo, string binary) in new[] { (0, GridBinary.Path), (1, GridBinary.Path), (0, previous.Server) })
+        foreach ((int silo, string binary) in new[] { (0, GridBinary.Harness), (1, GridBinary.Harness), (0, previous.Server) })
         {
             await UseClientAsync(settings, async grid =>
             {
@@ -71,7 +71,11 @@ public sealed class StoreClusterTests : IAsyncLifetime
     public async Task Stores_work_with_TLS_and_users_and_through_a_failover()
     {
         await using SecureCluster cluster =
-            await SecureCluster.StartAsync(["--Grid:ShardCount=6", GridProcesses.NoFreezes, .. _database.SiloArguments]);
+            await SecureCluster.CreateAsync(["--Grid:ShardCount=6", GridProcesses.NoFreezes, .. _database.SiloArguments]);
+        cluster.SiloBinary = GridBinary.Harness;
+        for (int silo = 0; silo < SecureCluster.SiloCount; silo++)
+            cluster.StartSilo(silo);
+        await cluster.WaitUntilReadyAsync();
         await cluster.AddUserAsync("shop", "secret", $"{Behind}=data", $"{Through}=data");
         await UseClientAsync([.. cluster.ClientSettings("shop", "secret").Select(static pair => $"{pair.Key}={pair.Value}")], async grid =>
         {

@@ -1,4 +1,5 @@
 using Grid.Cluster.Tests.Deploy;
+using Grid.Server.Programs;
 using Grid.Testing;
 using Xunit;
 
@@ -20,6 +21,9 @@ public sealed class GridBinary : IAsyncLifetime
 
     public static string Path { get; private set; } =
         Environment.GetEnvironmentVariable(PathVariable) ?? System.IO.Path.Combine(AppContext.BaseDirectory, "grid");
+
+    /// <summary>The harness, whose <c>serve</c> also has the options for consumers and backing stores.</summary>
+    public static string Harness { get; } = System.IO.Path.Combine(AppContext.BaseDirectory, BundledProgram.Harness);
 
     public async ValueTask InitializeAsync()
     {

@@ -3,7 +3,6 @@ using Grid.Client;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Harness.Chaos.Delivery;
-using Grid.Server.Programs;
 using Grid.WorkQueues;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -37,7 +36,7 @@ public sealed class DeliveryUpgradeTests
         int sent = 0;
 
         // The previous release has the consumers in grid itself.
-        string current = Path.Combine(AppContext.BaseDirectory, BundledProgram.Harness);
+        string current = GridBinary.Harness;
         foreach ((int silo, string binary) in new[] { (0, current), (1, current), (0, previous.Server), (2, current) })
         {
             await SendAsync();
