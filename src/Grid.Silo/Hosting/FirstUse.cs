@@ -4,6 +4,7 @@ using Grid.Silo.Contracts;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Hosting;
 
@@ -13,10 +14,11 @@ internal sealed class FirstUse : IDisposable
     private readonly IServiceProvider _services;
     private Owner _owner;
 
-    public FirstUse(IServiceProvider services, HostSettings settings)
+    public FirstUse(IServiceProvider services, HostSettings settings, ILogger<LocalSiloStart> logger)
     {
         _services = services;
-        Calls = new LocalSiloStart(StartAsync, settings.StartWait > TimeSpan.Zero ? settings.StartWait : HostSettings.DefaultStartWait);
+        TimeSpan limit = settings.StartWait > TimeSpan.Zero ? settings.StartWait : HostSettings.DefaultStartWait;
+        Calls = new LocalSiloStart(StartAsync, limit, logger);
     }
 
     private enum Owner { None, FirstUse, Host }

@@ -21,6 +21,7 @@ internal sealed class SiloService(
         services.Insert(position, ServiceDescriptor.Singleton<IHostedService, SiloService>());
         if (orleans is not null)
             services.Remove(orleans);
+        EarlierServices.AddTo(services, position);
         services.AddSingleton(provider => new HostedStart.OrleansService(orleans?.Create<IHostedService>(provider)));
     }
 
@@ -30,7 +31,11 @@ internal sealed class SiloService(
         return start.CheckAsync(cancellationToken);
     }
 
-    public Task StartAsync(CancellationToken cancellationToken) => start.JoinAsync(cancellationToken);
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        firstUse.Calls.Release();
+        return start.JoinAsync(cancellationToken);
+    }
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
