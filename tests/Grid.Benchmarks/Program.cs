@@ -39,8 +39,8 @@ else if (args is [GrainFloor.CommandName, string grid, .. string[] floor])
     await GrainFloor.RunAsync(grid, floor);
 else if (args is [FloorCluster.SiloArgument, string firstPort, string index])
     await FloorCluster.RunOrleansSiloAsync(firstPort, index);
-else if (args is [PageCost.CommandName, ..])
-    Environment.ExitCode = await PageCost.RunAsync(args[1..]);
+else if (args is [PageCost.CommandName or DeploymentCost.CommandName, ..])
+    Environment.ExitCode = await PageCommand.RunAsync(args[0], args[1..]);
 else if (args is [PageApplication.CommandName, .. string[] settings])
     await PageApplication.RunAsync(settings);
 else if (args is [StreamCost.CommandName, .. string[] streams])

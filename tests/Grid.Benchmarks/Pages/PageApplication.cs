@@ -5,6 +5,7 @@ using Grid.Harness.Chaos;
 using Grid.OrleansProviders;
 using Grid.Silo;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Configuration;
@@ -15,7 +16,7 @@ using StackExchange.Redis;
 
 namespace Grid.Benchmarks.Pages;
 
-/// <summary>One instance of the web application of <see cref="PageCost"/>. It embeds Grid unless the setting Valkey names a server.</summary>
+/// <summary>One instance of the web application of <see cref="PageCommand"/>. It embeds Grid unless the setting Valkey is set.</summary>
 internal static class PageApplication
 {
     public const string CommandName = "page-application";
@@ -34,12 +35,15 @@ internal static class PageApplication
     {
         WebApplicationBuilder builder = WebApplication.CreateBuilder(settings);
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
+        builder.Services.AddHealthChecks();
         if (builder.Configuration["Valkey"] is { } valkey)
             UseValkey(builder, ConfigurationOptions.Parse(valkey));
         else
             UseGrid(builder);
 
         await using WebApplication app = builder.Build();
+        app.UseExceptionHandler(new ExceptionHandlerOptions { ExceptionHandler = WriteErrorAsync });
+        app.MapHealthChecks("/health");
         app.MapGet("/settled", IsSettledAsync);
         app.MapGet("/fill/{id:int}", FillAsync);
         app.MapGet("/empty/{id:int}", static (int id) => Results.Ok());
@@ -54,6 +58,7 @@ internal static class PageApplication
     private static void UseGrid(WebApplicationBuilder builder)
     {
         builder.AddGrid();
+        builder.Services.AddHealthChecks().AddGrid();
         builder.Services.AddGridDistributedCache();
         builder.UseOrleans(static silo => silo.AddGridGrainStorageAsDefault());
     }
@@ -67,6 +72,9 @@ internal static class PageApplication
             .UseRedisClustering(clustering => clustering.ConfigurationOptions = valkey)
             .AddRedisGrainStorageAsDefault(storage => storage.ConfigurationOptions = valkey));
     }
+
+    private static Task WriteErrorAsync(HttpContext context) =>
+        context.Response.WriteAsync($"{context.Features.Get<IExceptionHandlerFeature>()?.Error}");
 
     /// <summary>Returns whether Grid has all its copies and moves no primary, which would leave placed grains behind.</summary>
     private static async Task<bool> IsSettledAsync(IGrainFactory grains)

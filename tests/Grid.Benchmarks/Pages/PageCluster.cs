@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using Grid.Harness.Bench;
 using Grid.Harness.Bench.Running;
+using Grid.Harness.Bench.Steady;
 using Grid.Harness.Networks;
 using Grid.Harness.Processes;
 using Grid.Server;
@@ -10,66 +11,92 @@ using StackExchange.Redis;
 namespace Grid.Benchmarks.Pages;
 
 /// <summary>The instances of <see cref="PageApplication"/>, each in its own network namespace, and their HTTP client.</summary>
-internal sealed class PageCluster(IReadOnlyList<NetworkNamespace> hosts) : IAsyncDisposable
+internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
 {
     public const int Instances = 3;
 
+    private const string GridServer = "grid";
     private const int SiloPort = 11111, GatewayPort = 30000, HttpPort = 8080, ValkeyPort = 6379;
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan ProbePeriod = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The time for the last requests to reach an instance that is about to stop.</summary>
+    private static readonly TimeSpan StopDelay = TimeSpan.FromMilliseconds(500);
+
+    private static readonly int[] AllHosts = [.. Enumerable.Range(0, Instances)];
 
     private readonly BenchFolder _folder = BenchFolder.CreatePrivate();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(30) };
     private readonly List<LoggedProcess> _instances = [];
     private readonly List<RedisServer> _servers = [];
+    private string[] _settings = [];
+    private volatile int[] _servingHosts = AllHosts;
+    private int _seed;
+
+    /// <summary>The products on which the application can run.</summary>
+    public static IReadOnlyList<string> Servers { get; } = [GridServer, "valkey"];
 
     /// <summary>The CPU time of all instances and Valkey servers.</summary>
-    public TimeSpan CpuTime =>
-        ProcessCpuTime.Of([.. _instances.Select(static instance => instance.Id), .. _servers.Select(static server => server.Id)]);
+    public TimeSpan CpuTime => ProcessCpuTime.Of(ProcessIds);
 
-    /// <summary>Starts instances that embed Grid, and waits until it has all its copies.</summary>
-    public async Task StartOnGridAsync(CancellationToken cancellation)
+    /// <summary>The resident memory of all instances and Valkey servers.</summary>
+    public long ResidentBytes => ProcessIds.Sum(static id =>
     {
-        string silos = string.Join(',', Enumerable.Range(0, Instances).Select(static host => EndpointOf(host, SiloPort)));
-        await StartInstancesAsync(
-            [$"--ConnectionStrings:grid={silos}", "--Grid:Profile=Production", "--Grid:DataDirectory=data", "--Security:AllowInsecure=true"],
-            cancellation);
-        for (var waited = Stopwatch.StartNew(); await GetAsync(0, "settled", cancellation) != "true"; await Task.Delay(500, cancellation))
-        {
-            if (waited.Elapsed > StartTimeout)
-                throw new CommandException(ExitCode.Failed, $"Grid is still moving shards after {StartTimeout.TotalSeconds} s.");
-        }
+        using Process process = Process.GetProcessById(id);
+        return process.WorkingSet64;
+    });
+
+    private int[] ProcessIds => [.. _instances.Select(static instance => instance.Id), .. _servers.Select(static server => server.Id)];
+
+    /// <summary>Starts the instances on one of the <see cref="Servers"/>, and waits until it has all its copies.</summary>
+    /// <returns>The time from the start of the instances until all of them were healthy.</returns>
+    public async Task<TimeSpan> StartAsync(string server, CancellationToken cancellation)
+    {
+        bool isGrid = server == GridServer;
+        if (!isGrid)
+            await StartValkeyAsync(cancellation);
+        _settings = isGrid ? GridSettings() : [$"--Valkey={EndpointOf(0, ValkeyPort)}"];
+        long began = Stopwatch.GetTimestamp();
+        _instances.AddRange(AllHosts.Select(StartInstance));
+        await Task.WhenAll(AllHosts.Select(host => WaitUntilReadyAsync(host, cancellation)));
+        TimeSpan startup = Stopwatch.GetElapsedTime(began);
+        await (isGrid ? WaitForGridAsync(cancellation) : WaitForValkeyAsync());
+        return startup;
     }
 
-    /// <summary>Starts a Valkey server on each host, of which the first is the primary, and instances that use it.</summary>
-    public async Task StartOnValkeyAsync(string program, CancellationToken cancellation)
+    /// <summary>Stops an instance gracefully, and starts it again. Meanwhile, it gets no requests, as behind a load balancer.</summary>
+    /// <returns>The time from the signal until the new instance was healthy.</returns>
+    public async Task<TimeSpan> RestartAsync(int host, CancellationToken cancellation)
     {
-        IPEndPoint primary = EndpointOf(0, ValkeyPort);
-        for (int host = 0; host < Instances; host++)
-        {
-            IPEndPoint own = EndpointOf(host, ValkeyPort);
-            string[] command =
-            [
-                .. hosts[host].Within, program, .. RedisServer.Arguments(own, FolderOf(host)),
-                "--appendonly", "yes", "--repl-diskless-sync-delay", "0",
-                .. host == 0 ? [] : (string[])["--replicaof", .. primary.ToString().Split(':')],
-            ];
-            _servers.Add(await RedisServer.StartAsync(command, own, FolderOf(host), TextWriter.Null, cancellation));
-        }
-
-        await StartInstancesAsync([$"--Valkey={primary}"], cancellation);
-        await using ConnectionMultiplexer connection = await ConnectionMultiplexer.ConnectAsync($"{primary},asyncTimeout=30000");
-        if ((int)await connection.GetDatabase().ExecuteAsync("WAIT", Instances - 1, 20_000) < Instances - 1)
-            throw new CommandException(ExitCode.Failed, "the replicas of Valkey did not sync within 20 s.");
+        _servingHosts = [.. AllHosts.Except([host])];
+        await Task.Delay(StopDelay, cancellation);
+        long began = Stopwatch.GetTimestamp();
+        LoggedProcess stopping = _instances[host];
+        stopping.Terminate();
+        if (!await stopping.EndsWithinAsync(StopTimeout))
+            throw new CommandException(ExitCode.Failed, $"an instance did not stop. Its output:{Environment.NewLine}{stopping.LastLines}");
+        _instances[host] = StartInstance(host);
+        await stopping.DisposeAsync();
+        await WaitUntilReadyAsync(host, cancellation);
+        _servingHosts = AllHosts;
+        return Stopwatch.GetElapsedTime(began);
     }
 
-    /// <summary>Returns a load target that requests a route for random pages, at random instances.</summary>
-    public ILoadStore StoreOf(string route, int pages) => new RouteStore(this, route, pages);
+    /// <summary>Requests a route for random pages, at random times and instances.</summary>
+    public async Task<OpenLoad> LoadAsync(string route, int requestsPerSecond, TimeSpan duration, CancellationToken cancellation)
+    {
+        LoadBenchOptions workload = new() { Duration = duration, Seed = ++_seed };
+        OpenLoad load = new(new RouteStore(this, route, setup.Pages), workload, values: []) { MaxInFlight = 1000 };
+        await load.RunAsync(requestsPerSecond, cancellation);
+        return load;
+    }
 
     /// <summary>Requests a route once for each page.</summary>
-    public Task VisitAllAsync(string route, int pages, CancellationToken cancellation) => Parallel.ForAsync(
+    public Task VisitAllAsync(string route, CancellationToken cancellation) => Parallel.ForAsync(
         0,
-        pages,
+        setup.Pages,
         new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = cancellation },
         async (page, token) => await GetAsync(page % Instances, $"{route}/{page}", token));
 
@@ -83,34 +110,92 @@ internal sealed class PageCluster(IReadOnlyList<NetworkNamespace> hosts) : IAsyn
 
     private static IPEndPoint EndpointOf(int host, int port) => new(DelaySwitch.AddressOf(host), port);
 
+    private static string[] GridSettings() =>
+    [
+        $"--ConnectionStrings:grid={string.Join(',', AllHosts.Select(static host => EndpointOf(host, SiloPort)))}",
+        "--Grid:Profile=Production", "--Grid:DataDirectory=data", "--Security:AllowInsecure=true",
+    ];
+
+    private static async Task WaitForValkeyAsync()
+    {
+        IPEndPoint primary = EndpointOf(0, ValkeyPort);
+        await using ConnectionMultiplexer connection = await ConnectionMultiplexer.ConnectAsync($"{primary},asyncTimeout=30000");
+        if ((int)await connection.GetDatabase().ExecuteAsync("WAIT", Instances - 1, 20_000) < Instances - 1)
+            throw new CommandException(ExitCode.Failed, "the replicas of Valkey did not sync within 20 s.");
+    }
+
     private string FolderOf(int host) => Directory.CreateDirectory(Path.Combine(_folder.FullName, $"host-{host}")).FullName;
 
-    private Task<string> GetAsync(int host, string path, CancellationToken cancellation) =>
-        _http.GetStringAsync($"http://{EndpointOf(host, HttpPort)}/{path}", cancellation);
+    private Task<HttpResponseMessage> SendAsync(int host, string path, CancellationToken cancellation) =>
+        _http.GetAsync($"http://{EndpointOf(host, HttpPort)}/{path}", cancellation);
 
-    private async Task StartInstancesAsync(string[] settings, CancellationToken cancellation)
+    private async Task<string> GetAsync(int host, string path, CancellationToken cancellation)
     {
-        for (int host = 0; host < Instances; host++)
+        using HttpResponseMessage response = await SendAsync(host, path, cancellation);
+        string body = await response.Content.ReadAsStringAsync(cancellation);
+        return response.IsSuccessStatusCode
+            ? body
+            : throw new CommandException(ExitCode.Failed, $"/{path} returned status {(int)response.StatusCode}. {body}");
+    }
+
+    private async Task WaitUntilReadyAsync(int host, CancellationToken cancellation)
+    {
+        LoggedProcess instance = _instances[host];
+        var waited = Stopwatch.StartNew();
+        await instance.UntilReadyAsync(StartTimeout, cancellation);
+        while (instance.IsReady && waited.Elapsed < StartTimeout)
         {
-            string[] command =
-            [
-                .. hosts[host].Within, .. OwnProgram.Command(), PageApplication.CommandName, .. settings,
-                $"--urls=http://{EndpointOf(host, HttpPort)}", $"--Silo:Address={DelaySwitch.AddressOf(host)}",
-                $"--Silo:SiloPort={SiloPort}", $"--Silo:GatewayPort={GatewayPort}",
-            ];
-            _instances.Add(LoggedProcess.Start(command, TextWriter.Null, FolderOf(host), PageApplication.Started));
+            using HttpResponseMessage health = await SendAsync(host, "health", cancellation);
+            if (health.IsSuccessStatusCode)
+                return;
+            await Task.Delay(ProbePeriod, cancellation);
         }
 
-        await Task.WhenAll(_instances.Select(instance => instance.UntilReadyAsync(StartTimeout, cancellation)));
-        if (_instances.Find(static instance => !instance.IsReady) is { } failed)
-            throw new CommandException(ExitCode.Failed, $"an instance did not start. Its output:{Environment.NewLine}{failed.LastLines}");
+        throw new CommandException(ExitCode.Failed, $"an instance is not healthy. Its output:{Environment.NewLine}{instance.LastLines}");
+    }
+
+    private async Task WaitForGridAsync(CancellationToken cancellation)
+    {
+        for (var waited = Stopwatch.StartNew(); await GetAsync(0, "settled", cancellation) != "true"; await Task.Delay(500, cancellation))
+        {
+            if (waited.Elapsed > StartTimeout)
+                throw new CommandException(ExitCode.Failed, $"Grid is still moving shards after {StartTimeout.TotalSeconds} s.");
+        }
+    }
+
+    /// <summary>Starts a Valkey server on each host, of which the first is the primary.</summary>
+    private async Task StartValkeyAsync(CancellationToken cancellation)
+    {
+        foreach (int host in AllHosts)
+        {
+            IPEndPoint own = EndpointOf(host, ValkeyPort);
+            string[] command =
+            [
+                .. setup.Hosts[host].Within, setup.ValkeyProgram, .. RedisServer.Arguments(own, FolderOf(host)),
+                "--appendonly", "yes", "--repl-diskless-sync-delay", "0",
+                .. host == 0 ? [] : (string[])["--replicaof", .. EndpointOf(0, ValkeyPort).ToString().Split(':')],
+            ];
+            _servers.Add(await RedisServer.StartAsync(command, own, FolderOf(host), TextWriter.Null, cancellation));
+        }
+    }
+
+    private LoggedProcess StartInstance(int host)
+    {
+        string[] command =
+        [
+            .. setup.Hosts[host].Within, .. OwnProgram.Command(), PageApplication.CommandName, .. _settings,
+            $"--urls=http://{EndpointOf(host, HttpPort)}", $"--Silo:Address={DelaySwitch.AddressOf(host)}",
+            $"--Silo:SiloPort={SiloPort}", $"--Silo:GatewayPort={GatewayPort}",
+        ];
+        return LoggedProcess.Start(command, TextWriter.Null, FolderOf(host), PageApplication.Started);
     }
 
     private sealed class RouteStore(PageCluster cluster, string route, int pages) : ILoadStore
     {
         public async ValueTask<LoadOutcome> CallAsync(LoadOperation operation, LoadCaller caller)
         {
-            await cluster.GetAsync(caller.Draw(Instances), $"{route}/{caller.Draw(pages)}", CancellationToken.None);
+            int[] hosts = cluster._servingHosts;
+            await cluster.GetAsync(hosts[caller.Draw(hosts.Length)], $"{route}/{caller.Draw(pages)}", CancellationToken.None);
             return new LoadOutcome(Operations: 1, Misses: 0, ConditionsFailed: 0);
         }
 

@@ -21,6 +21,7 @@ internal static class FigurePages
         ("embedded", "peak", FigureTables.Embedded),
         ("page", "page", FigureTables.Page),
         ("placement", "page", FigureTables.Placement),
+        ("deployment", "deployment", FigureTables.Deployment),
         ("grains", "grains", FigureTables.Grains),
         ("peak", "peak", FigureTables.Peak),
         ("same-client", "same-client", FigureTables.SameClient),

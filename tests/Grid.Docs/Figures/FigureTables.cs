@@ -76,6 +76,19 @@ internal static class FigureTables
     public static Table<JsonElement> Placement(JsonElement[] reports) =>
         Requests(reports.Single(), ("grain", "Default placement"), ("placed-grain", "`[PlaceWithState]`"));
 
+    public static Table<JsonElement> Deployment(JsonElement[] reports)
+    {
+        Table<JsonElement> table = Application(reports.Single());
+        table.Add("First start of all instances, s", static round => round.Number("startSeconds"));
+        table.Add("Memory of all processes, MiB", static round => round.Number("residentBytes") / (1 << 20));
+        table.Add("Rolling restart, s", static round => round.Number("deploySeconds"));
+        table.Add("Meanwhile: p50, ms", static round => round.Number("p50Us") / 1000);
+        table.Add("Meanwhile: p99, ms", static round => round.Number("p99Us") / 1000);
+        table.Add("Meanwhile: longest request, ms", static round => round.Number("maxUs") / 1000);
+        table.Add("Meanwhile: failed requests", static round => round.Number("failed"));
+        return table;
+    }
+
     public static Table<JsonElement> Grains(JsonElement[] reports)
     {
         Table<JsonElement> table = new("Microseconds, no TLS", Columns(reports.Single().Items(), static round => round.Text("api")));
@@ -171,18 +184,24 @@ internal static class FigureTables
         return table;
     }
 
-    /// <summary>Builds a table of some routes of the web application.</summary>
-    private static Table<JsonElement> Requests(JsonElement report, params (string Route, string Label)[] routes)
+    /// <summary>Creates an empty table for a benchmark of the web application.</summary>
+    private static Table<JsonElement> Application(JsonElement report)
     {
         JsonElement[] rounds = report.Items("rounds");
         string rate = Report.Number(report.Number("requestsPerSecond"));
-        Table<JsonElement> table = new(
+        return new(
             $"{rate} requests/s, hosts {Report.Number(report.Number("roundTripMs"))} ms apart, no TLS",
             ("Grid, embedded", rounds.Of("grid")),
             ("Valkey", rounds.Of("valkey")))
         {
             Ratios = [("Grid / Valkey", 0, 1)],
         };
+    }
+
+    /// <summary>Builds a table of some routes of the web application.</summary>
+    private static Table<JsonElement> Requests(JsonElement report, params (string Route, string Label)[] routes)
+    {
+        Table<JsonElement> table = Application(report);
         foreach ((string route, string label) in routes)
         {
             table.Add($"{label}: p50, ms", static round => round.Number("p50Us") / 1000, HasRoute);

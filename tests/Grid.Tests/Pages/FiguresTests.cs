@@ -54,6 +54,32 @@ public sealed class FiguresTests
     }
 
     [Fact]
+    public void A_deployment_compares_the_medians_of_both_products()
+    {
+        object[] rounds = [Round("grid", 12), Round("valkey", 4), Round("grid", 8), Round("grid", 10)];
+        JsonElement report = JsonSerializer.SerializeToElement(new { requestsPerSecond = 100, roundTripMs = 2, rounds });
+
+        string table = FigureTables.Deployment([report]).ToString();
+
+        Assert.Contains("| First start of all instances, s | 10 (8–12) | 4 | 2.50 |", table);
+        Assert.Contains("| Memory of all processes, MiB | 10 (8–12) | 4 | 2.50 |", table);
+        Assert.Contains("| Meanwhile: p99, ms | 20 (16–24) | 8 | 2.50 |", table);
+        Assert.Contains("| Meanwhile: failed requests | 0 | 0 |  |", table);
+
+        static object Round(string server, int size) => new
+        {
+            server,
+            startSeconds = size,
+            residentBytes = size << 20,
+            deploySeconds = 3 * size,
+            p50Us = 1000 * size,
+            p99Us = 2000 * size,
+            maxUs = 5000 * size,
+            failed = 0,
+        };
+    }
+
+    [Fact]
     public void Memory_rows_combine_the_runs_of_one_type()
     {
         string table = FigureTables.Memory([Run(3), Run(1), Run(2)]).ToString();
@@ -108,6 +134,19 @@ public sealed class FiguresTests
 
         Assert.Equal(Summary.Of(benchmarks), MarkedBlock.Read(readme, Summary.Block));
         Assert.Throws<InvalidDataException>(() => Summary.Of(MarkedBlock.Replace(benchmarks, "page", "")));
+    }
+
+    [Fact]
+    public void The_summary_divides_the_median_of_Grid_by_that_of_its_peer()
+    {
+        const string Table = """
+            | Large sync | Redis | Grid, new silos |
+            | --- | --- | --- |
+            | Until the replicas are in sync, s | 500 (1–900) | 1,250 (3–2,000) |
+            """;
+        string benchmarks = MarkedBlock.Replace(string.Join('\n', Page.Read(FigurePages.Benchmarks).Lines), "large-sync", Table);
+
+        Assert.Contains(", s | 1,250 | 500 | 2.50 |", Summary.Of(benchmarks));
     }
 
     [Fact]
