@@ -197,15 +197,18 @@ internal sealed class GridCluster : IAsyncDisposable
     /// <summary>Returns the content digests of a shard's copies.</summary>
     public async Task<IReadOnlyList<(string Silo, long Offset, string Digest)>> DigestAsync(int shard)
     {
-        List<(string Silo, long Offset, string Digest)> digests = [];
+        List<CopyDigest> digests = [];
         foreach (InProcessSiloHandle silo in Silos)
         {
             IGridSiloServiceClient client = ServicesOf(silo).GetRequiredService<IGridSiloServiceClient>();
             if (await client.At(silo.SiloAddress).DigestAsync(shard) is { } digest)
-                digests.Add((digest.Silo, digest.Offset, digest.Problem ?? $"{digest.Digest} {digest.Sessions}"));
+                digests.Add(digest);
         }
 
-        return digests;
+        // Each copy ends sessions at its own time, and then has no digest of their records. A killed silo may have notified only one.
+        bool haveRecords = digests.TrueForAll(static copy => copy.Sessions.Length > 0);
+        return digests.ConvertAll(copy =>
+            (copy.Silo, copy.Offset, copy.Problem ?? $"{copy.Digest} {(haveRecords ? copy.Sessions : copy.SessionMarkers)}"));
     }
 
     private static CopyName[] InSync(HostedCopy[] hosted)
