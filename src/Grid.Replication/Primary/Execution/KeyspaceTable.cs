@@ -91,7 +91,7 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
     /// <summary>Applies the configured limits to a keyspace.</summary>
     private PrimaryKeyspace Bound(PrimaryKeyspace keyspace)
     {
-        keyspace.Bounds = term.Options.Keyspaces.GetValueOrDefault(keyspace.Data.Name) ?? term.Options.DefaultBounds?.Invoke(keyspace.Data.Name);
+        keyspace.Bounds = BoundsOf(keyspace.Data.Name);
         EvictionPolicy eviction = keyspace.Bounds?.Eviction ?? EvictionPolicy.None;
         keyspace.Data.TrackUses(eviction);
         if (keyspace.IsLimited || eviction != EvictionPolicy.None)
@@ -108,6 +108,10 @@ internal sealed class KeyspaceTable(PrimaryTerm term)
             Idling.Add(keyspace);
         return keyspace;
     }
+
+    /// <summary>The staging keyspace has no limits, because the records of transactions, backing stores and links must stay.</summary>
+    private KeyspaceBounds? BoundsOf(string name) =>
+        name == StagingKeyspace.Name ? null : term.Options.Keyspaces.GetValueOrDefault(name) ?? term.Options.DefaultBounds?.Invoke(name);
 
     private void Track(PrimaryKeyspace keyspace)
     {
