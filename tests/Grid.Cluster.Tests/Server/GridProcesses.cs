@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Server;
 using Grid.Server.Clusters;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
@@ -79,17 +80,23 @@ internal sealed class GridProcesses : IAsyncDisposable
         if (_connection is not null)
             await _connection.DisposeAsync();
         _gatewaySilo = silo;
-        _connection = await ClusterConnection.OpenAsync(
-            new ConnectPlan
-            {
-                ClusterId = "grid",
-                ServiceId = "grid",
-                Gateways = [new IPEndPoint(IPAddress.Loopback, Gateway)],
-                StoreConnection = "",
-                Timeout = TimeSpan.FromSeconds(60),
-                Verbose = false,
-            },
-            TestContext.Current.CancellationToken);
+        ConnectPlan plan = new()
+        {
+            ClusterId = "grid",
+            ServiceId = "grid",
+            Gateways = [new IPEndPoint(IPAddress.Loopback, Gateway)],
+            StoreConnection = "",
+            Timeout = TimeSpan.FromSeconds(60),
+            Verbose = false,
+        };
+        try
+        {
+            _connection = await ClusterConnection.OpenAsync(plan, TestContext.Current.CancellationToken);
+        }
+        catch (CommandException failure)
+        {
+            Assert.Fail($"{failure}\n{DescribeSilos()}");
+        }
     }
 
     /// <summary>A wrapper command for silos that are started from now on.</summary>
@@ -185,7 +192,7 @@ internal sealed class GridProcesses : IAsyncDisposable
             }
 
             if (isOver)
-                Assert.Fail($"After {limit.TotalSeconds} s it is still not so that {what}:\n{silence}\n{(status is null ? "no status" : Describe(status))}\n{string.Join("\n", _silos.Select(silo => Tail(silo.Output + silo.Errors)))}");
+                Assert.Fail($"After {limit.TotalSeconds} s it is still not so that {what}:\n{silence}\n{(status is null ? "no status" : Describe(status))}\n{DescribeSilos()}");
 
             // A status costs every silo CPU time, so a long wait polls less often.
             double waitedMs = System.Diagnostics.Stopwatch.GetElapsedTime(start).TotalMilliseconds;
@@ -203,6 +210,10 @@ internal sealed class GridProcesses : IAsyncDisposable
         return status.Shards.All(shard => shard.Primary is not null && active.Contains(shard.Primary) && shard.InSync.Count == copies && shard.InSync.Distinct().All(active.Contains) && shard.InSync.Distinct().Count() == copies
             && shard.InSync.All(silo => shard.Copies.Any(copy => copy.Silo == silo && copy.State == "Complete")));
     }
+
+    /// <summary>Returns the state and the latest output of each silo's process, for the message of a failure.</summary>
+    public string DescribeSilos() => string.Join("\n", _silos.Select(static (silo, index) =>
+        $"Process {index} {(silo.HasExited ? "has exited" : "is running")}:\n{Tail(silo.Output + silo.Errors)}"));
 
     public async ValueTask DisposeAsync()
     {
