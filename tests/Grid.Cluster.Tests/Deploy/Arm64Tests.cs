@@ -1,6 +1,9 @@
 using Grid.Client;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Deploy;
@@ -46,11 +49,35 @@ public sealed class Arm64Tests : IDisposable
         cluster.Binary = grid[^1];
         ChildProcess silo = cluster.Silo(cluster.StartSilo(sameAs: 0));
         await Until.OverAsync("the emulated silo starts", WaitForBannerAsync(silo), EmulationTime);
-        await cluster.ConnectAsync(0);
 
-        IKeyspace<int, string> entries = cluster.Grid.GetKeyspace<int, string>(Keyspace);
-        for (int key = 0; key < Entries; key++)
-            Assert.Equal(ValueOf(key), (await entries.GetAsync(key, cancellationToken: Token)).Value);
+        using IHost client = CreatePatientClient(cluster.GatewayPort(0));
+        await Until.OverAsync("the client connects", client.StartAsync(Token), EmulationTime);
+        IKeyspace<int, string> entries = client.Services.GetRequiredService<IGrid>().GetKeyspace<int, string>(Keyspace);
+        try
+        {
+            for (int key = 0; key < Entries; key++)
+                Assert.Equal(ValueOf(key), (await entries.GetAsync(key, cancellationToken: Token)).Value);
+        }
+        catch (GridException failure)
+        {
+            Assert.Fail($"{failure}\n{cluster.DescribeSilos()}");
+        }
+
+        await client.StopAsync(Token);
+    }
+
+    /// <summary>
+    /// The emulated silo's first handshake can exceed the default of 2 s. Orleans' gateway replies on the connection that it registered
+    /// last, which can then be one that the client has abandoned.
+    /// </summary>
+    private static IHost CreatePatientClient(int gatewayPort)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        builder.UseOrleansClient(client => client
+            .UseLocalhostClustering(gatewayPort, serviceId: "grid", clusterId: "grid")
+            .Configure<ConnectionOptions>(static connections => connections.OpenConnectionTimeout = EmulationTime)
+            .AddGridClient(static grid => grid.Timeout = TimeSpan.FromMinutes(1)));
+        return builder.Build();
     }
 
     private Task<GridProcesses> StartWithDataAsync() =>
