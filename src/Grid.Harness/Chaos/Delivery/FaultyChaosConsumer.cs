@@ -17,8 +17,7 @@ internal sealed class FaultyChaosConsumer(DeliveryLog log, ConsumerSignals signa
     private const int RewindInterval = 20;
 
     private StreamSubscriptionHandle<NumberedItem>? _handle;
-    private (long Number, StreamSequenceToken? Token)? _previous;
-    private long? _awaited;
+    private StreamSequenceToken? _previous;
     private long _rewoundAt;
 
     private ConsumerFault? Fault => FaultyStreams.FaultOf(this.GetPrimaryKeyString());
@@ -51,24 +50,18 @@ internal sealed class FaultyChaosConsumer(DeliveryLog log, ConsumerSignals signa
         await FaultyStreams.RecordAsync(log, item);
     }
 
-    /// <summary>Checks a rewind only within one activation, because the next one can replace it with its own.</summary>
     private async Task RewindAsync(NumberedItem item, StreamSequenceToken? token)
     {
-        // If a rewind misses its item, the later items stay unrecorded, which the checker reports.
-        if (item.Number > _awaited)
-            return;
-        if (item.Number == _awaited)
-            _awaited = null;
-        await FaultyStreams.RecordAsync(log, item);
-        if (item.Number >= _rewoundAt + RewindInterval && _previous is { } previous && previous.Number < item.Number)
+        if (item.Number >= _rewoundAt + RewindInterval && _previous is not null)
         {
+            // The item is recorded only when the rewind delivers it again.
             _rewoundAt = item.Number;
-            await _handle!.ResumeAsync(HandleAsync, previous.Token);
-            _awaited = item.Number;
+            await _handle!.ResumeAsync(HandleAsync, _previous);
             return;
         }
 
-        _previous = (item.Number, token);
+        _previous = token;
+        await FaultyStreams.RecordAsync(log, item);
     }
 
     /// <summary>The healthy subscriber of the other stream records the item.</summary>
