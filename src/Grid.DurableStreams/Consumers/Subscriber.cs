@@ -72,11 +72,9 @@ internal sealed class Subscriber(
         return endpoint.MoveAsync(observer, start, async () =>
         {
             PartitionStore partition = await OpenAsync(subscription.Stream, position, allowsGap: isActivating);
-            if (await partition.Subscriptions.ExistsAsync(subscription))
-                return await partition.Subscriptions.RewindAsync(subscription, start, keepsFailures);
-            return await FindSetAsideAsync(partition, subscription) is { } record
-                ? await partition.Subscriptions.AddAsync(record.Subscription, start)
-                : throw new InvalidOperationException(DescribeEnd(subscription));
+            StreamEntryId entry = await AppendRewindAsync(partition, subscription, start, keepsFailures);
+            await partition.LastRewind.RaiseAsync(entry);
+            return entry;
         });
     }
 
@@ -114,6 +112,17 @@ internal sealed class Subscriber(
 
     private static string DescribeEnd(Subscription subscription) =>
         $"Subscription {subscription.Id} to stream {subscription.Stream} has ended. Subscribe again.";
+
+    /// <summary>Moves a subscription to a position, and restores it if it was set aside.</summary>
+    private static async Task<StreamEntryId> AppendRewindAsync(
+        PartitionStore partition, Subscription subscription, EventPosition start, bool keepsFailures)
+    {
+        if (await partition.Subscriptions.ExistsAsync(subscription))
+            return await partition.Subscriptions.RewindAsync(subscription, start, keepsFailures);
+        return await FindSetAsideAsync(partition, subscription) is { } record
+            ? await partition.Subscriptions.AddAsync(record.Subscription, start)
+            : throw new InvalidOperationException(DescribeEnd(subscription));
+    }
 
     private static async Task<SetAsideSubscription?> FindSetAsideAsync(PartitionStore partition, Subscription subscription) =>
         (await partition.Subscriptions.SetAside.GetAsync(subscription.Id)).Value is { } bytes ? SetAsideSubscription.Decode(bytes) : null;

@@ -25,6 +25,7 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
     private Task _moving = Task.CompletedTask;
     private EventPosition _next;
     private EventPosition _rewoundAt;
+    private bool _knowsLastRewind;
     private bool _isBusy;
     private (long Delivery, DeliveryResult Result)? _lastFailure;
 
@@ -76,6 +77,7 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
                 _observer = observer;
                 _next = start;
                 _rewoundAt = EventPosition.At(entry);
+                _knowsLastRewind = true;
             }
         }
         finally
@@ -90,6 +92,8 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
             return DeliveryResult.Deferred;
         try
         {
+            if (!Volatile.Read(ref _knowsLastRewind) && await TryReadLastRewindAsync(delivery) is { } error)
+                return DeliveryResult.Defer(error);
             await Volatile.Read(ref _moving);
             if (_lastFailure is { } last && last.Delivery == delivery.Id)
                 return last.Result;
@@ -116,6 +120,29 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
         }
     }
 
+    /// <summary>Makes deliveries wait for a rewind that an earlier activation may have made. Returns the error if the read fails.</summary>
+    private async Task<Exception?> TryReadLastRewindAsync(EventDelivery delivery)
+    {
+        StreamEntryId unread;
+        try
+        {
+            unread = await context.PartitionOf(delivery.Stream).LastRewind.FindUnreadAsync(delivery.ReadThrough.Entry);
+        }
+        catch (Exception error)
+        {
+            return error;
+        }
+
+        lock (_lock)
+        {
+            if (!_knowsLastRewind)
+                _rewoundAt = EventPosition.At(unread);
+            _knowsLastRewind = true;
+        }
+
+        return null;
+    }
+
     private async Task<DeliveryResult> HandleAsync(EventDelivery delivery)
     {
         DeliveredEvent[] events = AcceptsMixedEvents ? delivery.GetAllEvents() : delivery.Events;
@@ -130,7 +157,7 @@ internal sealed class SubscriptionEndpoint(ProviderContext context, IGrainContex
             if (_observer is null)
                 return NoObserver;
 
-            // An earlier activation has asked for this rewind, so the events that this one has handled are due again.
+            // An operator or another activation has asked for this rewind, so the events that this one has handled are due again.
             if (delivery.RewoundAt > _rewoundAt)
             {
                 _rewoundAt = delivery.RewoundAt;

@@ -34,6 +34,7 @@ internal sealed class PartitionStore
         _checkpointKey = $"{tag}:checkpoint";
         Subscriptions = new SubscriptionStore(keyspace, tag, this);
         TrimMarks = new TrimMarks(keyspace, tag, this);
+        LastRewind = new LastRewind(keyspace, tag, this);
         Owner = new ClaimKey(values, $"{tag}:owner", _log);
     }
 
@@ -42,6 +43,8 @@ internal sealed class PartitionStore
     public SubscriptionStore Subscriptions { get; }
 
     public TrimMarks TrimMarks { get; }
+
+    public LastRewind LastRewind { get; }
 
     public ClaimKey Owner { get; }
 

@@ -98,8 +98,11 @@ public sealed class SubscriberGrain(Probes probes, [PersistentState("subscriber"
 {
     private Probe Probe => probes[this.GetPrimaryKeyString()];
 
-    public override Task OnActivateAsync(CancellationToken cancellationToken) =>
-        state.State.Handle?.ResumeAsync((IAsyncObserver<int>)Probe) ?? Task.CompletedTask;
+    public override async Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        await Probe.Activating();
+        await (state.State.Handle?.ResumeAsync((IAsyncObserver<int>)Probe) ?? Task.CompletedTask);
+    }
 
     public async Task SubscribeAsync(IAsyncStream<int> stream, StreamSequenceToken? token, string? filter)
     {
