@@ -66,10 +66,7 @@ public sealed class Arm64Tests : IDisposable
         await client.StopAsync(Token);
     }
 
-    /// <summary>
-    /// The emulated silo's first handshake can exceed the default of 2 s. Orleans' gateway replies on the connection that it registered
-    /// last, which can then be one that the client has abandoned.
-    /// </summary>
+    /// <summary>The emulated silo's first handshake can exceed the default connection timeout of 2 s.</summary>
     private static IHost CreatePatientClient(int gatewayPort)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
