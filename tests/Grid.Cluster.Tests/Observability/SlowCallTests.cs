@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Grid.Client;
+using Grid.Client.Contracts.Operator;
 using Grid.Client.Telemetry;
 using Grid.Cluster.Tests.Server;
 using Xunit;
@@ -25,7 +26,7 @@ public sealed class SlowCallTests
             "--Telemetry:OtlpProtocol=HttpProtobuf",
         ];
         await using GridProcesses cluster = await GridProcesses.StartAsync(home.Sub("silos"), 3, settings);
-        await cluster.UntilAsync("each silo has a primary", Until.Limit, static status =>
+        ClusterStatus balanced = await cluster.UntilAsync("each silo has a primary", Until.Limit, static status =>
             GridProcesses.IsWhole(status, copies: 3) && status.Shards.DistinctBy(static shard => shard.Primary).Count() == 3);
         IKeyspace<int, int> orders = cluster.Grid.GetKeyspace<int, int>("slow-orders");
         ConcurrentQueue<Activity> spans = [];
@@ -39,12 +40,14 @@ public sealed class SlowCallTests
         };
         ActivitySource.AddActivityListener(listener);
 
-        // One key for each primary, because calls that share a batch also share its spans.
+        // One key for each primary, because calls that share a batch also share its spans. A span names the silo in the client's routes,
+        // which can predate the last move of a primary.
         Dictionary<string, int> keyBySilo = [];
         await Until.AnswersAsync("calls have named each silo", async () =>
         {
             int key = Random.Shared.Next(Keys);
-            if (CallOf(await SetAsync(key)).GetTagItem("grid.silo") is string silo)
+            string trace = await SetAsync(key);
+            if (CallOf(trace).GetTagItem("grid.silo") is string silo && silo == PrimaryOf(trace))
                 keyBySilo[silo] = key;
             return keyBySilo.Count == 3;
         });
@@ -64,6 +67,11 @@ public sealed class SlowCallTests
         bool AwaitsFrozenReplica(ReceivedSpan span) => Describe(span) == $"grid.wait replica {frozen}";
 
         Activity CallOf(string trace) => spans.Single(span => span.TraceId.ToHexString() == trace && span.DisplayName == "set slow-orders");
+
+        string? PrimaryOf(string trace) =>
+            spans.FirstOrDefault(span => span.TraceId.ToHexString() == trace && span.DisplayName == "grid.batch") is { } batch
+                ? balanced.Shards[(int)batch.GetTagItem("grid.shard")!].Primary!.Split('@')[0]
+                : null;
 
         async Task<string> SetAsync(int key)
         {
