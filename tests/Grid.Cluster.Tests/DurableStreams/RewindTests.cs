@@ -87,7 +87,7 @@ public sealed class RewindTests(StreamApp app) : IAsyncDisposable
 
     private Task<int> CountActivationAsync() => Task.FromResult(Interlocked.Increment(ref _activations));
 
-    /// <summary>Appends an entry that the reader cannot decode. It also falls behind while it waits for a new silo's grain types.</summary>
+    /// <summary>Appends an entry that the reader cannot decode, which stands in for its wait for a new silo's grain types.</summary>
     private async Task StopReaderAsync() => _obstacle = await Log.AppendAsync([byte.MaxValue], cancellationToken: Token);
 
     private async Task ResumeReaderAsync()

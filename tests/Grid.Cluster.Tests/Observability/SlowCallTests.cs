@@ -4,6 +4,7 @@ using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Telemetry;
 using Grid.Cluster.Tests.Server;
+using Grid.Transport.Telemetry;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Observability;
@@ -70,7 +71,7 @@ public sealed class SlowCallTests
 
         string? PrimaryOf(string trace) =>
             spans.FirstOrDefault(span => span.TraceId.ToHexString() == trace && span.DisplayName == "grid.batch") is { } batch
-                ? balanced.Shards[(int)batch.GetTagItem("grid.shard")!].Primary!.Split('@')[0]
+                ? GridAttributes.EndpointOf(balanced.Shards[(int)batch.GetTagItem("grid.shard")!].Primary!)
                 : null;
 
         async Task<string> SetAsync(int key)
