@@ -13,9 +13,9 @@ namespace Grid.Cluster.Tests.Upgrades;
 /// </summary>
 internal sealed class PreviousRelease
 {
-    public const string Version = "0.6.0";
+    public const string Version = "0.7.0";
 
-    private const string Commit = "3b139b4677e04237e464e088bb23e76efc7fae2d";
+    private const string Commit = "798177160d0d88a991cb1ad886142179f7b17a62";
 
     /// <summary>The reference to the server only makes one build produce both programs.</summary>
     private const string ClientProject = """
