@@ -190,7 +190,7 @@ public sealed record TakeoverPlan(
             return StartEmpty(record, polled, active);
         if (candidates.Length == 0)
             return WithoutCopy(record, polled, alive, active, suspended);
-        if (recorded.Name != primary && MustRespond(primary.Silo, alive, suspended) && !polled.Any(copy => copy.Name.Silo == primary.Silo))
+        if (recorded.Name != primary && MustRespond(primary.Silo, active) && !polled.Any(copy => copy.Name.Silo == primary.Silo))
             return Unavailable(record.Epoch, $"primary {primary} does not answer and is not declared dead yet");
         SurrenderedReign? surrendered = recorded.Surrendered is { } ended && ended.Epoch == record.Epoch ? ended : null;
         PolledCopy best = candidates
@@ -233,8 +233,8 @@ public sealed record TakeoverPlan(
     /// <param name="reason">The reason, for operators.</param>
     public static TakeoverPlan Unavailable(long epoch, string reason) => new(TakeoverVerdict.Unavailable, "", default, epoch, [], reason);
 
-    private static bool MustRespond(string silo, IReadOnlyCollection<string> alive, IReadOnlyCollection<string> suspended) =>
-        alive.Contains(silo) && !suspended.Contains(silo);
+    /// <summary>A silo that is shutting down must not have primaries either, so a takeover doesn't wait for its death.</summary>
+    private static bool MustRespond(string silo, IReadOnlyCollection<string> active) => active.Contains(silo);
 
     private static bool IsPrimaryGone(ShardRecord record, IReadOnlyCollection<PolledCopy> polled, IReadOnlyCollection<string> alive) =>
         !alive.Contains(record.Primary!.Value.Silo) || polled.Any(copy => copy.Name.Silo == record.Primary.Value.Silo);
