@@ -82,6 +82,9 @@ public sealed class MemoryBudget
     /// <summary>The size of the logs' mutations that are on disk instead of in memory.</summary>
     internal long EvictedLogBytes => Volatile.Read(ref _evictedLogBytes);
 
+    /// <summary>Called after each failed allocation, possibly under a lock. It must not block.</summary>
+    internal Action? Exhausted { get; set; }
+
     /// <summary>Dates the uses of the entries that share this budget.</summary>
     internal UseClock UseClock { get; } = new();
 
@@ -97,7 +100,11 @@ public sealed class MemoryBudget
     /// <summary>
     /// Makes the current usage the limit after a failed allocation, so that later writes are rejected instead of failing.
     /// </summary>
-    public void NoteExhausted() => Volatile.Write(ref _bytesFound, Math.Max(UsedBytes, 1));
+    public void NoteExhausted()
+    {
+        Volatile.Write(ref _bytesFound, Math.Max(UsedBytes, 1));
+        Exhausted?.Invoke();
+    }
 
     /// <summary>Records that memory is available again.</summary>
     public void NoteRoom() => Volatile.Write(ref _bytesFound, 0);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Grid.Replication.Layout;
 
 namespace Grid.Replication.Consensus;
 
@@ -30,6 +31,29 @@ internal static class VoterPlan
         else
             next = Choose(set, [.. able.OrderBy(static voter => voter.Id)], 1);
         return next.SequenceEqual(set.Voters) ? null : next;
+    }
+
+    /// <summary>
+    /// Returns the candidates for <see cref="Next"/>. An unproven silo only fills a vacancy, and those whose applications have not started
+    /// stay a minority, so that a failed release neither displaces a voter nor takes the quorum with it.
+    /// </summary>
+    /// <param name="set">The current set.</param>
+    /// <param name="able">The available silos that are not leaving.</param>
+    /// <param name="tenureOf">Returns a silo's tenure.</param>
+    /// <param name="seats">The desired number of voters, less the absent ones that keep their vote for now.</param>
+    public static Voter[] Admit(VoterSet set, IReadOnlyCollection<Voter> able, Func<Voter, SiloTenure> tenureOf, int seats)
+    {
+        List<Voter> admitted = [.. able.Where(voter => tenureOf(voter) == SiloTenure.Proven || set.Find(voter.Id) is not null)];
+        foreach (Voter voter in able.Except(admitted).OrderBy(tenureOf).ThenBy(static voter => voter.Id).ToArray())
+        {
+            int starting = admitted.Count(one => tenureOf(one) == SiloTenure.Starting);
+            int started = admitted.Count - starting;
+            bool keepsQuorum = tenureOf(voter) != SiloTenure.Starting || started == 0 || starting + 1 < started;
+            if (admitted.Count < seats && keepsQuorum)
+                admitted.Add(voter);
+        }
+
+        return [.. admitted];
     }
 
     /// <summary>Selects voters greedily, preferring a zone without a voter, then current voters, then list order.</summary>

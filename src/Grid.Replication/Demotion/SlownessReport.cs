@@ -13,6 +13,9 @@ internal enum DemotionCause
 
     /// <summary>It has been suspended repeatedly. Version 0.5.0 treats this like <see cref="Responses"/>.</summary>
     Suspensions = 3,
+
+    /// <summary>Its application has taken its heap; see <see cref="HeapShortage"/>. The delay is that memory in MiB.</summary>
+    Memory = 8,
 }
 
 /// <summary>The part of a silo's report that concerns demotion. It does not change in a healthy, idle cluster.</summary>

@@ -25,6 +25,9 @@ public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, b
     /// <summary>Whether the silo should have the primary of every shard of which it has data; see <see cref="PrimaryAffinity"/>.</summary>
     internal bool AttractsPrimaries { get; init; }
 
+    /// <summary>How far the silo's process has proven itself; see <see cref="TrialLayout"/>.</summary>
+    internal SiloTenure Tenure { get; init; }
+
     /// <summary>
     /// Returns the silos that can receive copies, which are those that are neither draining nor leaving. If there are none and some silo is
     /// leaving, returns the drained silos, because a misplaced copy is better than a lost one.

@@ -116,6 +116,8 @@ internal sealed partial class InSyncSet
     /// </summary>
     public bool IsSurplus(CopyName copy)
     {
+        if (!IsKnown(copy) && IsShed(copy.Silo))
+            return true;
         if (IsRequired(copy) || _targets.IsNamed(copy.Silo))
             return false;
         return _sureMembers - CountLost(copy) >= Options.Replicas && !IsKnown(copy);
@@ -155,6 +157,7 @@ internal sealed partial class InSyncSet
         && _lease.EndsAtMs([link.Copy]) >= _readLeasesEndMs
         && link.Acknowledged >= mustHave
         && !AwaitsFirstBase(link, now)
+        && !IsShed(link.Silo)
         && !StaysOut(link, now);
 
     /// <summary>Proposes the in-sync set that matches the state of the links.</summary>
@@ -191,7 +194,7 @@ internal sealed partial class InSyncSet
         int members = Record.InSync.Length - 1;
         if (Record.Unwritten || members > Options.Replicas || CountWell(now) < members)
             return false;
-        if (FindMemberToDemote(Required, now) is not null)
+        if (FindMemberToDemote(Required, now) is not null || HasShedMember())
             return false;
         foreach (PrimaryLink link in _links)
         {
@@ -225,6 +228,7 @@ internal sealed partial class InSyncSet
         List<CopyName> kept = [.. Record.Members.Where(member => IsWell(member, now))];
         if (FindMemberToDemote([.. kept], now) is { } demoted)
             kept.Remove(demoted);
+        kept.RemoveAll(member => IsShed(member.Silo));
         _targets.DropUnwanted(kept, Options.Replicas);
         int joining = _links.Count(link => !Record.Names(link.Copy) && MayJoin(link, mustHave, now));
         IEnumerable<CopyName> silent = Record.Members.Where(member => !kept.Contains(member) && IsSilent(member));

@@ -1,3 +1,4 @@
+using Grid.Replication.Layout;
 using Grid.Replication.Records;
 
 namespace Grid.Replication.Primary;
@@ -33,6 +34,12 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
 
     /// <summary>Whether a silo is about to join the cluster.</summary>
     public bool IsSiloJoining { get; set; }
+
+    /// <summary>Returns a silo's tenure. A vacancy goes to an unproven silo only if no better one can take it.</summary>
+    public Func<string, SiloTenure> TenureOf { get; set; } = static _ => SiloTenure.Proven;
+
+    /// <summary>Returns whether a silo's application has taken its heap. Such a silo is also avoided.</summary>
+    public Func<string, bool> LacksHeap { get; set; } = static _ => false;
 
     /// <summary>Sets the desired placement. Null allows any silo.</summary>
     public void Name(IEnumerable<string>? silos) =>
@@ -83,8 +90,10 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
     /// </summary>
     public List<string> Choose(HashSet<string> alive, ShardRecord record, int replicas)
     {
-        List<string> silos = [.. links.Select(link => link.Silo).Union(record.Members.Select(member => member.Silo)).Union(_named ?? []).Where(alive.Contains).Order(StringComparer.Ordinal)];
-        foreach (string silo in ReplicaPlacement.Rank(shard, alive.Except(silos).Where(silo => silo != own && !_avoided.Contains(silo))))
+        IEnumerable<string> wanted = links.Select(link => link.Silo).Union(_named ?? []).Where(silo => !LacksHeap(silo));
+        List<string> silos = [.. wanted.Union(record.Members.Select(member => member.Silo)).Where(alive.Contains).Order(StringComparer.Ordinal)];
+        IEnumerable<string> candidates = alive.Except(silos).Where(silo => silo != own && !_avoided.Contains(silo));
+        foreach (string silo in ReplicaPlacement.Rank(shard, candidates).OrderBy(TenureOf))
         {
             if (silos.Count(IsExpected) >= replicas)
                 break;

@@ -1,0 +1,46 @@
+namespace Grid.Replication.Demotion;
+
+/// <summary>The state of a silo's heap and of the cluster.</summary>
+/// <param name="IsExhausted">Whether an allocation for data has failed, and none has succeeded since.</param>
+/// <param name="OtherBytes">The part of the heap that holds no data of Grid.</param>
+/// <param name="LimitBytes">The heap's limit.</param>
+/// <param name="Silos">The number of silos that could hold data if none lacked memory.</param>
+/// <param name="NeededSilos">The number of silos that a write needs.</param>
+/// <param name="ShortPeers">The other silos that report a shortage.</param>
+internal readonly record struct HeapInputs(
+    bool IsExhausted, long OtherBytes, long LimitBytes, int Silos, int NeededSilos, IReadOnlyCollection<string> ShortPeers);
+
+/// <summary>Decides when a silo gives up its copies because its application has taken its heap, and when it takes them again.</summary>
+/// <remarks>
+/// Each silo decides for itself. At most half of the silos give up their copies: if more lack memory, that is the cluster's limit. Not
+/// thread-safe.
+/// </remarks>
+/// <param name="own">This silo.</param>
+internal sealed class HeapShortage(string own)
+{
+    /// <summary>A heap is taken by the application if this share of it is not data. Otherwise, the silo is simply full.</summary>
+    private const double MinOtherShare = 0.5;
+
+    /// <summary>Giving up the copies frees memory too, so only a fall of the application's own memory to this share ends a shortage.</summary>
+    private const double RecoveredShare = 0.75;
+
+    /// <summary>The memory that the application used when the shortage began, or null if there is none.</summary>
+    public long? OtherBytes { get; private set; }
+
+    /// <summary>Updates <see cref="OtherBytes"/>.</summary>
+    public void Update(in HeapInputs inputs)
+    {
+        int permits = Math.Min(inputs.Silos / 2, inputs.Silos - inputs.NeededSilos);
+        if (OtherBytes is not { } beganWith)
+        {
+            if (inputs.IsExhausted && inputs.OtherBytes >= MinOtherShare * inputs.LimitBytes && inputs.ShortPeers.Count < permits)
+                OtherBytes = inputs.OtherBytes;
+            return;
+        }
+
+        // If too many have decided at once, the first by address keep their permits.
+        int earlier = inputs.ShortPeers.Count(peer => string.CompareOrdinal(peer, own) < 0);
+        if (earlier >= permits || inputs.OtherBytes < RecoveredShare * beganWith)
+            OtherBytes = null;
+    }
+}

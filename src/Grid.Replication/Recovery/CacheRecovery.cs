@@ -1,0 +1,116 @@
+using Grid.Replication.Consensus;
+
+namespace Grid.Replication.Recovery;
+
+/// <summary>The justification for a renewal of the metadata.</summary>
+internal enum RenewalBasis
+{
+    /// <summary>This silo must not renew the metadata now.</summary>
+    None,
+
+    /// <summary>No silo of the cluster can be running out of reach.</summary>
+    Proof,
+
+    /// <summary>Most of the addresses that DNS lists agree.</summary>
+    Majority,
+}
+
+/// <summary>
+/// Decides when a silo of a cache without disks renews metadata that has lost its quorum, and when it must stop serving because other
+/// silos may do that without it. The argument is in <c>docs/internals/cache-recovery.md</c>.
+/// </summary>
+/// <remarks>Reads no clock. Not thread-safe.</remarks>
+/// <param name="own">This silo's address.</param>
+internal sealed class CacheRecovery(string own)
+{
+    /// <summary>How long a silo may be on the losing side of a partition before it stops serving.</summary>
+    public const int FenceMs = 4000;
+
+    /// <summary>How long a silo must be on the winning side before it agrees. The other side has stopped serving by then.</summary>
+    public const int AgreeMs = 3 * FenceMs;
+
+    /// <summary>More epochs than a shard uses on the other side of a partition before that stops serving.</summary>
+    public const int EpochMargin = 100;
+
+    /// <summary>More epochs than one renewal adds to a shard, so that the rest covers the moves of its primary.</summary>
+    private const int EpochsPerRenewal = 1000;
+
+    private readonly HashSet<Guid> _replaced = [];
+    private long? _outnumberedSinceMs;
+    private long? _winningSinceMs;
+
+    /// <summary>Whether this silo must not serve, because most listed addresses may be running the cluster without it.</summary>
+    public bool IsOutnumbered { get; private set; }
+
+    /// <inheritdoc cref="RecoveryState.Agrees"/>
+    public bool Agrees { get; private set; }
+
+    /// <summary>Whether the last survey found a quorum and no rival.</summary>
+    public bool IsCalm { get; private set; } = true;
+
+    /// <summary>Returns the epoch in which a lost shard continues after a renewal, when its record may be missing or outdated.</summary>
+    /// <param name="epochSeen">The highest epoch that its record or a copy knows.</param>
+    /// <param name="clockEpoch">The epoch in which a new cache would begin, or 0 if a copy of the shard has survived.</param>
+    /// <param name="renewals">The number of renewals so far.</param>
+    public static long EpochAfterLoss(long epochSeen, long clockEpoch, long renewals) =>
+        Math.Max(epochSeen + (2 * EpochMargin), clockEpoch == 0 ? 0 : clockEpoch + (renewals * EpochsPerRenewal));
+
+    /// <summary>Updates the state, and returns whether this silo must renew the metadata now.</summary>
+    public RenewalBasis Observe(RecoverySurvey survey, long nowMs)
+    {
+        VoterSet set = survey.NewestSet;
+        _replaced.RemoveWhere(id => set.Find(id) is null);
+        _replaced.UnionWith(set.Voters.Where(voter => IsReplaced(survey, voter)).Select(static voter => voter.Id));
+        bool hasQuorum = set.Voters.Count(voter => Responds(survey, voter)) >= set.Majority;
+        bool isWinning = !hasQuorum && !survey.HasLookupFailed && IsMost(survey, survey.Responses.ContainsKey);
+        _outnumberedSinceMs = MayBeOutnumbered(survey) ? _outnumberedSinceMs ?? nowMs : null;
+        _winningSinceMs = isWinning ? _winningSinceMs ?? nowMs : null;
+        IsOutnumbered = nowMs - _outnumberedSinceMs >= FenceMs;
+        Agrees = nowMs - _winningSinceMs >= AgreeMs;
+        IsCalm = hasQuorum && _outnumberedSinceMs is null;
+
+        if (hasQuorum || FindRenewer(survey) != own)
+            return RenewalBasis.None;
+        if (HasProof(survey, set))
+            return RenewalBasis.Proof;
+        bool haveMembersAgreed = survey.Responses.All(silo => silo.Value.Set is null || HasAgreed(survey, silo.Key));
+        return haveMembersAgreed && IsMost(survey, silo => HasAgreed(survey, silo)) ? RenewalBasis.Majority : RenewalBasis.None;
+    }
+
+    private static bool Responds(RecoverySurvey survey, Voter voter) => survey.Responses.GetValueOrDefault(voter.Address)?.VoterId == voter.Id;
+
+    /// <summary>Two processes can't listen at one address, and a voter without a disk ends with its process.</summary>
+    private static bool IsReplaced(RecoverySurvey survey, Voter voter) =>
+        survey.Responses.ContainsKey(voter.Address) && !Responds(survey, voter);
+
+    private static bool IsMost(RecoverySurvey survey, Func<string, bool> counts) => 2 * survey.Listed.Count(counts) > survey.Listed.Count;
+
+    /// <summary>All silos that reach each other choose the same one. It should stay, and be able to write back the cluster's state.</summary>
+    private static string? FindRenewer(RecoverySurvey survey) => survey.Responses
+        .Where(static silo => silo.Value is { Set: not null, State: not null })
+        .OrderBy(static silo => silo.Value.IsLeaving)
+        .ThenByDescending(static silo => silo.Value.State!.KnowsCluster)
+        .ThenByDescending(static silo => silo.Value.VotesIn)
+        .ThenBy(static silo => silo.Key, StringComparer.Ordinal)
+        .Select(static silo => silo.Key)
+        .FirstOrDefault();
+
+    private bool HasAgreed(RecoverySurvey survey, string silo) =>
+        silo == own ? Agrees : survey.Responses.GetValueOrDefault(silo)?.State is { Agrees: true };
+
+    /// <summary>A refused connection accounts for a member, which has no quorum without the voters, but never for a voter.</summary>
+    private bool HasProof(RecoverySurvey survey, VoterSet set) =>
+        set.Voters.All(voter => Responds(survey, voter) || _replaced.Contains(voter.Id) || survey.Dead.Contains(voter.Address))
+        && survey.Members.All(member => survey.Responses.ContainsKey(member) || survey.Refusing.Contains(member));
+
+    /// <summary>A listed silo takes a refusing address for a process that is restarting, which must not stop the healthy ones.</summary>
+    private bool MayBeOutnumbered(RecoverySurvey survey)
+    {
+        if (survey.HasLookupFailed && survey.Listed.Any(survey.Silent.Contains))
+            return true;
+        bool isListed = survey.Listed.Contains(own);
+        return IsMost(survey, silo => survey.Responses.TryGetValue(silo, out SurveyedSilo? other)
+            ? other.Set?.Number > survey.Responses[own].Set?.Number
+            : !isListed || survey.Silent.Contains(silo));
+    }
+}
