@@ -4,6 +4,16 @@ using Grid.Transport.Sockets;
 
 namespace Grid.Consensus;
 
+/// <summary>The outcome of a connection attempt.</summary>
+internal enum PortState
+{
+    Open,
+    Refusing,
+
+    /// <summary>The attempt timed out, was canceled, or found no route.</summary>
+    Silent,
+}
+
 /// <summary>Detects closed ports. A refused connection proves that no process listens; a timeout proves nothing.</summary>
 /// <remarks>
 /// Windows answers a reset by sending the SYN again, and reports the refusal only after about 2 s. Probes switch that off, and also wait
@@ -43,7 +53,11 @@ internal static class ClosedPorts
     }
 
     /// <summary>Returns whether a connection attempt is refused within <see cref="Timeout"/>. Returns false if canceled.</summary>
-    public static async Task<bool> RefusesAsync(EndPoint endpoint, CancellationToken cancellation = default)
+    public static async Task<bool> RefusesAsync(EndPoint endpoint, CancellationToken cancellation = default) =>
+        await ProbeAsync(endpoint, cancellation).ConfigureAwait(false) == PortState.Refusing;
+
+    /// <summary>Attempts a connection for at most <see cref="Timeout"/>.</summary>
+    public static async Task<PortState> ProbeAsync(EndPoint endpoint, CancellationToken cancellation)
     {
         using Socket socket = CreateSocket();
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -51,15 +65,15 @@ internal static class ClosedPorts
         try
         {
             await socket.ConnectAsync(endpoint, deadline.Token).ConfigureAwait(false);
-            return false;
+            return PortState.Open;
         }
         catch (SocketException failure)
         {
-            return failure.SocketErrorCode == SocketError.ConnectionRefused;
+            return failure.SocketErrorCode == SocketError.ConnectionRefused ? PortState.Refusing : PortState.Silent;
         }
         catch (OperationCanceledException)
         {
-            return false;
+            return PortState.Silent;
         }
     }
 }

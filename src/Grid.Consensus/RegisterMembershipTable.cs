@@ -100,6 +100,8 @@ internal sealed class RegisterMembershipTable(RegisterNode node) : IMembershipTa
     {
         RegisterValue? value = await ReadLastAsync(cancellationToken).ConfigureAwait(false);
         MembershipRows rows = Parse(value);
+        if (value is not null)
+            node.LastMembership = rows;
         node.Peers.Know(rows.Rows.Select(static row => row.Silo));
         return (rows, Tag(value));
     }

@@ -2,6 +2,8 @@ using System.Diagnostics;
 using Grid.Client.Hosting;
 using Grid.Node.Time;
 using Grid.Replication.Consensus;
+using Grid.Replication.Layout;
+using Grid.Replication.Recovery;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Consensus;
@@ -87,6 +89,15 @@ internal sealed class RegisterNode : IAsyncDisposable
     /// <summary>Whether the silo has finished draining and is stopping, so that it waits only briefly for a quorum.</summary>
     public bool IsLeaving { get; set; }
 
+    /// <inheritdoc cref="VoterHandshake.Tenure"/>
+    public SiloTenure Tenure { get; set; }
+
+    /// <summary>Returns the silo's part in the recovery of a cache. Null if it takes none.</summary>
+    public Func<RecoveryState>? Recovery { get; set; }
+
+    /// <summary>The membership table as this silo last read it, or null.</summary>
+    public MembershipRows? LastMembership { get; set; }
+
     /// <summary>The reason why joining is taking long, or null.</summary>
     public string? Waiting => _isJoined ? null : _search.Waiting;
 
@@ -115,6 +126,8 @@ internal sealed class RegisterNode : IAsyncDisposable
         Standing = Rivals.GetStanding(),
         SupersededBy = Rivals.SupersededBy,
         Election = _search.Election?.State,
+        Tenure = Tenure,
+        Recovery = Recovery?.Invoke(),
     };
 
     /// <summary>The latest heartbeat time of each silo, in ticks.</summary>

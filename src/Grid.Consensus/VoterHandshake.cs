@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
 using Grid.Replication.Consensus;
+using Grid.Replication.Layout;
+using Grid.Replication.Recovery;
 
 namespace Grid.Consensus;
 
@@ -44,6 +46,12 @@ internal sealed record VoterHandshake
 
     /// <summary>The silo's part in the election of the silo that bootstraps, or null if it takes none.</summary>
     public ElectionState? Election { get; init; }
+
+    /// <summary>How far the silo's process has proven itself.</summary>
+    public SiloTenure Tenure { get; init; }
+
+    /// <summary>The silo's part in the recovery of a cache, or null if it takes none.</summary>
+    public RecoveryState? Recovery { get; init; }
 }
 
 /// <summary>JSON serialization for the embedded metadata store.</summary>
