@@ -122,7 +122,8 @@ public sealed class GridClientOptions
     /// <summary>
     /// Whether the application can run without the grid, as one that only caches can. The host then starts even if no silo responds. Once
     /// a shard has not responded for <see cref="Timeout"/>, its calls throw <see cref="GridUnavailableException"/> immediately, until the
-    /// client has reconnected in the background. The default is false, with which each call waits for its timeout. Ignored in a silo.
+    /// client has reconnected in the background. The default is false, with which each call waits for its timeout. In a host with
+    /// a silo, the readiness check also ignores the conditions that all instances share.
     /// </summary>
     public bool Optional { get; set; }
 

@@ -61,18 +61,35 @@ public sealed class GridHealth
     /// Returns the reasons why the silo is not ready, or an empty list if it is ready. A silo is not ready if it has not joined, is
     /// draining or stopping, is loading its initial copies, has a problem with the cluster metadata or its voters, supervises
     /// unavailable shards, or has a port that cannot accept clients. An application's silo is also not ready while the
-    /// cluster has too few responsive silos for its reads or writes.
+    /// cluster has too few responsive silos for its reads or writes. If the application has declared the grid optional, the conditions
+    /// that all instances share are omitted.
     /// </summary>
-    public IReadOnlyList<string> Obstacles()
+    public IReadOnlyList<string> Obstacles() => FindProblems(includesShared: _calls is not { IsOptional: true });
+
+    /// <summary>Returns the problems that do not make the silo unready, because all instances share them or the others cover them.</summary>
+    internal IReadOnlyList<string> Degradations()
+    {
+        List<string> problems = _calls is { IsOptional: true } ? FindProblems(includesShared: true) : [];
+        if (_role.HeapShortage is { } shortage)
+            problems.Add($"the silo is demoted because {shortage.DescribeDemotion()}");
+        return problems;
+    }
+
+    /// <summary>Returns warnings that do not affect readiness. For example, reads and writes continue without a metadata quorum.</summary>
+    internal IReadOnlyList<string> Remarks() =>
+        [.. RegisterWarnings.Of(_voters?.Last), .. _disk.Trouble is { } failureReason ? (string[])[$"the silo cannot write its data to disk: {failureReason}"] : []];
+
+    private List<string> FindProblems(bool includesShared)
     {
         List<string> problems = [];
+        bool includesWait = includesShared || _calls is not { IsWaitShared: true };
         if (_role.Leaves)
             problems.Add("the silo is about to stop");
         else if (_membership.Current.Suspended.Contains(_membership.Local))
             problems.Add("the silo is suspended until it reaches the other silos again");
-        else if (!HasJoined)
+        else if (includesWait && !HasJoined)
             problems.Add($"the silo has not joined the cluster yet, or has left it{((_disk.Restoring ?? _voters?.Waiting) is { } why ? $": {why}" : "")}");
-        else if (_fill.Obstacle() is { } missing)
+        else if (includesWait && _fill.Obstacle() is { } missing)
             problems.Add(missing);
         if (HasJoined && !_role.Leaves)
             problems.AddRange(_resources.GetPortObstacles());
@@ -80,22 +97,27 @@ public sealed class GridHealth
             problems.Add(voters);
         if (_role.DrainsByHand)
             problems.Add("the silo is draining at an operator's request");
-        if (_supervisor.RecordsProblem is { } records)
-            problems.Add($"the cluster metadata has a problem: {records}");
-        KeyValuePair<int, string>[] shards = [.. _supervisor.Problems.OrderBy(shard => shard.Key)];
-        problems.AddRange(shards.Take(ShardsNamedMax).Select(shard => $"shard {shard.Key} is not served: {shard.Value}"));
-        if (shards.Length > ShardsNamedMax)
-            problems.Add($"{shards.Length - ShardsNamedMax} more shards are not served");
+        if (includesShared)
+            problems.AddRange(FindClusterProblems());
         if (Stall() is { } stall)
             problems.Add(stall);
-        if (HasJoined && !_role.Leaves && _calls?.Obstacle() is { } failing)
+        if (includesShared && HasJoined && !_role.Leaves && _calls?.Obstacle() is { } failing)
             problems.Add(failing);
         return problems;
     }
 
-    /// <summary>Returns warnings that do not affect readiness. For example, reads and writes continue without a metadata quorum.</summary>
-    internal IReadOnlyList<string> Remarks() =>
-        [.. RegisterWarnings.Of(_voters?.Last), .. _disk.Trouble is { } failureReason ? (string[])[$"the silo cannot write its data to disk: {failureReason}"] : []];
+    private IEnumerable<string> FindClusterProblems()
+    {
+        if (_role.Fence is { } fence)
+            yield return $"the silo has stopped serving: {fence}";
+        if (_supervisor.RecordsProblem is { } records)
+            yield return $"the cluster metadata has a problem: {records}";
+        KeyValuePair<int, string>[] shards = [.. _supervisor.Problems.OrderBy(shard => shard.Key)];
+        foreach ((int shard, string problem) in shards.Take(ShardsNamedMax))
+            yield return $"shard {shard} is not served: {problem}";
+        if (shards.Length > ShardsNamedMax)
+            yield return $"{shards.Length - ShardsNamedMax} more shards are not served";
+    }
 
     private bool HasJoined => _membership.Current.Joined.Contains(_membership.Local);
 

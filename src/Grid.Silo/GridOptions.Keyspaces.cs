@@ -42,6 +42,9 @@ public sealed partial class GridOptions
     /// <summary><see cref="MemoryMax"/> in bytes; 0 for no limit.</summary>
     internal long MemoryBytesMax => MemoryAmount.Parse(MemoryMax, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) ?? 0;
 
+    /// <summary>Whether <see cref="MemoryMax"/> is the default of a profile, which leaves little to an application.</summary>
+    internal bool HasServerMemoryShare => _memoryMax is null && Profile != GridProfile.None;
+
     /// <summary>The budget of this silo's backlogs. Its size is 0 if there is none.</summary>
     internal BacklogBudget BacklogBudget => new(
         MemoryAmount.Parse(MaxBacklogMemory, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) is > 0 and long bytes

@@ -79,6 +79,25 @@ public sealed partial class GridOptions
     public int SlowSiloProbationMs { get; set; } = 10_000;
 
     /// <summary>
+    /// How long an application must have been running before its silo takes a share of the data from other silos, in milliseconds. A
+    /// release that fails sooner then takes no data with it. Until then, the silo receives only the copies that a shard lacks or that a
+    /// leaving silo hands over. The silos of a cluster without data, and those of <c>grid serve</c>, do not wait. 0 = no trial period.
+    /// </summary>
+    [Setting(Least = 0, Most = 3_600_000, FixedBecause = "it is read when the silo starts")]
+    public int TrialPeriodMs { get; set; } = 30_000;
+
+    /// <summary>
+    /// Whether a cache without a data directory continues without an operator although its missing silos are not known to have stopped,
+    /// as when their machine is gone. It restarts their shards empty, and renews lost metadata when most addresses of the seeds' DNS name
+    /// agree. In return, a silo that may be on the other side of a partition stops serving. Set it on all silos or on none.
+    /// </summary>
+    [Setting(FixedBecause = "it is read when the silo starts")]
+    public bool RecoverUnattended { get; set; }
+
+    /// <summary>Whether the cluster is a cache whose data and metadata end with its processes.</summary>
+    internal bool IsMemoryCache => Profile == GridProfile.Cache && DataDirectory.Length == 0;
+
+    /// <summary>
     /// How long a vote against a silo is valid unless it is repeated. A voter repeats it once per probe timeout, so only votes about
     /// the same outage are counted together.
     /// </summary>

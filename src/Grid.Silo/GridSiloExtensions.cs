@@ -118,6 +118,7 @@ public static class GridSiloExtensions
         services.AddTransient<ClusterChanges>();
         services.AddLoop<ShardSupervisor>();
         services.AddLoop<CacheRestart>();
+        services.AddLoop<CacheHealer>();
         services.AddSingleton<CrashDetector>();
         CrashDetector.AddTo(services);
         SuccessorConnections.AddTo(services);

@@ -63,6 +63,9 @@ internal readonly record struct SiloFacts(
     /// <summary>The shards of the replicas that can answer the reads of the silo's zone; null without a zone, and before 0.7.0.</summary>
     [Id(21)] public int[]? ReadableReplicas { get; init; }
 
+    /// <summary>The silo's <see cref="SiloTenure"/>.</summary>
+    [Id(22)] public int Tenure { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.
@@ -80,7 +83,7 @@ internal readonly record struct SiloFacts(
         && ReadableReplicas.AsSpan().SequenceEqual(other.ReadableReplicas)
         && (Suspects ?? []).SequenceEqual(other.Suspects ?? []);
 
-    public LayoutSilo ToLayout() => new(Silo, Zone, Weight, Draining) { Leaving = Leaving, Returns = Returns };
+    public LayoutSilo ToLayout() => new(Silo, Zone, Weight, Draining) { Leaving = Leaving, Returns = Returns, Tenure = (SiloTenure)Tenure };
 }
 
 /// <summary>The wire format of <see cref="Suspensions"/>.</summary>

@@ -7,6 +7,7 @@ using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Silo.Events;
+using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -30,7 +31,8 @@ internal sealed partial class CopyRestart(
     EventRing events,
     IOptions<ClusterOptions> cluster,
     TimeProvider time,
-    ILogger<CopyRestart> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    ILogger<CopyRestart> logger,
+    PredecessorWait? predecessor = null) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>After the silo's connections start, and before other silos see it.</summary>
     private const int Stage = ServiceLifecycleStage.RuntimeServices;
@@ -84,8 +86,14 @@ internal sealed partial class CopyRestart(
             await _ahead!.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             // Retry, because the previous process may have exited or disk space may have been freed.
-            if (_ahead.IsFaulted && _folder is null)
+            for (bool retries = true; retries && _ahead.IsFaulted && _folder is null;)
+            {
                 _ahead = BeginRestore(folder, _dropped.Token);
+                await _ahead.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                retries = predecessor is not null && PredecessorWait.IsLocked(_ahead.Exception)
+                    && await predecessor.PauseAsync($"The directory {folder}", cancellation);
+            }
+
             await _ahead;
         }
 

@@ -1,8 +1,10 @@
+using Grid.Client;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Requests;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Hosting;
 
@@ -15,8 +17,19 @@ internal sealed class CallReadiness(
     ClusterBootstrap bootstrap,
     PrimaryMap primaries,
     GridSettings settings,
+    IOptions<GridClientOptions> client,
     VoterStatus? voters = null)
 {
+    /// <summary>Whether the application can run without the grid, so that a condition of the whole cluster must not make it unready.</summary>
+    public bool IsOptional => client.Value.Optional;
+
+    /// <summary>
+    /// Whether a silo that waits for the cluster or for its copies shares that with all instances, and protects no data by being unready.
+    /// Without a quorum no copy can move, but data that is neither a cache nor on disk may still be recovered from the running silos.
+    /// </summary>
+    public bool IsWaitShared =>
+        voters is { IsQuorumLost: true } && settings.Current is { Profile: GridProfile.Cache } or { DataDirectory.Length: > 0 };
+
     /// <summary>Returns the reason why reads or writes cannot succeed, or null.</summary>
     public string? Obstacle()
     {

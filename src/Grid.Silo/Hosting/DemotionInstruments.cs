@@ -24,7 +24,10 @@ internal sealed class DemotionInstruments(IMeterFactory meters, SiloRole role) :
 
     private IEnumerable<Measurement<int>> Measure()
     {
-        DemotionCause cause = role.Slowness.ToReport().Cause;
-        return [Of("responses", cause is DemotionCause.Responses or DemotionCause.Suspensions), Of("disk", cause is DemotionCause.Disk)];
+        DemotionCause cause = role.Demotion.ToReport().Cause;
+        yield return Of("responses", cause is DemotionCause.Responses or DemotionCause.Suspensions);
+        yield return Of("disk", cause is DemotionCause.Disk);
+        if (cause is DemotionCause.Memory)
+            yield return Of("memory", applies: true);
     }
 }

@@ -11,6 +11,8 @@ internal sealed class GridHealthCheck(GridHealth health, GridSettings settings) 
         if (health.Hang() is { } hang)
             return Task.FromResult(HealthCheckResult.Unhealthy(hang));
         IReadOnlyList<string> problems = health.Obstacles();
+        if (problems.Count == 0 && health.Degradations() is [string first, ..] degradations)
+            return Task.FromResult(HealthCheckResult.Degraded(first, data: new Dictionary<string, object> { ["problems"] = degradations }));
         return Task.FromResult(problems.Count == 0
             ? CheckStores()
             : new HealthCheckResult(context.Registration.FailureStatus, problems[0], data: new Dictionary<string, object> { ["obstacles"] = problems }));

@@ -3,6 +3,8 @@ using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Metadata.Migration;
+using Grid.Silo.Rebalancing;
+using Grid.Silo.Time;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -49,6 +51,12 @@ internal static class HostedSilo
             services.AddHostedService<PersistenceHint>();
             services.AddSingleton<IConfigurationValidator, SafeguardValidator>();
             services.AddSingleton<SetupWarnings>();
+            services.AddSingleton<OptionalStart>();
+            services.AddSingleton(static provider => new PredecessorWait(
+                provider.GetRequiredService<HostSettings>().StartWait, provider.GetRequiredService<ILogger<PredecessorWait>>()));
+            services.AddLoop<SiloTrial>();
+            services.AddLoop<HeapWatch>();
+            DrainingHost.AddTo(services, static application => application);
             services.AddSingleton<CallReadiness>();
             services.AddSingleton<MetadataScope>();
             services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinWarmUp>();

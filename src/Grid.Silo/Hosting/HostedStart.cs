@@ -5,6 +5,7 @@ using Grid.Client.Pipelines;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
+using Grid.Silo.Time;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -29,12 +30,17 @@ internal sealed partial class HostedStart(
     ClusterBootstrap bootstrap,
     IGrid grid,
     KeyspaceSharding sharding,
+    PredecessorWait predecessor,
+    IOptions<GridClientOptions> client,
     ILogger<HostedStart> logger) : IHostedService, IDisposable
 {
     private static readonly TimeSpan RejectionLogPeriod = TimeSpan.FromSeconds(3);
 
     private readonly CancellationTokenSource _abort = new();
     private readonly Dictionary<string, Task> _steps = [];
+
+    /// <summary>Whether the host has stopped, or was disposed of, before the startup was over.</summary>
+    public bool IsAborted => _abort.IsCancellationRequested;
 
     /// <summary>Reports problems early that would otherwise fail late or obscurely.</summary>
     /// <exception cref="GridException">A port is in use, or the first silo is unreachable.</exception>
@@ -44,6 +50,7 @@ internal sealed partial class HostedStart(
     public async Task JoinAsync(CancellationToken cancellation)
     {
         await CheckAsync(cancellation);
+        setup.Start = this;
         await RunOnceAsync(nameof(JoinAsync), abort => orleans.Service?.StartAsync(abort) ?? Task.CompletedTask, cancellation);
     }
 
@@ -53,6 +60,10 @@ internal sealed partial class HostedStart(
         await JoinAsync(cancellationToken);
         await RunOnceAsync(nameof(StartAsync), FinishAsync, cancellationToken);
     }
+
+    /// <summary>With an optional grid, <see cref="OptionalStart"/> has already waited for as long as the host may.</summary>
+    Task IHostedService.StartAsync(CancellationToken cancellationToken) =>
+        client.Value.Optional ? Task.CompletedTask : StartAsync(cancellationToken);
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -106,9 +117,11 @@ internal sealed partial class HostedStart(
         // The silo may have a transport without sockets, as in a test cluster.
         if (setup.IsManual)
             return;
-        CheckPort(nameof(SiloSection.SiloPort), own.SiloListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.SiloPort));
+        IPEndPoint silo = own.SiloListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.SiloPort);
+        IPEndPoint gateway = own.GatewayListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.GatewayPort);
+        await WaitForPortAsync(nameof(SiloSection.SiloPort), silo, cancellationToken);
         if (own.GatewayPort != 0)
-            CheckPort(nameof(SiloSection.GatewayPort), own.GatewayListeningEndpoint ?? new IPEndPoint(own.AdvertisedIPAddress, own.GatewayPort));
+            await WaitForPortAsync(nameof(SiloSection.GatewayPort), gateway, cancellationToken);
         if (development.Value.PrimarySiloEndpoint is { } first && !first.Equals(new IPEndPoint(own.AdvertisedIPAddress, own.SiloPort)))
             await WaitForFirstSiloAsync(first, cancellationToken);
     }
@@ -185,11 +198,13 @@ internal sealed partial class HostedStart(
         }
     }
 
-    private static void CheckPort(string name, IPEndPoint endpoint)
+    private async Task WaitForPortAsync(string name, IPEndPoint endpoint, CancellationToken cancellation)
     {
         string key = $"{SiloSection.Section}:{name}";
-        if (PortProbe.FindConflict(key, endpoint) is { } conflict)
+        while (PortProbe.FindConflict(key, endpoint) is { } conflict)
         {
+            if (await predecessor.PauseAsync($"Port {endpoint.Port} of {endpoint.Address} ({key})", cancellation))
+                continue;
             throw new GridException(
                 $"Port {endpoint.Port} of {endpoint.Address} ({key}) is in use by another process, possibly another silo. Stop that " +
                 $"process, or set {key} to another port, or to 0 for any free port.",

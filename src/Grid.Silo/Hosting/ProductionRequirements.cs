@@ -1,6 +1,7 @@
 using System.Net;
 using Grid.Client;
 using Grid.Client.Hosting;
+using Grid.Consensus;
 
 namespace Grid.Silo.Hosting;
 
@@ -61,14 +62,14 @@ internal sealed record ProductionRequirements
     /// <summary>Counts entries, because a name resolves to fewer addresses during an outage, when silos must still start.</summary>
     private string? CheckSeeds()
     {
-        if (Seeds is null || Grid.Replicas == 0)
+        if (Seeds is null || Grid.Replicas == 0 || RegisterSettings.FindServiceName(Seeds) is not null)
             return null;
         int required = Math.Min(RequiredSeeds, Grid.Replicas + 1);
         int listed = Seeds.Select(static seed => seed.ToString()).Distinct(StringComparer.OrdinalIgnoreCase).Count();
         return listed >= required
             ? null
             : $"A seed list that survives the loss of a silo: list at least {required} different silos in {SeedsKey}, for example " +
-                $"host1:11111,host2:11111,host3:11111. It has {listed}.";
+                $"host1:11111,host2:11111,host3:11111, or one DNS name for all of them. It has {listed}.";
     }
 
     /// <summary>A silo keeps the address 127.0.1.1 of its machine's name while it can't resolve or route to any other seed.</summary>

@@ -24,8 +24,19 @@ internal sealed class SetupWarnings(
         "This cache stores nothing outside its instances. After all of them have stopped, its versions and fencing tokens continue from " +
         "the clock, and can be lower than before. If another system remembers them, configure an Orleans clustering provider.";
 
+    private const string DataTakesHeap =
+        "Grid:MemoryMax has the profile's default of 80% of the heap, which suits a server without an application. When the data reaches " +
+        "it, this application can run out of memory. Set Grid:MemoryMax to the share that the application can spare, such as 40%.";
+
+    private const string RecoveryIsLimited =
+        "Grid:RecoverUnattended has no effect, because it applies only to the Cache profile without a data directory.";
+
     public IEnumerable<string> BeforeJoining()
     {
+        if (grid.Value.HasServerMemoryShare)
+            yield return DataTakesHeap;
+        if (grid.Value is { RecoverUnattended: true, IsMemoryCache: false })
+            yield return RecoveryIsLimited;
         foreach (string risk in setup.IsTableWrapped ? MembershipDefaults.FindRisks(orleans.Value) : [])
             yield return risk;
         foreach (string ignored in setup.IsManual ? ManualSilo.FindIgnoredKeys(settings, grid.Value, cluster.Value, endpoints.Value) : [])

@@ -10,8 +10,13 @@ namespace Grid.Silo.Hosting;
 
 /// <summary>Takes the place of Orleans' hosted service, because the first call may have started the silo before the host does.</summary>
 internal sealed class SiloService(
-    HostedStart start, FirstUse firstUse, Drainer drainer, GridHealth health, SupersededSilo superseded, VoterSupervisor? voters = null)
-    : IHostedLifecycleService
+    HostedStart start,
+    OptionalStart optional,
+    FirstUse firstUse,
+    Drainer drainer,
+    GridHealth health,
+    SupersededSilo superseded,
+    VoterSupervisor? voters = null) : IHostedLifecycleService
 {
     public static void AddTo(IServiceCollection services)
     {
@@ -34,7 +39,7 @@ internal sealed class SiloService(
     public Task StartAsync(CancellationToken cancellationToken)
     {
         firstUse.Calls.Release();
-        return start.JoinAsync(cancellationToken);
+        return optional.IsEnabled ? optional.StartAsync(cancellationToken) : start.JoinAsync(cancellationToken);
     }
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -58,7 +63,12 @@ internal sealed class SiloService(
     public Task StopAsync(CancellationToken cancellationToken) => start.LeaveAsync(cancellationToken);
 
     /// <summary>Fails the application if the silo has stopped it, so that a process manager does not take that for a normal exit.</summary>
-    /// <exception cref="GridException">The silo's cluster has yielded to another cluster of the same name.</exception>
-    public Task StoppedAsync(CancellationToken cancellationToken) =>
-        superseded.Reason is { } reason ? Task.FromException(new GridException(reason)) : Task.CompletedTask;
+    /// <exception cref="GridException">The silo's cluster has yielded to another of the same name, or an optional silo has
+    /// failed to start.</exception>
+    public Task StoppedAsync(CancellationToken cancellationToken)
+    {
+        if (optional.Failure is { } failure)
+            return Task.FromException(new GridException($"The silo failed to start. {failure.Message}", failure));
+        return superseded.Reason is { } reason ? Task.FromException(new GridException(reason)) : Task.CompletedTask;
+    }
 }

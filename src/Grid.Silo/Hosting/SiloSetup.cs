@@ -23,6 +23,9 @@ internal sealed class SiloSetup(IServiceCollection services)
     /// <summary>The registrations that apply the configuration to options.</summary>
     public List<ServiceDescriptor> SettingSteps { get; } = [];
 
+    /// <summary>The start of an application's silo, or null until that has begun to join its cluster.</summary>
+    public HostedStart? Start { get; set; }
+
     /// <summary>Whether the host had clustering before it added Grid.</summary>
     public bool HadClustering => _hostTable is not null;
 

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Silo.Operators;
 
 /// <summary>
-/// Rebuilds the cluster metadata at an operator's request after a majority of the voters has lost its state. The silo with the newest state
+/// Rebuilds the cluster metadata, for an operator or a cache, after a majority of the voters has lost its state. One silo
 /// becomes the only voter and starts with what the others still have. Running silos restore the rest, and more voters are added as usual.
 /// </summary>
 /// <remarks>The operator's tool calls this on the silo port, where even a silo that has not joined responds.</remarks>
@@ -50,6 +50,30 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
         }
     }
 
+    /// <summary>Renews the metadata of a cache on this silo. The caller has established that it has no quorum.</summary>
+    /// <param name="last">The newest voter set.</param>
+    /// <param name="members">The responding silos of this cluster.</param>
+    /// <param name="isLost">Returns whether a member is declared dead by the renewal.</param>
+    /// <returns>Null on success; otherwise, the reason for the failure.</returns>
+    public async Task<string?> RenewCacheAsync(VoterSet last, VoterHandshake[] members, Func<SiloAddress, bool> isLost)
+    {
+        await _lock.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            if (node.NewestSet?.Number > last.Number)
+                return "it has been renewed meanwhile";
+            long newest = members.Max(static silo => silo.VotesIn);
+            List<Register> left = [.. await CopyAsync(last, members.Where(silo => newest > 0 && silo.VotesIn == newest)).ConfigureAwait(false)];
+            bool awaitsWriteBack = left.Count == 0 && services.GetRequiredService<ClusterBootstrap>().Known is not null;
+            RenewedMembership.Apply(left, node, services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot, isLost);
+            return await BeginAsync(last, left, "The cache", awaitsWriteBack).ConfigureAwait(false);
+        }
+        finally
+        {
+            _lock.Release();
+        }
+    }
+
     public void Dispose() => _lock.Dispose();
 
     private async Task<RenewalReport> RunAsync(bool accept)
@@ -75,7 +99,9 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
             if (poll == RequiredPolls)
             {
                 report = report with { Records = left.Select(static register => register.Key).Distinct().Count() };
-                return accept && last is not null ? report with { Obstacle = await BeginAsync(last, left).ConfigureAwait(false) } : report;
+                if (!accept || last is null)
+                    return report;
+                return report with { Obstacle = await BeginAsync(last, left, "An operator", left.Count == 0).ConfigureAwait(false) };
             }
 
             await Task.Delay(PollDelay).ConfigureAwait(false);
@@ -151,28 +177,29 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
     }
 
     /// <returns>Null on success; otherwise, the reason for the failure.</returns>
-    private async Task<string?> BeginAsync(VoterSet last, List<Register> left)
+    private async Task<string?> BeginAsync(VoterSet last, List<Register> left, string actor, bool awaitsWriteBack)
     {
         services.GetRequiredService<IAuditLog>().Destroys(IAuditLog.SiloUser, from: null, "renew the cluster metadata");
         VoterSet next = last.Renewed(node.Self);
         Succession begun = Succession.Of(next, left);
 
         // Starting silos must not see an empty membership table, or they would bootstrap another cluster.
-        node.Withheld = left.Count > 0 ? null : last;
+        node.Withheld = awaitsWriteBack ? last : null;
         try
         {
             VoterAnswer answer = await node.Voter.AskAsync(node.Voter.Id, next.Cluster, next.Number, new InstallRequest(begun)).ConfigureAwait(false);
             if (answer is not TakenAnswer)
                 return $"this silo did not accept the metadata: {node.Voter.Trouble ?? "other voters have taken over"}";
-            LogRenewed(next, begun.Contents.Length);
+            LogRenewed(actor, next, begun.Contents.Length);
 
             // A silo that has not joined yet finds its own voter.
             if (node.Set is not null)
                 await node.CompleteAsync(next, CancellationToken.None).ConfigureAwait(false);
 
             // Make every primary check its record, because the surviving copy may be out of date.
-            services.GetRequiredService<ShardRecordStore>().NoteLost(EventSeverity.Error, null, "an operator renewed the cluster metadata; the silos are restoring what they know");
-            if (left.Count == 0)
+            string renewed = $"{actor.ToLowerInvariant()} renewed the cluster metadata; the silos are restoring what they know";
+            services.GetRequiredService<ShardRecordStore>().NoteLost(EventSeverity.Error, null, renewed);
+            if (awaitsWriteBack)
                 await UntilWrittenBackAsync().ConfigureAwait(false);
         }
         finally
@@ -200,8 +227,8 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
     }
 
     [LoggerMessage(EventId = 2306, Level = LogLevel.Warning,
-        Message = "An operator renewed the cluster metadata with {Records} surviving records: {Set}")]
-    private partial void LogRenewed(VoterSet set, int records);
+        Message = "{Actor} renewed the cluster metadata with {Records} surviving records: {Set}")]
+    private partial void LogRenewed(string actor, VoterSet set, int records);
 
     [LoggerMessage(EventId = 2307, Level = LogLevel.Warning,
         Message = "No silo restored the cluster state in time; joining silos will use the metadata as it is")]

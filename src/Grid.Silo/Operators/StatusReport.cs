@@ -1,5 +1,6 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
+using Grid.Replication.Demotion;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Grains;
@@ -120,7 +121,7 @@ internal static class StatusReport
     }
 
     private static string? DemotionWarning(SiloAnswer answer) => answer.Copies?.Facts.Slowness?.DescribeDemotion() is { } reason
-        ? $"Silo {answer.Silo} is demoted because {reason}. Until it is fast again, writes can have one copy fewer, and rebalancing waits."
+        ? $"Silo {answer.Silo} is demoted because {reason}. Until it has recovered, writes can have one copy fewer, and rebalancing waits."
         : null;
 
     private static ShardStatus Merge(int shard, IEnumerable<(string Silo, PrimaryView View)> primaries, IEnumerable<CopyStatus> copies)
@@ -158,7 +159,7 @@ internal static class StatusReport
         Replicas = copies?.Copies.Count(copy => !copy.IsPrimary) ?? 0,
         Zone = copies?.Facts.Zone ?? "",
         Weight = copies?.Facts.Weight ?? 0,
-        Draining = copies?.Facts.Draining ?? false,
+        Draining = copies?.Facts is { Draining: true } facts && (facts.Leaving || facts.Slowness?.Cause != (int)DemotionCause.Memory),
         DemotionReason = copies?.Facts.Slowness?.DescribeDemotion(),
         Disk = copies?.Disk,
         CertificateExpiresAt = copies?.CertificateExpiresAt,

@@ -1,4 +1,5 @@
 using Grid.Node.Copies;
+using Grid.Replication.Layout;
 using Grid.Silo.Membership.Peers;
 using Microsoft.Extensions.Logging;
 
@@ -27,7 +28,7 @@ internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHo
         {
             string? receiver = ReceiversOf(hosted)
                 .Where(silo => handOvers.Pauses.Left(hosted.Shard, silo, isDrain) == TimeSpan.Zero)
-                .MinBy(silo => (siloFacts.Health.Of(silo), load.GetValueOrDefault(silo), silo));
+                .MinBy(silo => (siloFacts.Health.Of(silo), IsStarting(silo), load.GetValueOrDefault(silo), silo));
             if (receiver is null)
                 continue;
             load[receiver] = load.GetValueOrDefault(receiver) + (1.0 / siloFacts.Of(receiver).Weight);
@@ -40,6 +41,8 @@ internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHo
                 LogNotHandedOver(move.Shard, move.To, problem);
         }));
     }
+
+    private bool IsStarting(string silo) => siloFacts.TenureOf(silo) == SiloTenure.Starting;
 
     private string[] ReceiversOf(HostedCopy hosted) =>
         hosted.Primary is { IsDown: false } primary && Targets() is { Length: > 0 } targets

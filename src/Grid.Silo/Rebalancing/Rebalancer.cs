@@ -159,13 +159,15 @@ internal sealed partial class Rebalancer(
         LayoutSilo[] layout = [.. siloFacts.Active.Select(facts =>
             facts.ToLayout() with { Spares = spares.GetValueOrDefault(facts.Silo), AttractsPrimaries = facts.Silo == affinity })];
         _plan.EnoughCopies = options.MinInSync + 1;
-        bool balances = options.Rebalance && isQuiet && _demoted is null;
+        TrialLayout trial = TrialLayout.Select(layout, present, options.Replicas);
+        bool balances = options.Rebalance && isQuiet && _demoted is null && trial.MayBalance;
         IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps =
-            _plan.Next(present, options.Replicas, layout, balances, options.MovesMax, nowMs);
-        string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : balances ? "Settled" : "Waiting";
+            _plan.Next(present, options.Replicas, trial.Silos, balances, options.MovesMax, nowMs);
+        bool isFinal = balances && trial.Silos.Length == layout.Length;
+        string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : isFinal ? "Settled" : "Waiting";
         Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs) with { Affinity = affinity });
         await Task.WhenAll(steps.Select(step => TakeAsync(step.Shard, step.Step)));
-        await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && _plan.Left == 0)).SelectMany(ReleaseSpares));
+        await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && IsPlaced(silo))).SelectMany(ReleaseSpares));
         if (_plan.Left > 0 || !isComplete || (!isQuiet && siloFacts.Draining.Length > 0))
             return QuickPeriod;
         bool needsPolls = spares.Values.Any(static shards => shards.Length > 0);
@@ -198,6 +200,9 @@ internal sealed partial class Rebalancer(
         _demoted is { } demoted && shard.Linked.Contains(demoted) && shard.InSync.Count <= settings.Current.Replicas
             ? shard with { InSync = [.. shard.InSync.Union([demoted])] }
             : shard;
+
+    /// <summary>An unproven silo has yet to receive its share, for which its spares save a transfer.</summary>
+    private bool IsPlaced(LayoutSilo silo) => _plan.Left == 0 && silo.Tenure == SiloTenure.Proven;
 
     private IEnumerable<Task> ReleaseSpares(LayoutSilo silo) =>
         (silo.Spares ?? []).Select(shard => grains.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(shard, silo.Silo)).ReleaseSpareAsync());

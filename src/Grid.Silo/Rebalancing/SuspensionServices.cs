@@ -26,6 +26,7 @@ internal static class SuspensionServices
         services.AddLoop<SiloDemoter>();
         services.AddLoop<CopyReattacher>();
         services.AddLoop<DeathVotes>();
+        services.AddLoop<StrandedSilos>();
         RequestedKills.AddTo(services);
         services.AddSingleton<OutdatedSilos>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, JoinCheck>();

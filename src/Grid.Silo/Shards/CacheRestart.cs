@@ -1,42 +1,59 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Consensus;
+using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Records;
+using Grid.Replication.Recovery;
 using Grid.Replication.Takeover;
-using Grid.Silo.Contracts;
 using Grid.Silo.Events;
-using Grid.Silo.Membership;
+using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
+using Grid.Silo.Requests;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 using SiloStatus = Orleans.Runtime.SiloStatus;
 
 namespace Grid.Silo.Shards;
 
-/// <summary>Restarts a lost shard of a cache empty, once every silo with an in-sync copy has certainly stopped.</summary>
+/// <summary>Lets a lost shard of a cache continue without an operator, once no silo with an in-sync copy can be serving it.</summary>
 /// <remarks>
-/// The shard keeps its record and continues in a higher epoch, so versions and fencing tokens still rise. A silo that was only voted dead
-/// may be paused or partitioned, and an outdated copy would bring deleted entries back. Both cases are left to an operator.
+/// The shard continues in a higher epoch, so versions and fencing tokens still rise. It restarts empty, because an outdated copy would bring
+/// deleted entries back. Only if its record was lost too, which copies were in sync is unknown, and the best one is kept. A silo that was
+/// only voted dead may be paused or partitioned, which takes <see cref="GridOptions.RecoverUnattended"/>. A copy on disk is left to an
+/// operator.
 /// </remarks>
 internal sealed partial class CacheRestart(
     ShardSupervisor supervisor,
     ShardPolls polls,
     ShardRecordStore records,
+    CopyTakeover takeover,
+    CopyHost host,
+    PrimaryMap primaries,
     IMembershipTable table,
-    SiloMembership membership,
-    IGridSiloServiceClient silos,
+    SiloRole role,
     GridSettings settings,
     EventRing events,
     TimeProvider time,
-    ILogger<CacheRestart> logger) : SiloLoop
+    ILogger<CacheRestart> logger,
+    RegisterNode? node = null) : SiloLoop
 {
     private const int MaxConcurrentShards = 64;
 
+    /// <summary>For this long after its renewal, a silo also checks the shards of new silos, which wait for lost records at first.</summary>
+    private const int RenewalMs = 30_000;
+
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+
+    private long _renewedAtMs = long.MinValue / 2;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
+
+    private bool IsDeclared => settings.Current is { IsMemoryCache: true, RecoverUnattended: true };
+
+    /// <summary>The number of renewals of the metadata. After one, a record can be missing or outdated.</summary>
+    private long Renewals => settings.Current.IsMemoryCache ? node?.Set?.Renewals ?? 0 : 0;
 
     /// <summary>Returns whether a silo has recorded its own exit, or has a successor at its address.</summary>
     /// <remarks>A missing row counts too, because Orleans removes only the rows of silos that died long ago.</remarks>
@@ -44,6 +61,9 @@ internal sealed partial class CacheRestart(
         members.TryGet(silo)?.Item1 is not { } row
         || (row.Status == SiloStatus.Dead && row.SuspectTimes?.Exists(vote => vote.Item1.Equals(silo)) is true)
         || members.Members.Any(member => member.Item1.SiloAddress.IsSuccessorOf(silo));
+
+    /// <summary>Records that this silo has renewed the metadata.</summary>
+    public void OnRenewed() => Volatile.Write(ref _renewedAtMs, time.NowMs);
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
@@ -53,23 +73,43 @@ internal sealed partial class CacheRestart(
         ParallelOptions parallel = new() { MaxDegreeOfParallelism = MaxConcurrentShards, CancellationToken = stopping };
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            if (settings.Current.Profile == GridProfile.Cache && supervisor.Problems is { Count: > 0 } unavailable)
-                await Parallel.ForEachAsync(unavailable.Select(static shard => shard.Key), parallel, CheckAsync);
+            if (settings.Current.Profile == GridProfile.Cache && role.Fence is null && FindUnavailable() is { Length: > 0 } unavailable)
+                await Parallel.ForEachAsync(unavailable, parallel, CheckAsync);
         }
     }
+
+    private int[] FindUnavailable() => time.NowMs - Volatile.Read(ref _renewedAtMs) < RenewalMs
+        ? [.. Enumerable.Range(0, settings.Current.ShardCount).Where(shard => primaries.SiloOf(shard) is null)]
+        : [.. supervisor.Problems.Select(static shard => shard.Key)];
 
     private async ValueTask CheckAsync(int shard, CancellationToken stopping)
     {
         try
         {
-            if (await polls.DecideAsync(shard) is ({ IsLost: true }, { } lost) && await HaveStoppedAsync(lost.Record, stopping))
-                await RestartAsync(shard, lost);
+            if (await FindLostAsync(shard) is not { } lost)
+                return;
+            bool haveStopped = await HaveStoppedAsync(lost.Record, stopping);
+            if (!haveStopped && !IsDeclared)
+                return;
+
+            // A firewall can also refuse connections, so wait until a primary behind it has lost its lease, or has fenced itself.
+            int waitMs = TakeoverPlan.WaitBeforeAnewMs(settings.Current.LeaseMs, settings.Current.ReplicaTimeoutMs);
+            await Task.Delay(TimeSpan.FromMilliseconds(haveStopped ? waitMs : waitMs + CacheRecovery.FenceMs), time, stopping);
+            await RestartAsync(shard, lost);
         }
         catch (Exception failure) when (!stopping.IsCancellationRequested)
         {
             // Each storage provider has its own exception types.
             LogFailed(failure, shard);
         }
+    }
+
+    /// <summary>Returns the record of a shard that can never be taken over, or null.</summary>
+    private async Task<StoredRecord?> FindLostAsync(int shard)
+    {
+        if (Renewals == 0)
+            return await polls.DecideAsync(shard) is ({ IsLost: true }, { } lost) ? lost : null;
+        return await polls.DecideLossAsync(shard) is ({ Obstacle: null }, var stored) ? stored : null;
     }
 
     private async Task<bool> HaveStoppedAsync(ShardRecord record, CancellationToken stopping)
@@ -86,28 +126,48 @@ internal sealed partial class CacheRestart(
 
     private async Task RestartAsync(int shard, StoredRecord lost)
     {
-        // A firewall can also refuse connections, so wait until a primary behind it has lost its lease.
-        int waitMs = TakeoverPlan.WaitBeforeAnewMs(settings.Current.LeaseMs, settings.Current.ReplicaTimeoutMs);
-        await Task.Delay(TimeSpan.FromMilliseconds(waitMs), time, Stopping);
         (LossPlan plan, StoredRecord stored) = await polls.DecideLossAsync(shard);
-        if (plan is not { Obstacle: null, Best: null } || stored.ETag != lost.ETag)
+        if (plan.Obstacle is not null || stored.ETag != lost.ETag || (plan.Best is not null && !settings.Current.IsMemoryCache))
             return;
+        bool isRecordLost = stored.ETag is null || plan.VersionSeen > stored.Record.Version;
+        PolledCopy? kept = isRecordLost ? plan.Best : null;
+        if (Renewals > 0)
+        {
+            long seen = stored.ETag is null ? kept?.EpochSeen ?? 0 : plan.Epoch;
+            long clock = kept is null ? CacheOrigin.At(time.GetUtcNow()).Epoch : 0;
+            plan = plan with { Epoch = CacheRecovery.EpochAfterLoss(seen, clock, Renewals) };
+        }
 
-        // An earlier attempt may have created the empty copy already.
-        await silos.At(membership.Local).MakeEmptyCopyAsync(shard, plan.Epoch - 1);
-        if (await polls.AskAsync(shard, membership.Local, Period) is not { State: (int)CopyState.Complete, PositionOffset: 0 } empty)
+        if (kept is { } survivor ? !await TryWriteAsync(plan, stored, survivor.Name) : !await TryRestartEmptyAsync(plan, stored))
             return;
-        ShardRecord next = plan.Next(stored.Record, new CopyName(empty.Silo, empty.CopyId), Guid.NewGuid(), Guid.NewGuid());
-        if (!(await records.WriteAsync(next, stored.ETag, Stopping)).Written)
-            return;
-        events.Add(EventKind.LossAccepted, EventSeverity.Warning, shard, next.Epoch, "its silos have stopped: the cache restarts empty");
-        LogRestarted(shard);
+        string outcome = kept is null ? "restarts empty" : "continues with its best remaining copy";
+        events.Add(EventKind.LossAccepted, EventSeverity.Warning, shard, plan.Epoch, $"its silos have stopped: the cache {outcome}");
+        LogRestarted(shard, outcome);
         supervisor.Wake(shard);
     }
 
+    /// <summary>The empty copy replaces an outdated one on this silo only after the record names it.</summary>
+    private async Task<bool> TryRestartEmptyAsync(LossPlan plan, StoredRecord stored)
+    {
+        ShardCopy empty = host.MakeCopy(stored.Record.Shard, Guid.NewGuid());
+        empty.State = CopyState.Complete;
+        empty.Observe(plan.Epoch - 1, 0);
+        if (!await TryWriteAsync(plan, stored, empty.Name))
+        {
+            empty.Dispose();
+            return false;
+        }
+
+        takeover.PutInPlace(stored.Record.Shard, empty);
+        return true;
+    }
+
+    private async Task<bool> TryWriteAsync(LossPlan plan, StoredRecord stored, CopyName copy) =>
+        (await records.WriteAsync(plan.Next(stored.Record, copy, Guid.NewGuid(), Guid.NewGuid()), stored.ETag, Stopping)).Written;
+
     [LoggerMessage(EventId = 2880, Level = LogLevel.Information,
-        Message = "Shard {Shard} of the cache restarts empty, because all silos with a copy have stopped")]
-    private partial void LogRestarted(int shard);
+        Message = "Shard {Shard} of the cache {Outcome}, because its silos have stopped")]
+    private partial void LogRestarted(int shard, string outcome);
 
     [LoggerMessage(EventId = 2881, Level = LogLevel.Debug, Message = "Shard {Shard}: failed to check whether it is lost; retrying")]
     private partial void LogFailed(Exception failure, int shard);

@@ -35,7 +35,7 @@ internal sealed class ClusterChanges(
     /// <summary>Why this silo must not have primaries, or null if it may.</summary>
     public string? WhyInactive => membership.Current switch
     {
-        var view when view.Active.Contains(membership.Local) => null,
+        var view when view.Active.Contains(membership.Local) => role.Fence,
         var view when view.Suspended.Contains(membership.Local) => "the silo is suspended",
         _ => "the silo is leaving the cluster",
     };
@@ -54,6 +54,8 @@ internal sealed class ClusterChanges(
     {
         _view = membership.Current;
         _avoided = [];
+        primary.Targets.TenureOf = siloFacts.TenureOf;
+        primary.Targets.LacksHeap = siloFacts.LacksHeap;
         UpdateDrainingSilos(primary, turns);
         _awaits = false;
         _lacksSinceMs = time.NowMs;

@@ -7,6 +7,7 @@ using Grid.Replication.Records;
 using Grid.Replication.Takeover;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
+using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 
 namespace Grid.Silo.Shards;
@@ -21,6 +22,7 @@ internal sealed class CopyTakeover(
     ShardSupervisor supervisor,
     GridSettings settings,
     CopyDisk disk,
+    SiloRole role,
     TimeProvider time,
     PrimaryHints? hints = null)
 {
@@ -44,6 +46,8 @@ internal sealed class CopyTakeover(
     /// <returns>The copy, or the reason why the takeover failed.</returns>
     public async Task<(TakenCopy? Taken, string? Problem)> TakeAsync(int shard, TakeoverPlan plan, StoredRecord stored)
     {
+        if (role.Fence is { } fence)
+            return (null, $"Shard {shard} is unavailable, because its silo has stopped serving: {fence}.");
         if (plan.BeginsAnew)
             return await RestartEmptyAsync(shard, stored);
         HostedCopy hosted = host.GetOrCreate(shard);
@@ -130,7 +134,8 @@ internal sealed class CopyTakeover(
         return answers.All(static answer => answer is not null) ? TakeoverPlan.Decide(record, [.. answers.Select(static answer => answer!.Value.ToPolled())], view.Alive, view.Active) : null;
     }
 
-    private HostedCopy PutInPlace(int shard, ShardCopy fresh)
+    /// <summary>Replaces this silo's copy of a shard, if it has one. The shard record must already name the new copy.</summary>
+    public HostedCopy PutInPlace(int shard, ShardCopy fresh)
     {
         while (true)
         {

@@ -25,8 +25,10 @@ internal abstract partial class SiloLoop : ILifecycleParticipant<ISiloLifecycle>
     /// <summary>The delays before restarts. They start over if the loop ran for longer than their limit.</summary>
     internal Backoff Backoff { get; init; } = Backoff.FromMilliseconds(1000, 30_000);
 
-    public void Participate(ISiloLifecycle lifecycle) =>
-        lifecycle.Subscribe(GetType().Name, ServiceLifecycleStage.Active, StartAsync, StopAsync);
+    /// <summary>The stage of the silo's lifecycle in which the loop starts and stops.</summary>
+    protected virtual int Stage => ServiceLifecycleStage.Active;
+
+    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(GetType().Name, Stage, StartAsync, StopAsync);
 
     public void Dispose()
     {

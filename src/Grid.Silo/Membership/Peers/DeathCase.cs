@@ -22,16 +22,22 @@ internal readonly record struct DeathCase
     /// <summary>Returns why a member of the cluster must not vote yet, or null if it may.</summary>
     public string? MemberObjection(SilenceLimits limits)
     {
-        if (IsDebugged && !RefusesConnections)
-            return "a debugger is attached to it";
-        long limitMs = RefusesConnections ? limits.QuickDeathMs : limits.DeathMs;
-        if (SilenceMs < limitMs)
-            return $"it has been unresponsive for {SilenceMs} ms of {limitMs} ms";
+        if (SilenceObjection(limits) is { } objection)
+            return objection;
 
         // A silo that does not write to the table cannot vote either, so the two sides of a partition cannot eliminate each other.
         return IsSuspendedByQuorum || TableSilenceMs >= limits.StaleMs
             ? null
             : "it still writes to the membership table, and this silo is not part of a quorum that has suspended it";
+    }
+
+    /// <summary>Returns why the silence may still be a pause, or null.</summary>
+    public string? SilenceObjection(SilenceLimits limits)
+    {
+        if (IsDebugged && !RefusesConnections)
+            return "a debugger is attached to it";
+        long limitMs = RefusesConnections ? limits.QuickDeathMs : limits.DeathMs;
+        return SilenceMs < limitMs ? $"it has been unresponsive for {SilenceMs} ms of {limitMs} ms" : null;
     }
 
     /// <summary>Returns why a silo that has not joined yet, and therefore has only the table to go by, must not vote, or null.</summary>

@@ -70,7 +70,7 @@ internal sealed partial class SiloFactsCache(
                 host.Silo,
                 zone.Value.Zone,
                 settings.Current.Weight,
-                role.IsDraining,
+                role.IsDraining || role.HeapShortage is not null,
                 role.Leaves,
                 primaries,
                 (long)stalls.Longest(SiloStalls.Remembered).TotalMilliseconds,
@@ -81,7 +81,8 @@ internal sealed partial class SiloFactsCache(
                 Suspensions = SuspensionFacts.From(membership.Current.Suspensions),
                 IsDebugged = Debugger.IsAttached,
                 SupportedFormatLevel = FormatLevels.Supported,
-                Slowness = role.Slowness,
+                Slowness = role.Demotion,
+                Tenure = (int)role.Tenure,
                 UsesApplicationDirectory = role.UsesApplicationDirectory,
                 AreReplicasUnread = !host.Reads.Any(time.NowMs),
             };
@@ -117,7 +118,16 @@ internal sealed partial class SiloFactsCache(
     public bool AreReplicasUnread => _areReplicasUnread;
 
     /// <summary>Returns the facts about a live silo, or defaults if it has not responded yet.</summary>
-    public SiloFacts Of(string silo) => silo == host.Silo ? Own : _known.TryGetValue(silo, out SiloFacts facts) ? facts : new SiloFacts(silo, "", 100, false, false, 0);
+    public SiloFacts Of(string silo) =>
+        silo == host.Silo ? Own : Find(silo) ?? new SiloFacts(silo, "", 100, false, false, 0) { Tenure = (int)TenureOf(silo) };
+
+    /// <summary>Returns a silo's tenure. Among applications, a silo that has not responded yet is not trusted.</summary>
+    public SiloTenure TenureOf(string silo) => silo == host.Silo
+        ? role.Tenure
+        : (SiloTenure?)Find(silo)?.Tenure ?? (role.HasTrial ? SiloTenure.Starting : SiloTenure.Proven);
+
+    /// <summary>Returns whether a silo reports that its application has taken its heap.</summary>
+    public bool LacksHeap(string silo) => DemotionOf(silo)?.Cause == (int)DemotionCause.Memory;
 
     /// <summary>Returns whether a silo is known to run a version that supports a format level.</summary>
     public bool Supports(string silo, int formatLevel) => Of(silo).SupportedFormatLevel >= formatLevel;
@@ -352,7 +362,9 @@ internal sealed partial class SiloFactsCache(
         }
     }
 
-    private bool ReportsDemotion(string silo) => (silo == host.Silo ? role.Slowness : Find(silo)?.Slowness) is { IsDemoted: true };
+    private bool ReportsDemotion(string silo) => DemotionOf(silo) is { IsDemoted: true };
+
+    private SlownessFacts? DemotionOf(string silo) => silo == host.Silo ? role.Demotion : Find(silo)?.Slowness;
 
     [LoggerMessage(EventId = 2114, Level = LogLevel.Debug, Message = "Failed to poll silo {Silo}: {Reason}; keeping its last known state")]
     private partial void LogNoAnswer(string silo, string reason);

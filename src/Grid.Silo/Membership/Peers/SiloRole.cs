@@ -1,14 +1,18 @@
+using Grid.Replication.Layout;
 using Grid.Silo.Contracts;
 
 namespace Grid.Silo.Membership.Peers;
 
-/// <summary>The draining, demotion and shutdown state of this silo.</summary>
+/// <summary>The trial, draining, demotion and shutdown state of this silo.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class SiloRole : IDisposable
 {
     private readonly CancellationTokenSource _ended = new();
     private volatile bool _drainsByHand;
     private volatile bool _leaves;
+    private volatile SiloTenure _tenure;
+    private volatile SlownessFacts? _heapShortage;
+    private volatile string? _fence;
 
     /// <summary>Whether an operator has asked this silo to drain.</summary>
     public bool DrainsByHand
@@ -35,6 +39,33 @@ internal sealed class SiloRole : IDisposable
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     } = SlownessFacts.From(default);
+
+    /// <summary>The report that replaces <see cref="Slowness"/> while the application has taken the heap; otherwise null.</summary>
+    public SlownessFacts? HeapShortage
+    {
+        get => _heapShortage;
+        set => _heapShortage = value;
+    }
+
+    /// <summary>The report on demotion that the other silos receive.</summary>
+    public SlownessFacts Demotion => HeapShortage ?? Slowness;
+
+    /// <summary>How far the process has proven itself.</summary>
+    public SiloTenure Tenure
+    {
+        get => _tenure;
+        set => _tenure = value;
+    }
+
+    /// <summary>Whether the silo has a trial period, which makes it likely that the others have one too.</summary>
+    public bool HasTrial { get; set; }
+
+    /// <summary>The reason why the silo must have no primaries although it is active, or null.</summary>
+    public string? Fence
+    {
+        get => _fence;
+        set => _fence = value;
+    }
 
     /// <summary>Whether the application's own default grain directory is in use. It is set before the silo becomes active.</summary>
     public bool UsesApplicationDirectory { get; set; }

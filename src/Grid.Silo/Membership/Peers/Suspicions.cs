@@ -39,6 +39,9 @@ internal sealed partial class Suspicions(
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
+    /// <summary>The time since this silo last read the suspensions, which it does while any silo is silent.</summary>
+    public long SuspensionsAgeMs => time.NowMs - Volatile.Read(ref _suspensionsReadAtMs);
+
     /// <summary>Records that a silo is known to be gone, so that no grace period applies.</summary>
     public void OnGone(string silo) => _gone[silo] = true;
 
@@ -85,8 +88,7 @@ internal sealed partial class Suspicions(
                 ?? (evidence with { IsDebugged = siloFacts.Own.IsDebugged }).JoinerObjection(limits, hasOtherVoters);
         }
 
-        long readAgeMs = time.NowMs - Volatile.Read(ref _suspensionsReadAtMs);
-        bool isReadFresh = readAgeMs < heartbeat.Period.TotalMilliseconds + SuspensionsMaxAgeMs;
+        bool isReadFresh = SuspensionsAgeMs < heartbeat.Period.TotalMilliseconds + SuspensionsMaxAgeMs;
         evidence = evidence with
         {
             SilenceMs = heartbeat.SilenceMs(silo),

@@ -2,7 +2,9 @@ using System.Net;
 using Grid.Consensus;
 using Grid.Security.OrleansInternals;
 using Grid.Silo.Membership;
+using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -24,7 +26,7 @@ internal static class RegisterClustering
         isUsed ??= static () => true;
         services.AddOptions<EmbeddedClusteringOptions>();
         services.AddSingleton(provider => isUsed() ? Settings(provider) : null!);
-        services.AddSingleton(static provider => Open(provider.GetRequiredService<RegisterSettings>().Folder, provider.GetRequiredService<ILogger<VoterHost>>()));
+        services.AddSingleton(OpenVoter);
         services.AddSingleton(static provider => VoterConnector.ForSilo(handler => SiloConnectionHooks.BuildOutbound(provider, handler)));
         EarlierSilos.AddTo(services);
         AddOptional<RegisterNode>();
@@ -50,15 +52,22 @@ internal static class RegisterClustering
     }
 
     /// <exception cref="OrleansConfigurationException">The directory cannot be used.</exception>
-    private static VoterHost Open(string? folder, ILogger<VoterHost> logger)
+    private static VoterHost OpenVoter(IServiceProvider provider)
     {
-        try
+        string? folder = provider.GetRequiredService<RegisterSettings>().Folder;
+        PredecessorWait? predecessor = provider.GetService<PredecessorWait>();
+        CancellationToken stopping = provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
+        while (true)
         {
-            return new VoterHost(folder, logger);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or NotSupportedException)
-        {
-            throw DataDirectoryErrors.Unusable(folder!, failure);
+            try
+            {
+                return new VoterHost(folder, provider.GetRequiredService<ILogger<VoterHost>>());
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or NotSupportedException)
+            {
+                if (!PredecessorWait.IsLocked(failure) || predecessor?.Pause($"The directory {folder}", stopping) is not true)
+                    throw DataDirectoryErrors.Unusable(folder!, failure);
+            }
         }
     }
 

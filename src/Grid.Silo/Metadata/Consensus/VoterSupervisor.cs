@@ -156,7 +156,7 @@ internal sealed partial class VoterSupervisor(
             while (await AskAllAsync(deadline.Token) is var silos
                 && node.NewestSet is { } set
                 && silos.Exists(silo => silo.IsLeaving && set.Find(silo.Voter.Id) is not null)
-                && VoterPlan.Next(set, Able(silos), [], node.Settings.Voters) is { } next)
+                && VoterPlan.Next(set, Admit(set, silos, absent: 0), [], node.Settings.Voters) is { } next)
             {
                 if (!await ChangeAsync(set, next, deadline.Token))
                     await Task.Delay(MaxRetryDelay * SiloEntropy.Instance.NextFraction(), time, deadline.Token);
@@ -214,7 +214,8 @@ internal sealed partial class VoterSupervisor(
         _duplicates = duplicates;
         Voter[] able = Able(silos);
         HashSet<Guid> expected = [.. set.Voters.Where(voter => IsExpected(voter, able)).Select(static voter => voter.Id)];
-        if (VoterPlan.Next(set, able, expected, node.Settings.Voters) is { } next)
+        Voter[] admitted = Admit(set, silos, expected.Count);
+        if (VoterPlan.Next(set, admitted, expected, node.Settings.Voters) is { } next)
         {
             await ChangeAsync(set, next, stopping);
             return false;
@@ -222,8 +223,13 @@ internal sealed partial class VoterSupervisor(
 
         if (silos.Exists(silo => set.Find(silo.Voter.Id) is not null && silo.VotesIn < set.Number))
             await node.CompleteAsync(set, stopping);
-        return expected.Count == 0;
+
+        // A silo that was passed over can become eligible without a change of the membership.
+        return expected.Count == 0 && admitted.Length == able.Length;
     }
+
+    private Voter[] Admit(VoterSet set, List<VoterHandshake> silos, int absent) =>
+        VoterPlan.Admit(set, Able(silos), voter => silos.First(silo => silo.Voter == voter).Tenure, node.Settings.Voters - absent);
 
     /// <summary>
     /// Returns whether a missing voter may still return. A voter that lost its state appears at the same address with a new ID.

@@ -1,0 +1,118 @@
+using System.Collections.Concurrent;
+using Grid.Node.Time;
+using Grid.Replication.Suspension;
+using Grid.Silo.Contracts;
+using Grid.Silo.Time;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using SiloStatus = Orleans.Runtime.SiloStatus;
+
+namespace Grid.Silo.Membership.Peers;
+
+/// <summary>Declares a silo dead that stopped responding while it was joining, shutting down or stopping.</summary>
+/// <remarks>
+/// Heartbeats and votes cover only active silos, so such a row would stay for ever. One working silo decides alone: the other one has no
+/// primaries and no vote on deaths, so a wrong decision can't split the cluster. The loop sleeps while all members are active or dead.
+/// </remarks>
+internal sealed partial class StrandedSilos(
+    SiloMembership membership,
+    IClusterMembershipService cluster,
+    IGridSiloServiceClient silos,
+    SiloFactsCache siloFacts,
+    SilenceLimits limits,
+    IOptions<ClusterMembershipOptions> orleans,
+    TimeProvider time,
+    ILogger<StrandedSilos> logger) : SiloLoop
+{
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+
+    private readonly SilenceClock _silence = new();
+
+    /// <summary>The silos whose port is being checked, or whose death is being written.</summary>
+    private readonly ConcurrentDictionary<string, bool> _judged = new(StringComparer.Ordinal);
+
+    /// <inheritdoc/>
+    protected override ILogger Logger => logger;
+
+    protected override async Task RunAsync(CancellationToken stopping)
+    {
+        if (!orleans.Value.LivenessEnabled)
+            return;
+        await foreach (ClusterMembershipSnapshot _ in membership.Updates.WithCancellation(stopping))
+        {
+            while (FindInactive().Length > 0)
+            {
+                // Most silos are past these states by then, and are never asked.
+                await Task.Delay(Period, time, stopping);
+                string[] inactive = FindInactive();
+                _silence.OnRound(inactive, (long)Period.TotalMilliseconds, time.NowMs);
+                Array.ForEach(inactive, silo => CheckAsync(silo).Ignore());
+            }
+        }
+    }
+
+    private string[] FindInactive() =>
+    [
+        .. membership.Current.Members
+            .Where(static member => member.Status is not (SiloStatus.Active or SiloStatus.Dead))
+            .Select(static member => member.SiloAddress.ToParsableString())
+            .Where(silo => silo != membership.Local),
+    ];
+
+    private async Task CheckAsync(string silo)
+    {
+        GreetAsync(silo).Ignore();
+        if (_silence.SilenceMs(silo, time.NowMs) < limits.QuickDeathMs || !_judged.TryAdd(silo, true))
+            return;
+        try
+        {
+            await JudgeAsync(silo).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            // Each storage provider has its own exception types.
+            LogNotDeclared(silo, failure.Message);
+        }
+        finally
+        {
+            _judged.TryRemove(silo, out _);
+        }
+    }
+
+    /// <summary>Even a late response proves that the silo is running.</summary>
+    private async Task GreetAsync(string silo)
+    {
+        await silos.At(silo).GreetAsync().ConfigureAwait(false);
+        _silence.Reset(silo);
+    }
+
+    private async Task JudgeAsync(string silo)
+    {
+        SiloAddress address = SiloAddress.FromParsableString(silo);
+        bool isGone = await CrashDetector.IsGoneAsync(address, SiloAddress.FromParsableString(membership.Local)).ConfigureAwait(false);
+
+        // Without facts about the other silo, assume that it is debugged if this one is: developers debug all silos together.
+        DeathCase evidence = new()
+        {
+            SilenceMs = _silence.SilenceMs(silo, time.NowMs),
+            RefusesConnections = isGone,
+            IsDebugged = (siloFacts.Find(silo) ?? siloFacts.Own).IsDebugged,
+        };
+        if (evidence.SilenceObjection(limits) is not null)
+            return;
+        SiloMembership.View view = await membership.RefreshAsync(Period).ConfigureAwait(false);
+        if (!view.Active.Contains(membership.Local) || !FindInactive().Contains(silo))
+            return;
+        SiloStatus status = cluster.CurrentSnapshot.GetSiloStatus(address);
+        LogStranded(silo, status, evidence.SilenceMs);
+        await cluster.TryKill(address).ConfigureAwait(false);
+    }
+
+    [LoggerMessage(EventId = 2116, Level = LogLevel.Warning,
+        Message = "Declaring silo {Silo} dead: its status is {Status}, and it has not responded for {SilenceMs} ms")]
+    private partial void LogStranded(string silo, SiloStatus status, long silenceMs);
+
+    [LoggerMessage(EventId = 2117, Level = LogLevel.Debug, Message = "Failed to declare silo {Silo} dead; retrying: {Reason}")]
+    private partial void LogNotDeclared(string silo, string reason);
+}

@@ -1,0 +1,193 @@
+using Grid.Consensus;
+using Grid.Node.Copies;
+using Grid.Node.Time;
+using Grid.Replication.Consensus;
+using Grid.Replication.Recovery;
+using Grid.Silo.Membership;
+using Grid.Silo.Membership.Peers;
+using Grid.Silo.Metadata;
+using Grid.Silo.Metadata.Consensus;
+using Grid.Silo.Shards;
+using Grid.Silo.Time;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Silo.Operators;
+
+/// <summary>Runs the <see cref="CacheRecovery"/> of a cache without disks: renews its metadata, and fences this silo.</summary>
+/// <remarks>It contacts no silo while all members respond and DNS lists no others.</remarks>
+internal sealed partial class CacheHealer(
+    IServiceProvider services,
+    SiloMembership membership,
+    PeerHeartbeat heartbeat,
+    Suspicions suspicions,
+    SilenceLimits limits,
+    SiloRole role,
+    ClusterBootstrap bootstrap,
+    CacheRestart restart,
+    CopyHost host,
+    GridSettings settings,
+    TimeProvider time,
+    ILogger<CacheHealer> logger,
+    RegisterNode? node = null,
+    VoterStatus? voters = null) : SiloLoop
+{
+    private const string Outnumbered = "most addresses of the seeds' DNS name are unreachable, and may continue without this silo";
+    private const string CutOff = "it reaches neither all other silos nor the cluster metadata, so the others may continue without it";
+
+    /// <summary>A silo that has found its cluster is usually active within this time.</summary>
+    private const int JoinMs = 5000;
+
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+
+    private volatile bool _agrees;
+    private volatile bool _isOutnumbered;
+
+    /// <inheritdoc/>
+    protected override ILogger Logger => logger;
+
+    /// <summary>A joining silo can be the last one that knows the cluster, and one that waits for a quorum takes part in the decision.</summary>
+    protected override int Stage => ServiceLifecycleStage.RuntimeServices;
+
+    protected override Task RunAsync(CancellationToken stopping)
+    {
+        if (!settings.Current.IsMemoryCache)
+            return Task.CompletedTask;
+        List<Func<CancellationToken, Task>> parts = [];
+        if (node is not null)
+            parts.Add(ending => RecoverAsync(node, ending));
+        if (settings.Current.RecoverUnattended)
+            parts.Add(FenceAsync);
+        return parts.Count == 0 ? Task.CompletedTask : RunConcurrentlyAsync(stopping, [.. parts]);
+    }
+
+    /// <summary>Has its own timer, because a survey of silent addresses takes seconds.</summary>
+    private async Task FenceAsync(CancellationToken stopping)
+    {
+        using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
+        while (await timer.WaitForNextTickAsync(stopping))
+        {
+            bool isCutOff = heartbeat.LongestSilenceMs >= limits.SuspendMs + CacheRecovery.FenceMs
+                && suspicions.SuspensionsAgeMs >= CacheRecovery.FenceMs
+                && !role.Ended.IsCancellationRequested;
+            string? fence = _isOutnumbered ? Outnumbered : isCutOff ? CutOff : null;
+            if (fence is null && role.Fence is not null && !await IsStillMemberAsync())
+                continue;
+            if (fence is not null && role.Fence is null)
+                LogFenced(fence);
+            else if (fence is null && role.Fence is not null)
+                LogUnfenced();
+            role.Fence = fence;
+        }
+    }
+
+    /// <summary>If the others have continued without this silo, the table says so, and Orleans ends the process.</summary>
+    private async Task<bool> IsStillMemberAsync()
+    {
+        try
+        {
+            return (await membership.RefreshAsync(StoreAttempt.TimeMax)).Joined.Contains(membership.Local);
+        }
+        catch (Exception failure)
+        {
+            // Each storage provider has its own exception types.
+            LogNotRead(failure.Message);
+            return false;
+        }
+    }
+
+    private async Task RecoverAsync(RegisterNode own, CancellationToken stopping)
+    {
+        CacheRecovery recovery = new(own.Settings.Address.ToString());
+        RecoverySurveyor surveyor = new(own, settings.Current.RecoverUnattended ? own.Settings.ServiceName : null);
+        own.Recovery = () => new RecoveryState(own.Set is null ? own.WaitsForQuorum : _agrees, bootstrap.Known is not null);
+        using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
+        long foundAtMs = time.NowMs;
+        while (await timer.WaitForNextTickAsync(stopping))
+        {
+            if (own.IsLeaving || own.Set is not { } set)
+            {
+                foundAtMs = time.NowMs;
+                continue;
+            }
+
+            await surveyor.ResolveAsync(stopping);
+            if (recovery.IsCalm && !SuspectsLoss(surveyor.Listed, foundAtMs))
+                continue;
+            RecoverySurvey survey = await surveyor.SurveyAsync(set, membership.Current.Members, stopping);
+            RenewalBasis basis = recovery.Observe(survey, time.NowMs);
+            if (recovery.Agrees && !_agrees)
+                RaiseEpochs();
+            _agrees = recovery.Agrees;
+            _isOutnumbered = recovery.IsOutnumbered;
+            if (basis != RenewalBasis.None)
+                await RenewAsync(own, survey.NewestSet, surveyor.Handshakes, basis);
+        }
+    }
+
+    private bool SuspectsLoss(string[] listed, long foundAtMs)
+    {
+        IReadOnlyList<string> joined = membership.Current.Joined;
+        if (!joined.Contains(membership.Local))
+            return time.NowMs - foundAtMs >= JoinMs;
+        return heartbeat.LongestSilenceMs >= limits.SuspendMs
+            || voters is { IsQuorumLost: true }
+            || listed.Except(joined.Select(static silo => SiloAddress.FromParsableString(silo).Endpoint.ToString())).Any();
+    }
+
+    /// <summary>The other side may have failed over, so every later version here must exceed the epochs that it can have used.</summary>
+    private void RaiseEpochs()
+    {
+        foreach (HostedCopy hosted in host.All)
+        {
+            hosted.Use(static copy =>
+            {
+                copy.Observe(copy.EpochSeen + CacheRecovery.EpochMargin, 0);
+                return true;
+            });
+        }
+    }
+
+    private async Task RenewAsync(RegisterNode own, VoterSet last, Dictionary<string, VoterHandshake> responses, RenewalBasis basis)
+    {
+        if (basis == RenewalBasis.Proof)
+            LogProof(last);
+        else
+            LogMajority(last);
+        VoterHandshake[] members = [.. responses.Values.Where(own.IsMember)];
+        string? problem = await services.GetRequiredService<RecordsRenewal>().RenewCacheAsync(last, members, IsLost);
+        if (problem is not null)
+        {
+            LogNotRenewed(problem);
+            return;
+        }
+
+        restart.OnRenewed();
+        await IsStillMemberAsync();
+
+        // A member that doesn't respond has exited if there is proof, and is otherwise overruled.
+        bool IsLost(SiloAddress silo) => responses.GetValueOrDefault(silo.Endpoint.ToString()) is not { } there || !own.IsMember(there);
+    }
+
+    [LoggerMessage(EventId = 2320, Level = LogLevel.Warning,
+        Message = "Renewing the metadata of the cache, because too many of its voters have stopped: {Set}")]
+    private partial void LogProof(VoterSet set);
+
+    [LoggerMessage(EventId = 2321, Level = LogLevel.Warning,
+        Message = "Renewing the metadata of the cache without the unreachable silos, as most addresses of its DNS name agree " +
+            "(Grid:RecoverUnattended): {Set}")]
+    private partial void LogMajority(VoterSet set);
+
+    [LoggerMessage(EventId = 2322, Level = LogLevel.Warning, Message = "Failed to renew the metadata of the cache; retrying: {Reason}")]
+    private partial void LogNotRenewed(string reason);
+
+    [LoggerMessage(EventId = 2323, Level = LogLevel.Error,
+        Message = "This silo has stopped serving its shards (Grid:RecoverUnattended): {Reason}")]
+    private partial void LogFenced(string reason);
+
+    [LoggerMessage(EventId = 2324, Level = LogLevel.Information, Message = "This silo is serving its shards again")]
+    private partial void LogUnfenced();
+
+    [LoggerMessage(EventId = 2325, Level = LogLevel.Debug, Message = "Failed to read the membership table; retrying: {Reason}")]
+    private partial void LogNotRead(string reason);
+}
