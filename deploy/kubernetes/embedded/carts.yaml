@@ -6,6 +6,8 @@ metadata:
   name: carts
 spec:
   # The autoscaler sets the number of replicas.
+  # A rollout stops an old pod only when its successor has passed Grid:TrialPeriodMs.
+  minReadySeconds: 30
   strategy:
     rollingUpdate:
       maxSurge: 1
@@ -57,6 +59,12 @@ spec:
             # More than half of the first pods, so that two groups of them can't both accept data.
             - name: Grid__BootstrapSilos
               value: "2"
+            # The cache also continues when pods vanish with their machine.
+            - name: Grid__RecoverUnattended
+              value: "true"
+            # The rest of the heap is for the application.
+            - name: Grid__MemoryMax
+              value: 40%
             - name: Silo__Address
               valueFrom:
                 fieldRef:
@@ -136,7 +144,7 @@ spec:
     apiVersion: apps/v1
     kind: Deployment
     name: carts
-  # Without an Orleans clustering provider, two pods don't survive a crash.
+  # With two pods, the crash of one can interrupt the cache until its successor has started.
   minReplicas: 3
   maxReplicas: 6
   metrics:

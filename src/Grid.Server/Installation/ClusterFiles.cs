@@ -37,6 +37,9 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
     /// <summary>The percentage of the memory for all silos on one machine.</summary>
     private const int SharedMemoryPercent = 75;
 
+    /// <summary>The share of the heap for the data of a silo that shares it with an application.</summary>
+    private const int ApplicationMemoryPercent = 40;
+
     private readonly string _installation = $"grid-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
 
     private string Authority => Path.Combine(root, Certificates);
@@ -181,8 +184,11 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
             ["Installation"] = _installation,
             ["DataDirectory"] = dataDirectory,
         };
-        if (plan.IsOnOneMachine)
-            grid["MemoryMax"] = $"{Math.Max(1, SharedMemoryPercent / plan.Hosts.Count)}%";
+        int percent = plan.IsOnOneMachine ? Math.Max(1, SharedMemoryPercent / plan.Hosts.Count) : 100;
+        if (plan.Runner == SiloRunner.Application)
+            percent = Math.Min(percent, ApplicationMemoryPercent);
+        if (percent < 100)
+            grid["MemoryMax"] = $"{percent}%";
         if (plan.Shards is { } shards)
             grid["ShardCount"] = shards;
         if (plan.Ports.Resp != 0)
