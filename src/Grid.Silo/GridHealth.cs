@@ -70,6 +70,8 @@ public sealed class GridHealth
     internal IReadOnlyList<string> Degradations()
     {
         List<string> problems = _calls is { IsOptional: true } ? FindProblems(includesShared: true) : [];
+        if (_calls is { HealsShards: true })
+            problems.AddRange(FindShardProblems());
         if (_role.HeapShortage is { } shortage)
             problems.Add($"the silo is demoted because {shortage.DescribeDemotion()}");
         return problems;
@@ -97,8 +99,12 @@ public sealed class GridHealth
             problems.Add(voters);
         if (_role.DrainsByHand)
             problems.Add("the silo is draining at an operator's request");
-        if (includesShared)
-            problems.AddRange(FindClusterProblems());
+        if (includesShared && _role.Fence is { } fence)
+            problems.Add($"the silo has stopped serving: {fence}");
+        if (includesShared && _supervisor.RecordsProblem is { } records)
+            problems.Add($"the cluster metadata has a problem: {records}");
+        if (includesShared && _calls is not { HealsShards: true })
+            problems.AddRange(FindShardProblems());
         if (Stall() is { } stall)
             problems.Add(stall);
         if (includesShared && HasJoined && !_role.Leaves && _calls?.Obstacle() is { } failing)
@@ -106,12 +112,8 @@ public sealed class GridHealth
         return problems;
     }
 
-    private IEnumerable<string> FindClusterProblems()
+    private IEnumerable<string> FindShardProblems()
     {
-        if (_role.Fence is { } fence)
-            yield return $"the silo has stopped serving: {fence}";
-        if (_supervisor.RecordsProblem is { } records)
-            yield return $"the cluster metadata has a problem: {records}";
         KeyValuePair<int, string>[] shards = [.. _supervisor.Problems.OrderBy(shard => shard.Key)];
         foreach ((int shard, string problem) in shards.Take(ShardsNamedMax))
             yield return $"shard {shard} is not served: {problem}";

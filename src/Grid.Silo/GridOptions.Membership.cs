@@ -97,6 +97,9 @@ public sealed partial class GridOptions
     /// <summary>Whether the cluster is a cache whose data and metadata end with its processes.</summary>
     internal bool IsMemoryCache => Profile == GridProfile.Cache && DataDirectory.Length == 0;
 
+    /// <summary>Whether <see cref="RecoverUnattended"/> is set and applies.</summary>
+    internal bool RecoversWithoutProof => IsMemoryCache && RecoverUnattended;
+
     /// <summary>
     /// How long a vote against a silo is valid unless it is repeated. A voter repeats it once per probe timeout, so only votes about
     /// the same outage are counted together.

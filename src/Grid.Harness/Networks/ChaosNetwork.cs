@@ -99,6 +99,9 @@ internal sealed class ChaosNetwork : IAsyncDisposable
         }
     }
 
+    /// <summary>Disconnects a silo for good, as if its machine were gone.</summary>
+    public Task UnplugAsync(int silo) => SpaceOf(Hub).IpAsync("link", "set", PortOf(silo), "down");
+
     /// <summary>Removes one cut.</summary>
     public async Task RepairAsync(int from, int to)
     {

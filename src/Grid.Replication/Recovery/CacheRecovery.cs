@@ -15,6 +15,18 @@ internal enum RenewalBasis
     Majority,
 }
 
+/// <summary>The epochs that a silo's copies must exceed before they serve again.</summary>
+internal enum EpochRaise
+{
+    None,
+
+    /// <summary>Those of silos that have failed over with their quorum.</summary>
+    AboveFailover,
+
+    /// <summary>Those of silos that have renewed the metadata.</summary>
+    AboveRenewal,
+}
+
 /// <summary>
 /// Decides when a silo of a cache without disks renews metadata that has lost its quorum, and when it must stop serving because other
 /// silos may do that without it. The argument is in <c>docs/internals/cache-recovery.md</c>.
@@ -30,20 +42,27 @@ internal sealed class CacheRecovery(string own)
     public const int AgreeMs = 3 * FenceMs;
 
     /// <summary>More epochs than a shard uses on the other side of a partition before that stops serving.</summary>
-    public const int EpochMargin = 100;
+    private const int EpochMargin = 100;
 
     /// <summary>More epochs than one renewal adds to a shard, so that the rest covers the moves of its primary.</summary>
     private const int EpochsPerRenewal = 1000;
 
     private readonly HashSet<Guid> _replaced = [];
-    private long? _outnumberedSinceMs;
+    private string[] _rivals = [];
+    private long? _behindSinceMs;
+    private long? _aheadSinceMs;
     private long? _winningSinceMs;
+    private bool _mayBeSuperseded;
+    private bool _hasOutranked;
 
     /// <summary>Whether this silo must not serve, because most listed addresses may be running the cluster without it.</summary>
     public bool IsOutnumbered { get; private set; }
 
-    /// <inheritdoc cref="RecoveryState.Agrees"/>
-    public bool Agrees { get; private set; }
+    /// <inheritdoc cref="RecoveryState.AgreedSet"/>
+    public long AgreedSet { get; private set; }
+
+    /// <summary>The raise that the last survey has made due. Apply it before <see cref="AgreedSet"/> is reported.</summary>
+    public EpochRaise DueRaise { get; private set; }
 
     /// <summary>Whether the last survey found a quorum and no rival.</summary>
     public bool IsCalm { get; private set; } = true;
@@ -55,6 +74,14 @@ internal sealed class CacheRecovery(string own)
     public static long EpochAfterLoss(long epochSeen, long clockEpoch, long renewals) =>
         Math.Max(epochSeen + (2 * EpochMargin), clockEpoch == 0 ? 0 : clockEpoch + (renewals * EpochsPerRenewal));
 
+    /// <summary>Returns the epoch that a copy must take as seen. The other parameters are those of <see cref="EpochAfterLoss"/>.</summary>
+    public static long Raise(EpochRaise raise, long epochSeen, long clockEpoch, long renewals) => raise switch
+    {
+        EpochRaise.AboveFailover => epochSeen + EpochMargin,
+        EpochRaise.AboveRenewal => EpochAfterLoss(epochSeen + EpochMargin, clockEpoch, renewals + 1) + EpochMargin,
+        _ => epochSeen,
+    };
+
     /// <summary>Updates the state, and returns whether this silo must renew the metadata now.</summary>
     public RenewalBasis Observe(RecoverySurvey survey, long nowMs)
     {
@@ -62,19 +89,22 @@ internal sealed class CacheRecovery(string own)
         _replaced.RemoveWhere(id => set.Find(id) is null);
         _replaced.UnionWith(set.Voters.Where(voter => IsReplaced(survey, voter)).Select(static voter => voter.Id));
         bool hasQuorum = set.Voters.Count(voter => Responds(survey, voter)) >= set.Majority;
-        bool isWinning = !hasQuorum && !survey.HasLookupFailed && IsMost(survey, survey.Responses.ContainsKey);
-        _outnumberedSinceMs = MayBeOutnumbered(survey) ? _outnumberedSinceMs ?? nowMs : null;
+        bool isWinning = !hasQuorum && !survey.HasLookupFailed && IsMost(survey, survey.Responses.ContainsKey)
+            && !set.Voters.Any(voter => MayBeBehindFirewall(survey, voter));
         _winningSinceMs = isWinning ? _winningSinceMs ?? nowMs : null;
-        IsOutnumbered = nowMs - _outnumberedSinceMs >= FenceMs;
-        Agrees = nowMs - _winningSinceMs >= AgreeMs;
-        IsCalm = hasQuorum && _outnumberedSinceMs is null;
+        UpdateFence(survey, nowMs);
+        bool hasProof = !hasQuorum && HasProof(survey, set);
+        bool agrees = hasProof || nowMs - _winningSinceMs >= AgreeMs;
+        IsCalm = hasQuorum && !IsOutnumbered && _behindSinceMs is null;
+        UpdateRaise(hasQuorum, beginsToAgree: agrees && AgreedSet != set.Number);
+        AgreedSet = agrees ? set.Number : 0;
 
-        if (hasQuorum || FindRenewer(survey) != own)
-            return RenewalBasis.None;
-        if (HasProof(survey, set))
-            return RenewalBasis.Proof;
         bool haveMembersAgreed = survey.Responses.All(silo => silo.Value.Set is null || HasAgreed(survey, silo.Key));
-        return haveMembersAgreed && IsMost(survey, silo => HasAgreed(survey, silo)) ? RenewalBasis.Majority : RenewalBasis.None;
+        if (!haveMembersAgreed || FindRenewer(survey) != own)
+            return RenewalBasis.None;
+        if (hasProof)
+            return RenewalBasis.Proof;
+        return IsMost(survey, silo => HasAgreed(survey, silo)) ? RenewalBasis.Majority : RenewalBasis.None;
     }
 
     private static bool Responds(RecoverySurvey survey, Voter voter) => survey.Responses.GetValueOrDefault(voter.Address)?.VoterId == voter.Id;
@@ -95,22 +125,50 @@ internal sealed class CacheRecovery(string own)
         .Select(static silo => silo.Key)
         .FirstOrDefault();
 
-    private bool HasAgreed(RecoverySurvey survey, string silo) =>
-        silo == own ? Agrees : survey.Responses.GetValueOrDefault(silo)?.State is { Agrees: true };
+    /// <summary>
+    /// An outnumbered side can outlive the side that continued without it. A silo without a quorum raises its epochs only when it agrees,
+    /// because it usually just rejoins, and higher epochs would then depose the primaries.
+    /// </summary>
+    private void UpdateRaise(bool hasQuorum, bool beginsToAgree)
+    {
+        _mayBeSuperseded = IsOutnumbered || (_mayBeSuperseded && !IsCalm);
+        bool outranks = _mayBeSuperseded && (beginsToAgree || (hasQuorum && !_hasOutranked));
+        _hasOutranked = _mayBeSuperseded && (_hasOutranked || outranks);
+        DueRaise = outranks ? EpochRaise.AboveRenewal : beginsToAgree ? EpochRaise.AboveFailover : EpochRaise.None;
+    }
+
+    /// <summary>A firewall that refuses connections hides this side from the voter too, which therefore would not stop serving.</summary>
+    private bool MayBeBehindFirewall(RecoverySurvey survey, Voter voter) =>
+        survey.Refusing.Contains(voter.Address) && survey.Listed.Contains(voter.Address) && !_replaced.Contains(voter.Id);
+
+    private bool HasAgreed(RecoverySurvey survey, string silo)
+    {
+        long? agreed = silo == own ? AgreedSet : survey.Responses.GetValueOrDefault(silo)?.State?.AgreedSet;
+        return agreed == survey.NewestSet.Number || agreed == RecoveryState.AnySet;
+    }
 
     /// <summary>A refused connection accounts for a member, which has no quorum without the voters, but never for a voter.</summary>
     private bool HasProof(RecoverySurvey survey, VoterSet set) =>
         set.Voters.All(voter => Responds(survey, voter) || _replaced.Contains(voter.Id) || survey.Dead.Contains(voter.Address))
         && survey.Members.All(member => survey.Responses.ContainsKey(member) || survey.Refusing.Contains(member));
 
-    /// <summary>A listed silo takes a refusing address for a process that is restarting, which must not stop the healthy ones.</summary>
-    private bool MayBeOutnumbered(RecoverySurvey survey)
+    /// <summary>A tie changes nothing, and a silo resumes only when the other side has had the time to stop.</summary>
+    private void UpdateFence(RecoverySurvey survey, long nowMs)
     {
-        if (survey.HasLookupFailed && survey.Listed.Any(survey.Silent.Contains))
-            return true;
-        bool isListed = survey.Listed.Contains(own);
-        return IsMost(survey, silo => survey.Responses.TryGetValue(silo, out SurveyedSilo? other)
-            ? other.Set?.Number > survey.Responses[own].Set?.Number
-            : !isListed || survey.Silent.Contains(silo));
+        string[] found = [.. survey.Listed.Where(silo => MayBeRival(survey, silo))];
+        int rivals = found.Length;
+        bool isBehind = 2 * rivals > survey.Listed.Count || (survey.HasLookupFailed && rivals > 0);
+        bool isAhead = !isBehind && 2 * rivals < survey.Listed.Count;
+        _behindSinceMs = isBehind ? _behindSinceMs ?? nowMs : null;
+        _aheadSinceMs = isAhead ? _aheadSinceMs ?? nowMs : null;
+        _rivals = isBehind ? found : _rivals;
+        bool isReunited = rivals == 0 && Array.TrueForAll(_rivals, survey.Responses.ContainsKey);
+        bool mayResume = isReunited || nowMs - _aheadSinceMs >= AgreeMs;
+        IsOutnumbered = IsOutnumbered ? !mayResume : nowMs - _behindSinceMs >= FenceMs;
     }
+
+    /// <summary>A listed silo takes a refusing address for a process that is restarting, which must not stop the healthy ones.</summary>
+    private bool MayBeRival(RecoverySurvey survey, string silo) => survey.Responses.TryGetValue(silo, out SurveyedSilo? other)
+        ? other.Set?.Number > survey.Responses[own].Set?.Number
+        : !survey.Listed.Contains(own) || survey.Silent.Contains(silo);
 }

@@ -3,9 +3,15 @@ using Grid.Replication.Consensus;
 namespace Grid.Replication.Recovery;
 
 /// <summary>A silo's part in a <see cref="CacheRecovery"/>, as sent in its handshake.</summary>
-/// <param name="Agrees">Whether the silo would continue without the missing ones, although they may still run.</param>
+/// <param name="AgreedSet">
+/// The number of the voter set that the silo would renew, or 0. A member has raised its epochs by then. A process that waits to join has no
+/// set, and reports <see cref="AnySet"/>.
+/// </param>
 /// <param name="KnowsCluster">Whether it has the cluster's state, and can therefore write that back.</param>
-internal sealed record RecoveryState(bool Agrees, bool KnowsCluster);
+internal sealed record RecoveryState(long AgreedSet, bool KnowsCluster)
+{
+    public const long AnySet = -1;
+}
 
 /// <summary>The process that has responded at an address.</summary>
 /// <param name="VoterId">The ID of its voter, which no other process has had.</param>

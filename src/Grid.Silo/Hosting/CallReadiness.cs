@@ -23,6 +23,9 @@ internal sealed class CallReadiness(
     /// <summary>Whether the application can run without the grid, so that a condition of the whole cluster must not make it unready.</summary>
     public bool IsOptional => client.Value.Optional;
 
+    /// <summary>Whether lost shards return by themselves, so that they must not take the instances that supervise them out of service.</summary>
+    public bool HealsShards => settings.Current.RecoversWithoutProof;
+
     /// <summary>
     /// Whether a silo that waits for the cluster or for its copies shares that with all instances, and protects no data by being unready.
     /// Without a quorum no copy can move, but data that is neither a cache nor on disk may still be recovered from the running silos.

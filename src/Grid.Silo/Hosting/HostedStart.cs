@@ -78,10 +78,17 @@ internal sealed partial class HostedStart(
     }
 
     /// <summary>Stops Orleans, even if it is still starting.</summary>
-    public Task LeaveAsync(CancellationToken cancellation)
+    public async Task LeaveAsync(CancellationToken cancellation)
     {
         Dispose();
-        return orleans.Service?.StopAsync(cancellation) ?? Task.CompletedTask;
+        try
+        {
+            await (orleans.Service?.StopAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        }
+        catch (InvalidOperationException) when (IsAborted && !membership.Current.Joined.Contains(membership.Local))
+        {
+            // Orleans refuses to stop a silo that has not become active. That silo holds nothing, and ends with the host's services.
+        }
     }
 
     /// <summary>Aborts an incomplete startup. A startup task may have kept the token of a complete one.</summary>

@@ -40,7 +40,7 @@ internal sealed partial class CacheHealer(
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
-    private volatile bool _agrees;
+    private long _agreedSet;
     private volatile bool _isOutnumbered;
 
     /// <inheritdoc/>
@@ -100,7 +100,8 @@ internal sealed partial class CacheHealer(
     {
         CacheRecovery recovery = new(own.Settings.Address.ToString());
         RecoverySurveyor surveyor = new(own, settings.Current.RecoverUnattended ? own.Settings.ServiceName : null);
-        own.Recovery = () => new RecoveryState(own.Set is null ? own.WaitsForQuorum : _agrees, bootstrap.Known is not null);
+        own.Recovery = () => new RecoveryState(
+            own is { Set: null, WaitsForQuorum: true } ? RecoveryState.AnySet : Volatile.Read(ref _agreedSet), bootstrap.Known is not null);
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         long foundAtMs = time.NowMs;
         while (await timer.WaitForNextTickAsync(stopping))
@@ -116,9 +117,9 @@ internal sealed partial class CacheHealer(
                 continue;
             RecoverySurvey survey = await surveyor.SurveyAsync(set, membership.Current.Members, stopping);
             RenewalBasis basis = recovery.Observe(survey, time.NowMs);
-            if (recovery.Agrees && !_agrees)
-                RaiseEpochs();
-            _agrees = recovery.Agrees;
+            if (recovery.DueRaise != EpochRaise.None)
+                RaiseEpochs(recovery.DueRaise, set.Renewals);
+            Volatile.Write(ref _agreedSet, recovery.AgreedSet);
             _isOutnumbered = recovery.IsOutnumbered;
             if (basis != RenewalBasis.None)
                 await RenewAsync(own, survey.NewestSet, surveyor.Handshakes, basis);
@@ -135,14 +136,15 @@ internal sealed partial class CacheHealer(
             || listed.Except(joined.Select(static silo => SiloAddress.FromParsableString(silo).Endpoint.ToString())).Any();
     }
 
-    /// <summary>The other side may have failed over, so every later version here must exceed the epochs that it can have used.</summary>
-    private void RaiseEpochs()
+    /// <summary>A primary steps down when its copy has seen a higher epoch, and the next takeover begins above that.</summary>
+    private void RaiseEpochs(EpochRaise raise, long renewals)
     {
+        long clockEpoch = CacheOrigin.At(time.GetUtcNow()).Epoch;
         foreach (HostedCopy hosted in host.All)
         {
-            hosted.Use(static copy =>
+            hosted.Use(copy =>
             {
-                copy.Observe(copy.EpochSeen + CacheRecovery.EpochMargin, 0);
+                copy.Observe(CacheRecovery.Raise(raise, copy.EpochSeen, clockEpoch, renewals), 0);
                 return true;
             });
         }

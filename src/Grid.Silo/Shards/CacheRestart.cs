@@ -50,8 +50,6 @@ internal sealed partial class CacheRestart(
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
-    private bool IsDeclared => settings.Current is { IsMemoryCache: true, RecoverUnattended: true };
-
     /// <summary>The number of renewals of the metadata. After one, a record can be missing or outdated.</summary>
     private long Renewals => settings.Current.IsMemoryCache ? node?.Set?.Renewals ?? 0 : 0;
 
@@ -89,7 +87,7 @@ internal sealed partial class CacheRestart(
             if (await FindLostAsync(shard) is not { } lost)
                 return;
             bool haveStopped = await HaveStoppedAsync(lost.Record, stopping);
-            if (!haveStopped && !IsDeclared)
+            if (!haveStopped && !settings.Current.RecoversWithoutProof)
                 return;
 
             // A firewall can also refuse connections, so wait until a primary behind it has lost its lease, or has fenced itself.

@@ -22,9 +22,9 @@ internal sealed class CopyTakeover(
     ShardSupervisor supervisor,
     GridSettings settings,
     CopyDisk disk,
-    SiloRole role,
     TimeProvider time,
-    PrimaryHints? hints = null)
+    PrimaryHints? hints = null,
+    SiloRole? role = null)
 {
     /// <summary>
     /// How long a handover receiver has to respond before the shard is sealed. A slower receiver would also be slow to take over.
@@ -46,7 +46,7 @@ internal sealed class CopyTakeover(
     /// <returns>The copy, or the reason why the takeover failed.</returns>
     public async Task<(TakenCopy? Taken, string? Problem)> TakeAsync(int shard, TakeoverPlan plan, StoredRecord stored)
     {
-        if (role.Fence is { } fence)
+        if (role?.Fence is { } fence)
             return (null, $"Shard {shard} is unavailable, because its silo has stopped serving: {fence}.");
         if (plan.BeginsAnew)
             return await RestartEmptyAsync(shard, stored);
