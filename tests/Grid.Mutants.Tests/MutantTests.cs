@@ -48,6 +48,8 @@ public sealed class MutantTests(ITestOutputHelper output)
             "carriers.txt" when mutant == nameof(Mutant.MixesUpReads) => ThroughFronts(nameof(Mutant.ReadsWithoutLease)),
             "carriers.txt" => ThroughFronts(FaultProfile.Callers),
             "demotion.txt" => new Search(300, typeof(SimulationException), static (seed, _) => new DemotionSimulation(seed).Run()),
+            "trial.txt" => new Search(300, typeof(SimulationException), static (seed, _) => new TrialSimulation(seed).Run()),
+            "recovery.txt" => new Search(3000, typeof(SimulationException), static (seed, _) => new RecoverySimulation(seed).Run()),
             "rollbacks.txt" => new Search(100, typeof(FailException), static (seed, _) => new RollbackSimulation((int)seed).Run()),
             _ => Cluster(mutant, RuntimeBug.None),
         };

@@ -62,6 +62,9 @@ spec:
             # The cache also continues when pods vanish with their machine.
             - name: Grid__RecoverUnattended
               value: "true"
+            # Until a silent pod is declared dead, its successor can't join.
+            - name: Grid__MaxPauseMs
+              value: "15000"
             # The rest of the heap is for the application.
             - name: Grid__MemoryMax
               value: 40%

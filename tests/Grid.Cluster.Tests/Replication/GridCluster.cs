@@ -98,6 +98,7 @@ internal sealed class GridCluster : IAsyncDisposable
             silo.Services.Configure<GridClientOptions>(static client => client.Timeout = Until.Limit);
             silo.AddGrid(o =>
             {
+                o.TrialPeriodMs = 0;
                 // Copies stay in place unless a test enables rebalancing.
                 o.Rebalance = false;
                 o.DrainMs = 0;

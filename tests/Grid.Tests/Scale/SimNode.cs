@@ -71,6 +71,8 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
 
     public Suspicions Suspicions { get; }
 
+    public SiloRole Role => Get<SiloRole>();
+
     public FlushMeter Flushes => Get<CopyDisk>().Flushes;
 
     public int Zone => Silo.Index % SimCluster.Zones;
