@@ -14,7 +14,9 @@ internal static class RenewedMembership
     /// <param name="node">This silo's node.</param>
     /// <param name="view">This silo's view, which can be newer than any table that it has read.</param>
     /// <param name="isLost">Returns whether the process of a row is gone, or must stop if it returns.</param>
-    public static void Apply(List<Register> registers, RegisterNode node, ClusterMembershipSnapshot view, Func<SiloAddress, bool> isLost)
+    /// <param name="now">The current time.</param>
+    public static void Apply(
+        List<Register> registers, RegisterNode node, ClusterMembershipSnapshot view, Func<SiloAddress, bool> isLost, DateTime now)
     {
         Register[] stored = [.. registers.Where(static register => register.Key == RegisterMembershipTable.Key)];
         IEnumerable<MembershipRows?> tables = stored.Select(static register => RegisterMembershipTable.Rows(register.Value));
@@ -24,7 +26,7 @@ internal static class RenewedMembership
         foreach (ClusterMember member in view.Version.Value > newest.Version ? view.Members.Values : [])
         {
             string silo = member.SiloAddress.ToParsableString();
-            MembershipRow row = rows.GetValueOrDefault(silo) ?? CreateRow(member, node.Settings);
+            MembershipRow row = rows.GetValueOrDefault(silo) ?? CreateRow(member, node.Settings, now);
             rows[silo] = row with { Status = member.Status.ToString() };
         }
 
@@ -42,13 +44,13 @@ internal static class RenewedMembership
     private static MembershipRow ToDead(MembershipRow row) => row with { Status = nameof(SiloStatus.Dead) };
 
     /// <summary>The view has no gateway port. Instances that share their silo port also share that one.</summary>
-    private static MembershipRow CreateRow(ClusterMember member, RegisterSettings own) => new()
+    private static MembershipRow CreateRow(ClusterMember member, RegisterSettings own, DateTime now) => new()
     {
         Silo = member.SiloAddress.ToParsableString(),
         Status = member.Status.ToString(),
         Name = member.Name,
         GatewayPort = member.SiloAddress.Endpoint.Port == own.Address.Port ? own.GatewayPort : 0,
-        Started = DateTime.UtcNow,
-        Alive = DateTime.UtcNow,
+        Started = now,
+        Alive = now,
     };
 }

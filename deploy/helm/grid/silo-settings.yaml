@@ -102,6 +102,8 @@ Grid:StallGraceMs: restart
 Grid:DemoteSlowSilos: reload
 Grid:SlowSiloThresholdMs: reload
 Grid:SlowSiloProbationMs: reload
+Grid:TrialPeriodMs: restart
+Grid:RecoverUnattended: restart
 Grid:ProcedureAssemblies: restart
 Grid:MaxProcedureOperations: reload
 Grid:MaxProcedureBytes: reload

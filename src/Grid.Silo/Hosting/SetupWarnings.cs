@@ -56,7 +56,7 @@ internal sealed class SetupWarnings(
 
     public string? AfterJoining()
     {
-        if (embeddedStore is not { Silos.Count: > 0 and var seeds })
+        if (embeddedStore is not { Silos.Count: > 0 and var seeds } || grid.Value.RecoversWithoutProof)
             return null;
         int expected = Math.Max(Math.Max(seeds, grid.Value.BootstrapSilos), membership.Current.Joined.Count);
         return expected >= MinSilosForFailover

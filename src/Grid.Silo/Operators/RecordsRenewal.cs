@@ -65,7 +65,8 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
             long newest = members.Max(static silo => silo.VotesIn);
             List<Register> left = [.. await CopyAsync(last, members.Where(silo => newest > 0 && silo.VotesIn == newest)).ConfigureAwait(false)];
             bool awaitsWriteBack = left.Count == 0 && services.GetRequiredService<ClusterBootstrap>().Known is not null;
-            RenewedMembership.Apply(left, node, services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot, isLost);
+            ClusterMembershipSnapshot view = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot;
+            RenewedMembership.Apply(left, node, view, isLost, services.GetRequiredService<TimeProvider>().GetUtcNow().UtcDateTime);
             return await BeginAsync(last, left, "The cache", awaitsWriteBack).ConfigureAwait(false);
         }
         finally
