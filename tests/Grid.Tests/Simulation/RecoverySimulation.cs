@@ -1,3 +1,5 @@
+using Grid.Replication.Consensus;
+
 using Process = Grid.Tests.Simulation.RecoveryCluster.Process;
 
 namespace Grid.Tests.Simulation;
@@ -97,13 +99,14 @@ internal sealed class RecoverySimulation
     /// <summary>A member of side 2 continues with new voters, while those that side 1 knows are replaced within its reach.</summary>
     private void PartitionWithCrashes()
     {
+        VoterSet known = _cluster.Processes[0].Store!.Set;
         Process[] far = Split();
-        _cluster.Rejects = false;
         RunFor(20);
-        foreach (Process process in far.Where(_ => _random.Chance(0.7)))
+        foreach (Process process in far.Where(process => known.Voters.Contains(process.Voter) || _random.Chance(0.2)))
         {
             _cluster.Sides[process.Address] = 1;
             Restart(process, afterSeconds: 0);
+            RunFor(_random.Between(0, 20));
         }
 
         RunFor(HealSeconds);
