@@ -35,6 +35,7 @@ public sealed class MemoryBudget
     private long _droppedBytes;
     private long _logBytes;
     private long _evictedLogBytes;
+    private bool _isHeapTaken;
 
     /// <summary>
     /// The bytes used by pages (excluding free slots), large values, logs and use tables. A keyspace reports its share in steps of 16 KiB.
@@ -59,7 +60,7 @@ public sealed class MemoryBudget
         get
         {
             long most = BytesMax, found = Volatile.Read(ref _bytesFound);
-            return found != 0 && (most == 0 || found < most) ? found : most;
+            return found != 0 && !IsHeapTaken && (most == 0 || found < most) ? found : most;
         }
     }
 
@@ -81,6 +82,16 @@ public sealed class MemoryBudget
 
     /// <summary>The size of the logs' mutations that are on disk instead of in memory.</summary>
     internal long EvictedLogBytes => Volatile.Read(ref _evictedLogBytes);
+
+    /// <summary>
+    /// Whether the data is leaving because other objects have taken the heap. A failed allocation then sets no limit, which would evict the
+    /// entries from the other silos' copies too.
+    /// </summary>
+    internal bool IsHeapTaken
+    {
+        get => Volatile.Read(ref _isHeapTaken);
+        set => Volatile.Write(ref _isHeapTaken, value);
+    }
 
     /// <summary>Called after each failed allocation, possibly under a lock. It must not block.</summary>
     internal Action? Exhausted { get; set; }

@@ -27,13 +27,16 @@ internal sealed class HeapShortage(string own)
     /// <summary>The memory that the application used when the shortage began, or null if there is none.</summary>
     public long? OtherBytes { get; private set; }
 
+    /// <summary>Returns whether the application has taken the heap.</summary>
+    public static bool IsTaken(long otherBytes, long limitBytes) => otherBytes >= MinOtherShare * limitBytes;
+
     /// <summary>Updates <see cref="OtherBytes"/>.</summary>
     public void Update(in HeapInputs inputs)
     {
         int permits = Math.Min(inputs.Silos / 2, inputs.Silos - inputs.NeededSilos);
         if (OtherBytes is not { } beganWith)
         {
-            if (inputs.IsExhausted && inputs.OtherBytes >= MinOtherShare * inputs.LimitBytes && inputs.ShortPeers.Count < permits)
+            if (inputs.IsExhausted && IsTaken(inputs.OtherBytes, inputs.LimitBytes) && inputs.ShortPeers.Count < permits)
                 OtherBytes = inputs.OtherBytes;
             return;
         }

@@ -37,15 +37,18 @@ internal sealed partial class HeapWatch(
     private readonly HeapShortage _shortage = new(membership.Local);
     private readonly WakeTimer _exhausted = new(time);
     private long _collectedAtMs;
+    private volatile bool _isDecided;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
     internal IProcessMemory Memory { get; set; } = new ProcessMemory();
 
+    private long OtherBytes => Memory.HeapBytes - Math.Max(pages.SlabBytesHeld, pages.Memory.UsedBytes);
+
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        pages.Memory.Exhausted = _exhausted.Wake;
+        pages.Memory.Exhausted = OnExhausted;
         try
         {
             while (true)
@@ -56,6 +59,7 @@ internal sealed partial class HeapWatch(
                     await Task.Delay(Period, time, stopping);
                 }
 
+                _isDecided = false;
                 await _exhausted.WaitAsync(Timeout.InfiniteTimeSpan, stopping);
             }
         }
@@ -72,9 +76,23 @@ internal sealed partial class HeapWatch(
         _exhausted.Dispose();
     }
 
+    /// <summary>Eviction is faster than the loop, so it is held back here until the loop has decided.</summary>
+    private void OnExhausted()
+    {
+        if (!_isDecided && HeapShortage.IsTaken(OtherBytes, Heap.LimitBytes))
+            pages.Memory.IsHeapTaken = true;
+        _exhausted.Wake();
+    }
+
     private async Task CheckAsync()
     {
+        _isDecided = true;
         _shortage.Update(ReadInputs());
+
+        // The data has left, so the usage at which memory ran out must not become the limit.
+        if (_shortage.OtherBytes is null && role.HeapShortage is not null)
+            pages.TryRecover();
+        pages.Memory.IsHeapTaken = _shortage.OtherBytes is not null;
         if ((_shortage.OtherBytes is null) != (role.HeapShortage is null))
         {
             Report(_shortage.OtherBytes);
@@ -96,18 +114,14 @@ internal sealed partial class HeapWatch(
         string[] peers = [.. membership.Current.Active.Where(silo => silo != membership.Local)];
         string[] shortPeers = [.. peers.Where(siloFacts.LacksHeap)];
         int able = peers.Count(silo => !siloFacts.Of(silo).Draining);
-        long dataBytes = Math.Max(pages.SlabBytesHeld, pages.Memory.UsedBytes);
         int silos = settings.Current.DemoteSlowSilos ? 1 + able + shortPeers.Length : 1;
-        return new HeapInputs(
-            pages.Memory.IsExhausted, Memory.HeapBytes - dataBytes, Heap.LimitBytes, silos, settings.Current.MinInSync + 1, shortPeers);
+        return new HeapInputs(pages.Memory.IsExhausted, OtherBytes, Heap.LimitBytes, silos, settings.Current.MinInSync + 1, shortPeers);
     }
 
     private void Report(long? otherBytes)
     {
         if (otherBytes is not { } bytes)
         {
-            // The data has left, so the usage at which memory ran out is no longer the limit.
-            pages.TryRecover();
             role.HeapShortage = null;
             LogReinstated();
             events.AddSilo(EventKind.SiloReinstated, EventSeverity.Info, $"{local.Name} is no longer demoted", membership.Local, local.Name);

@@ -109,4 +109,15 @@ public sealed class KeyspaceLimitsTests
 
         Assert.Equal((MemoryPressure.None, 0), (pages.Memory.Pressure, pages.Memory.LimitBytes));
     }
+
+    [Fact]
+    public void A_heap_that_the_application_has_taken_causes_no_eviction()
+    {
+        MemoryBudget memory = new() { BytesMax = 5000, IsHeapTaken = true };
+        memory.Take(1000);
+
+        memory.NoteExhausted();
+
+        Assert.Equal((MemoryPressure.None, 5000), (memory.Pressure, memory.LimitBytes));
+    }
 }
