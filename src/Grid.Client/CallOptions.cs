@@ -66,6 +66,12 @@ public readonly record struct CallOptions
     /// every 15 ms.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
+
+    /// <summary>
+    /// Whether <c>UpdateAsync</c> erases the stored members that its type doesn't know, or null for the keyspace's default. For a
+    /// transaction, use <see cref="GridTransactionOptions.DropUnknownMembers"/>.
+    /// </summary>
+    public bool? DropUnknownMembers { get; init; }
 }
 
 /// <summary>
@@ -101,4 +107,10 @@ public sealed record KeyspaceOptions
     /// can become unreachable. <see cref="KeyEncoding.Normalized"/> requires the default serializer.
     /// </summary>
     public KeyEncoding? KeyEncoding { get; init; }
+
+    /// <summary>
+    /// Whether updates and transactions erase the stored members that their types don't know, without a report. The default is false,
+    /// which keeps those members for another release of the application.
+    /// </summary>
+    public bool DropUnknownMembers { get; init; }
 }

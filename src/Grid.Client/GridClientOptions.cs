@@ -134,9 +134,9 @@ public sealed class GridClientOptions
     public IGridSerializer? Serializer { get; set; }
 
     /// <summary>
-    /// Whether to refuse work that would drop a member that this process's types don't know. An update or a transaction then throws
-    /// <see cref="GridSerializationException"/>, a procedure that runs in this process fails, and a job waits for another worker. The
-    /// default is false, which logs a warning and counts the loss. Updates of JSON values keep such members in both modes.
+    /// Whether to refuse work that would lose data: a value that would not be read back as it is, or a stored member that this process's
+    /// types don't know and Grid cannot keep. A write then throws <see cref="GridSerializationException"/>, a procedure that runs in this
+    /// process fails, and a job waits for another worker. The default is false, which logs a warning and counts the loss.
     /// </summary>
     public bool StrictTypes { get; set; }
 }

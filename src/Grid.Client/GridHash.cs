@@ -212,13 +212,16 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
         CollectionScan.ByKey(this, "hash", pageSize, ReadPair, this, options, cancellationToken);
 
     private Form<TValue> FormAt(TField field) =>
-        Channel.Tracks<TValue>() ? Channel.Track(_values, Key.Bytes, _fields.Encode(field)) : _values;
+        Channel.Tracks<TValue>() ? Channel.Track(_values, Key.Bytes, AddressOf(field)) : _values;
+
+    /// <summary>The prefix distinguishes an empty field from the entry's own value.</summary>
+    private byte[] AddressOf(TField field) => [0, .. _fields.Encode(field)];
 
     private CommandBuilder RemoveCommand(ReadOnlySpan<TField> fields)
     {
         CommandBuilder command = Command("HDEL"u8).AddMembers(_fields, fields);
         foreach (TField field in Channel.Tracks<TValue>() ? fields : [])
-            Channel.Scope!.Forget(new ValuePlace(KeyspaceName, Key.Bytes, _fields.Encode(field)));
+            Channel.Scope!.Forget(new ValuePlace(KeyspaceName, Key.Bytes, AddressOf(field)));
         return command;
     }
 

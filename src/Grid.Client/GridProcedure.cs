@@ -79,7 +79,7 @@ public abstract class GridProcedure<TArgument, TResult> : GridProcedure
     {
         Form<TArgument> form = context.Channel.FormOf<TArgument>();
         TArgument value = ReadArgument(form, argument);
-        context.Channel.Guard.CheckArgument(form, argument, value, Subject);
+        context.Channel.Guard.CheckArgument(form, argument, Subject);
         ValueTask<TResult> run = RunAsync(context, value);
         if (!run.IsCompleted)
             throw new InvalidOperationException("It awaited a task that was not complete. A procedure can await only its context and collections.");

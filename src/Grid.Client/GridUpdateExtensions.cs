@@ -11,6 +11,7 @@ public static class GridUpdateExtensions
     /// <summary>
     /// Replaces a value with one that is computed from it, by compare-and-set. After a conflict, it reads the value again and retries with
     /// backoff. An existing entry keeps its expiry and, if it is JSON, the members that <typeparamref name="TValue"/> doesn't know.
+    /// To erase those, set <see cref="CallOptions.DropUnknownMembers"/>.
     /// </summary>
     /// <typeparam name="TKey">The type of the keys.</typeparam>
     /// <typeparam name="TValue">The type of the values.</typeparam>

@@ -136,4 +136,7 @@ public sealed record GridTransactionOptions
 
     /// <summary>The maximum number of times that the delegate runs, at least 1. By default, only <see cref="Timeout"/> limits it.</summary>
     public int MaxAttempts { get; init; } = int.MaxValue;
+
+    /// <summary>Whether the transaction's writes erase the stored members that their types don't know, without a report.</summary>
+    public bool DropUnknownMembers { get; init; }
 }

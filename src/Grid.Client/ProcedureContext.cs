@@ -37,6 +37,9 @@ public sealed class ProcedureContext
         return new ProcedureContext(Channel.WithKeyspace(name), Key);
     }
 
+    /// <summary>Makes this call's later writes erase the stored members that their types don't know, in every keyspace.</summary>
+    public void DropUnknownMembers() => Channel.Scope.End();
+
     /// <summary>Reads a value.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
     /// <param name="key">The key.</param>

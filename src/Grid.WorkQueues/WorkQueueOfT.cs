@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics;
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Grid.Client.Serialization;
 using Grid.WorkQueues.Storage;
 using Grid.WorkQueues.Telemetry;
@@ -17,14 +18,14 @@ public sealed class WorkQueue<T> : WorkQueue
 {
     private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(36_500);
 
-    private readonly SerializedForm<T> _values;
+    private readonly Form<T> _values;
     private readonly string _subject;
     private readonly QueueTelemetry _telemetry;
 
     internal WorkQueue(IGrid grid, string name, WorkQueueOptions options)
         : base(grid, name, options)
     {
-        _values = new SerializedForm<T>(options.Serializer);
+        _values = Store.TypeGuard.Check(new SerializedForm<T>(options.Serializer), "queue", name);
         _subject = $"queue '{name}'";
         _telemetry = new QueueTelemetry(name, options.MeterFactory);
     }
@@ -237,7 +238,7 @@ public sealed class WorkQueue<T> : WorkQueue
         try
         {
             T value = _values.Read(job.Payload.Span) ?? throw new FormatException("The value is null.");
-            Store.TypeGuard.CheckArgument(_values, job.Payload.Span, value, _subject);
+            Store.TypeGuard.CheckArgument(_values, job.Payload.Span, _subject);
             return value;
         }
         catch (Exception error)

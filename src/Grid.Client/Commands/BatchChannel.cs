@@ -16,7 +16,9 @@ internal sealed class BatchChannel(BatchRecorder recorder, ClusterChannel origin
 
     public override UpdateScope? Scope => recorder.Scope;
 
-    public override TypeGuard Guard => origin.Calls.Dispatcher.TypeGuard;
+    public override TypeGuard Guard => origin.Guard;
+
+    public override bool DropsUnknownMembers => origin.Calls.DropsUnknownMembers;
 
     public override DateTimeOffset UtcNow => origin.UtcNow;
 

@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
+using Grid.Client.TypeChanges;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
@@ -9,6 +10,8 @@ namespace Grid.Client.Commands;
 internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serializer) : CommandChannel(calls.Name, serializer)
 {
     public KeyspaceCalls Calls => calls;
+
+    public override TypeGuard Guard => calls.Dispatcher.TypeGuard;
 
     public override DateTimeOffset UtcNow => calls.Dispatcher.Clock.Time.GetUtcNow();
 

@@ -1,3 +1,4 @@
+using Grid.Client.Keyspaces;
 using Grid.Client.Serialization;
 using Grid.Client.TypeChanges;
 
@@ -26,11 +27,14 @@ internal abstract class CommandChannel(string keyspace, IGridSerializer serializ
     /// <summary>The transaction or procedure that the commands belong to, or null.</summary>
     public virtual UpdateScope? Scope => null;
 
-    /// <summary>Receives the losses of <see cref="Scope"/>.</summary>
+    /// <summary>Receives the losses of the values that are written.</summary>
     public virtual TypeGuard Guard => TypeGuard.Off;
 
+    /// <inheritdoc cref="KeyspaceOptions.DropUnknownMembers"/>
+    public virtual bool DropsUnknownMembers => false;
+
     /// <summary>Returns whether values of a type keep their unknown members from a read to a write.</summary>
-    public bool Tracks<T>() => UnknownMembers.ArePossible<T>() && Scope is not null;
+    public bool Tracks<T>() => ValueTraits<T>.HasMembers && Scope is not null && !DropsUnknownMembers;
 
     /// <summary>Returns the form of an entry's value.</summary>
     public Form<T> FormAt<T>(byte[] key) => Track(FormOf<T>(), key, field: []);
@@ -39,9 +43,9 @@ internal abstract class CommandChannel(string keyspace, IGridSerializer serializ
     public Form<T> Track<T>(Form<T> form, byte[] key, byte[]? field, bool isInsertion = false) =>
         Tracks<T>() ? Scope!.Track(form, new ValuePlace(keyspace, key, field) { IsInsertion = isInsertion }, Guard) : form;
 
-    public Form<T> FormOf<T>() => Form<T>.For(serializer);
+    public Form<T> FormOf<T>() => Guard.Check(Form<T>.ForValues(serializer), "keyspace", keyspace);
 
-    public Form<T> MemberFormOf<T>() => Form<T>.ForMembers(serializer);
+    public Form<T> MemberFormOf<T>() => Guard.Check(Form<T>.ForMembers(serializer), "keyspace", keyspace);
 
     /// <summary>Repeats a command until it finds something or the timeout elapses. See <see cref="KeyWaiter"/>.</summary>
     /// <param name="wait">The keys, of which the first selects the shard. The command is a take if the wait has a line.</param>

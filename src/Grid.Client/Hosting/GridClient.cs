@@ -46,8 +46,8 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
         return new TypedKeyspace<TKey, TValue>(bytes.Calls, bytes, bytes.Serializer);
     }
 
-    public ITopic<T> GetTopic<T>(string name, TopicOptions? options = null) =>
-        new Topic<T>(Topics ?? throw new NotSupportedException("This client does not support topics."), name, serializer, options);
+    public ITopic<T> GetTopic<T>(string name, TopicOptions? options = null) => new Topic<T>(
+        Topics ?? throw new NotSupportedException("This client does not support topics."), name, serializer, options, dispatcher.TypeGuard);
 
     public ValueTask<TResult> RunTransactionAsync<TResult>(
         Func<IGridTransaction, Task<TResult>> body, GridTransactionOptions? options, CancellationToken cancellationToken) =>

@@ -3,6 +3,7 @@ using System.Text;
 using Grid.Client.Pipelines;
 using Grid.Client.Security;
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 using Grid.Formats.Operations;
 
 namespace Grid.Client.Keyspaces;
@@ -73,6 +74,9 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
 
     /// <summary>Returns the outages of a keyspace's client, or null if the keyspace is not backed by one of Grid's own.</summary>
     public static OutageTracker? OutagesOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.Outages;
+
+    /// <summary>Returns the guard of a keyspace's client. It reports nothing if the keyspace is not backed by one of Grid's own.</summary>
+    public static TypeGuard GuardOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.TypeGuard ?? TypeGuard.Off;
 
     /// <summary>Like <see cref="Of"/>, but returns null if the keyspace is not backed by one of Grid's own.</summary>
     public static Keyspace? TryOf(IKeyspace? keyspace)

@@ -20,6 +20,7 @@ internal sealed class KeyspaceCalls
         Dispatcher = dispatcher;
         Feeds = feeds;
         Name = name;
+        DropsUnknownMembers = options?.DropUnknownMembers ?? false;
         Near = nearCache is null ? null : new NearKeyspace(nearCache, name);
         GridClientOptions client = dispatcher.Options;
         _defaults = new CallSettings(
@@ -36,6 +37,9 @@ internal sealed class KeyspaceCalls
     public ChangeFeeds Feeds { get; }
 
     public string Name { get; }
+
+    /// <inheritdoc cref="KeyspaceOptions.DropUnknownMembers"/>
+    public bool DropsUnknownMembers { get; }
 
     /// <summary>The keyspace's part of the near cache, or null if the client has none.</summary>
     public NearKeyspace? Near { get; }

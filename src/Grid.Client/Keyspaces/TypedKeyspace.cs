@@ -17,7 +17,8 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     private readonly KeyspaceCalls _calls;
     private readonly Form<TKey> _keys;
     private readonly Form<TValue> _values;
-    private readonly bool _hasMembers = UnknownMembers.ArePossible<TValue>();
+    private readonly Form<TValue> _checked;
+    private readonly bool _hasMembers = ValueTraits<TValue>.HasMembers;
     private readonly bool _sharesValues = Immutability<TValue>.IsImmutable;
     private readonly ResultReader<GridValue<TValue>> _value;
     private readonly ResultReader<GridEntry<TValue>> _entry;
@@ -28,7 +29,8 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         _calls = calls;
         Bytes = bytes;
         _keys = bytes.KeyFormOf<TKey>();
-        _values = Form<TValue>.For(serializer);
+        _values = Form<TValue>.ForValues(serializer);
+        _checked = calls.Dispatcher.TypeGuard.Check(_values, "keyspace", calls.Name);
         _value = (operation, in result) => result.Status == OperationStatus.Ok ? new(true, ReadValue(operation, result)) : default;
         _entry = (operation, in result) => result.Status == OperationStatus.Ok
             ? new(true, ReadEntry(operation, result), result.Version, Readers.ExpiresAt(result.ExpiryUnixMs))
@@ -57,12 +59,12 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     public ValueTask<GridEntry<TValue>> GetEntryAsync(TKey key, CallOptions options, CancellationToken cancellationToken)
     {
         using Written written = WriteKey(key);
-        return _calls.Read(OperationKind.Get, written.Key, _entry, TrackedAt(written.Key), options, cancellationToken);
+        return _calls.Read(OperationKind.Get, written.Key, _entry, TrackedAt(written.Key, options), options, cancellationToken);
     }
 
     public ValueTask<SetResult> SetAsync(TKey key, TValue value, SetOptions set, CallOptions options, CancellationToken cancellationToken)
     {
-        using Written written = WriteBoth(key, value);
+        using Written written = WriteBoth(key, value, options);
         return _calls.Set(written.Key, written.Value, set, options, cancellationToken);
     }
 
@@ -106,7 +108,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
     public ValueTask<GetOrAddResult<TValue>> GetOrAddAsync(
         TKey key, TValue value, TimeSpan? timeToLive, CallOptions options, CancellationToken cancellationToken)
     {
-        using Written written = WriteBoth(key, value);
+        using Written written = WriteBoth(key, value, options);
         return _calls.GetOrAdd(written.Key, written.Value, timeToLive, _getOrAdd, value, options, cancellationToken);
     }
 
@@ -153,7 +155,7 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
             {
                 Write(_keys, entries[i].Key, scratch);
                 ends[2 * i] = scratch.Length;
-                Write(_values, entries[i].Value, scratch);
+                Write(_checked, entries[i].Value, scratch);
                 ends[(2 * i) + 1] = scratch.Length;
             }
 
@@ -207,8 +209,10 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         operation.State is Form<TValue> tracked ? tracked.Read(result.Value) : ReadValue(operation, result);
 
     /// <summary>Returns the form of an entry's value if the call is part of an update, and otherwise null.</summary>
-    private Form<TValue>? TrackedAt(ReadOnlySpan<byte> key) =>
-        _hasMembers ? UpdateScope.Current?.Track(_values, new ValuePlace(Name, key.ToArray(), []), _calls.Dispatcher.TypeGuard) : null;
+    private Form<TValue>? TrackedAt(ReadOnlySpan<byte> key, in CallOptions options) =>
+        _hasMembers && !(options.DropUnknownMembers ?? _calls.DropsUnknownMembers)
+            ? UpdateScope.Current?.Track(_checked, new ValuePlace(Name, key.ToArray(), []), _calls.Dispatcher.TypeGuard)
+            : null;
 
     private async ValueTask<long> OrIncrementSerializedAsync(
         ValueTask<long> increment, TKey key, long delta, TimeSpan? timeToLive, CallOptions options, CancellationToken token)
@@ -289,12 +293,12 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         return written;
     }
 
-    private Written WriteBoth(TKey key, TValue value)
+    private Written WriteBoth(TKey key, TValue value, in CallOptions options)
     {
         Written written = WriteKey(key);
         try
         {
-            Write(TrackedAt(written.Key) ?? _values, value, written.Scratch);
+            Write(TrackedAt(written.Key, options) ?? _checked, value, written.Scratch);
         }
         catch
         {

@@ -91,12 +91,12 @@ internal sealed class QuerySource<TKey, TValue> : QuerySource
     {
         IGridSerializer serializer = ClusterChannel.Of(keyspace.Bytes).Serializer;
         _keys = Keyspace.Of(keyspace.Bytes).KeyFormOf<TKey>();
-        _values = Form<TValue>.For(serializer);
+        _values = Form<TValue>.ForValues(serializer);
         _own = serializer as IQueryableSerializer;
         json?.MakeReadOnly(populateMissingResolver: true);
         _json = json ?? _values switch
         {
-            CodecForm<TValue> when !typeof(TValue).IsAbstract => throw new NotSupportedException(
+            CodecForm<TValue> { IsJson: false } when !typeof(TValue).IsAbstract => throw new NotSupportedException(
                 $"Keyspace '{Calls.Name}' cannot be queried, because {typeof(TValue).Name} is stored in Orleans' binary form. Store a class or " +
                 "record without [GenerateSerializer], which is written as JSON, and rewrite the existing entries."),
             SerializedForm<TValue> when _own is null => throw new NotSupportedException(

@@ -27,7 +27,7 @@ internal sealed class EntityKeyspaces(Dictionary<string, string[]>? ignoredColum
         bool isExplicit = true;
         JsonSerializerOptions options = new(JsonSettings.Options)
         {
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { type => isExplicit &= Extend(type, columns) } },
+            TypeInfoResolver = JsonSettings.Options.TypeInfoResolver!.WithAddedModifier(type => isExplicit &= Extend(type, columns)),
         };
         options.MakeReadOnly();
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.Serialization;
 
@@ -12,8 +13,27 @@ namespace Grid.Client.Serialization;
 /// <typeparam name="T">The type.</typeparam>
 internal abstract class Form<T>
 {
+    private Func<ReadOnlySpan<byte>, T>? _read;
+
     /// <summary>The form that does the work, if this one only selects it.</summary>
     public virtual Form<T> Effective => this;
+
+    /// <summary>The form for values, whose bytes may differ from those of keys.</summary>
+    public virtual Form<T> Values => this;
+
+    /// <summary>Returns the check for the format of some bytes, or null if it has no losses or is the application's own.</summary>
+    public virtual LossCheck? LossesOf(ReadOnlySpan<byte> written) => Effective == this ? null : Effective.LossesOf(written);
+
+    /// <summary>Appends the bytes of a value. Returns a description of a part that would not be read back as it is, or null.</summary>
+    public string? WriteChecked(T value, IBufferWriter<byte> destination)
+    {
+        using StagedWrite staged = new(destination);
+        using WrittenObjects objects = WrittenObjects.Record();
+        Write(value, staged.Writer);
+        string? loss = LossesOf(staged.Bytes)?.Find(value, staged.Bytes, _read ??= Read, objects.All);
+        staged.Commit();
+        return loss;
+    }
 
     /// <summary>Appends the bytes of <paramref name="value"/>.</summary>
     public abstract void Write(T value, IBufferWriter<byte> destination);
@@ -76,6 +96,9 @@ internal abstract class Form<T>
     public static Form<T> For(IGridSerializer serializer) =>
         BuiltIn ?? (serializer is OrleansGridSerializer own ? own.FormOf<T>() : new SerializedForm<T>(serializer));
 
+    /// <summary>Returns the encoding for values, which the declared type selects.</summary>
+    public static Form<T> ForValues(IGridSerializer serializer) => For(serializer).Values;
+
     /// <summary>Returns the encoding for hash fields and set members, in which equal values must have equal bytes.</summary>
     /// <remarks>The Orleans format is unsuitable: it writes a back reference where two members of a value are the same instance.</remarks>
     public static Form<T> ForMembers(IGridSerializer serializer) =>
@@ -121,7 +144,7 @@ internal sealed class BytesForm : Form<byte[]>
     public override byte[] Read(ReadOnlySpan<byte> source) => source.ToArray();
 }
 
-/// <summary>Encodes a 64-bit integer as decimal text, the format of counters.</summary>
+/// <summary>Encodes a 64-bit integer as decimal text, the format of counters. Also reads the JSON of a narrower number.</summary>
 internal sealed class Int64Form : Form<long>
 {
     private const int BytesMax = 20;
@@ -135,12 +158,12 @@ internal sealed class Int64Form : Form<long>
     public override int TryFormat(long value, Span<byte> destination) => Utf8Formatter.TryFormat(value, destination, out int written) ? written : 0;
 
     public override long Read(ReadOnlySpan<byte> source) =>
-        Utf8Parser.TryParse(source, out long value, out int read) && read == source.Length
+        source.TrimStart((byte)'\n') is var text && Utf8Parser.TryParse(text, out long value, out int read) && read == text.Length
             ? value
             : throw new FormatException($"The data ({source.Length} bytes) is not a 64-bit decimal integer.");
 }
 
-/// <summary>Encodes a 32-bit integer as decimal text.</summary>
+/// <summary>Encodes a 32-bit integer as decimal text. Also reads the JSON of a narrower number.</summary>
 internal sealed class Int32Form : Form<int>
 {
     private const int BytesMax = 11;
@@ -154,7 +177,7 @@ internal sealed class Int32Form : Form<int>
     public override int TryFormat(int value, Span<byte> destination) => Utf8Formatter.TryFormat(value, destination, out int written) ? written : 0;
 
     public override int Read(ReadOnlySpan<byte> source) =>
-        Utf8Parser.TryParse(source, out int value, out int read) && read == source.Length
+        source.TrimStart((byte)'\n') is var text && Utf8Parser.TryParse(text, out int value, out int read) && read == text.Length
             ? value
             : throw new FormatException($"The data ({source.Length} bytes) is not a 32-bit decimal integer.");
 }

@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.Serialization;
 
@@ -17,6 +18,7 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
     private static Utf8JsonWriter? _writer;
 
     private JsonTypeInfo<T>? _type = contract;
+    private bool _isDoubtful;
 
     public JsonForm()
         : this(contract: null)
@@ -38,37 +40,15 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
 
     public JsonSerializerOptions Options => _type?.Options ?? JsonSettings.Options;
 
+    /// <summary>The model of an entity has its own checks.</summary>
+    public override LossCheck? LossesOf(ReadOnlySpan<byte> written) => HasDefaultContract ? JsonSettings.Losses : null;
+
     public override void Write(T value, IBufferWriter<byte> destination)
     {
-        JsonTypeInfo<T> type = _type ?? Examine(value);
-        if (value is not null && value.GetType() != typeof(T) && type.PolymorphismOptions is null && !typeof(T).IsValueType && type.Kind == JsonTypeInfoKind.Object)
-        {
-            throw new NotSupportedException(
-                $"a {value.GetType().Name} would be read back as {typeof(T).Name} and lose its other members. " +
-                $"Use a keyspace of {value.GetType().Name}, add [JsonDerivedType(typeof({value.GetType().Name}), \"name\")] to {typeof(T).Name}, " +
-                "or add [GenerateSerializer] to both types and [Id(n)] to their members.");
-        }
-
-        if (type.Kind == JsonTypeInfoKind.None)
-            destination.Write("\n"u8);
-        else if (NeedsContract)
-            destination.Write(JsonSettings.EntityPrefix[..1]);
-        Utf8JsonWriter writer = _writer ?? new Utf8JsonWriter(destination, JsonSettings.Writer);
-        _writer = null;
-        writer.Reset(destination);
-        try
-        {
-            JsonSerializer.Serialize(writer, value, type);
-            writer.Flush();
-            if (IsExplicit && value is not null && type.Kind == JsonTypeInfoKind.Object)
-                destination.Write(JsonSettings.ExplicitSuffix[1..]);
-        }
-        finally
-        {
-            // Drop the reference to the buffer. A converter that reenters the grid finds no cached writer and creates its own.
-            writer.Reset(JsonSettings.Nowhere);
-            _writer = writer;
-        }
+        if (_type is { } verified)
+            Write(value, verified, destination);
+        else
+            WriteAndVerify(value, destination);
     }
 
     public override T Read(ReadOnlySpan<byte> source)
@@ -90,7 +70,7 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
     }
 
     /// <summary>Refuses an entity that was written by its model's contract, if this one would silently skip some of its members.</summary>
-    private static JsonTypeInfo<T> ExamineForReading(ReadOnlySpan<byte> source)
+    public static JsonTypeInfo<T> ExamineForReading(ReadOnlySpan<byte> source)
     {
         JsonTypeInfo<T> type = (JsonTypeInfo<T>)JsonSettings.Options.GetTypeInfo(typeof(T));
         if (source.StartsWith(JsonSettings.EntityPrefix) && JsonLosses.Find(type) is { } loss)
@@ -98,14 +78,63 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
         return type;
     }
 
-    /// <summary>Verifies that the type round-trips, before the first value is written.</summary>
-    private JsonTypeInfo<T> Examine(T value)
+    /// <summary>Verifies that the first value is readable, or each value in full if the names of the type's fields leave a doubt.</summary>
+    private void WriteAndVerify(T value, IBufferWriter<byte> destination)
     {
         JsonTypeInfo<T> type = (JsonTypeInfo<T>)JsonSettings.Options.GetTypeInfo(typeof(T));
-        if (JsonLosses.Find(type) is { } loss)
-            throw new NotSupportedException(loss);
-        JsonSerializer.Deserialize(JsonSerializer.SerializeToUtf8Bytes(value, type), type);
-        return _type = type;
+        if (!_isDoubtful && JsonLosses.FindCertain(type) is { } certain)
+            throw new NotSupportedException(certain);
+        _isDoubtful = _isDoubtful || JsonLosses.Find(type) is not null;
+        using StagedWrite staged = new(destination);
+        Write(value, type, staged.Writer);
+        if (!_isDoubtful)
+        {
+            JsonSerializer.Deserialize(staged.Bytes, type);
+            _type = type;
+        }
+        else if (JsonSettings.Losses.Find(value, staged.Bytes, Read) is { } loss)
+        {
+            throw new NotSupportedException($"{loss}.");
+        }
+
+        staged.Commit();
+    }
+
+    private void Write(T value, JsonTypeInfo<T> type, IBufferWriter<byte> destination)
+    {
+        if (value is not null && value.GetType() != typeof(T) && type.PolymorphismOptions is null
+            && !typeof(T).IsValueType && type.Kind == JsonTypeInfoKind.Object)
+        {
+            throw new NotSupportedException(
+                $"a {value.GetType().Name} would be read back as {typeof(T).Name} and lose its other members. " +
+                $"Use a keyspace of {value.GetType().Name}, " +
+                $"add [JsonDerivedType(typeof({value.GetType().Name}), \"name\")] to {typeof(T).Name}, " +
+                "or add [GenerateSerializer] to both types and [Id(n)] to their members.");
+        }
+
+        if (type.Kind == JsonTypeInfoKind.None)
+            destination.Write("\n"u8);
+        else if (NeedsContract)
+            destination.Write(JsonSettings.EntityPrefix[..1]);
+        Utf8JsonWriter writer = _writer ?? new Utf8JsonWriter(destination, JsonSettings.Writer);
+        _writer = null;
+        writer.Reset(destination);
+        Utf8JsonWriter? outer = JsonHooks.Writer;
+        JsonHooks.Writer = writer;
+        try
+        {
+            JsonSerializer.Serialize(writer, value, type);
+            writer.Flush();
+            if (IsExplicit && value is not null && type.Kind == JsonTypeInfoKind.Object)
+                destination.Write(JsonSettings.ExplicitSuffix[1..]);
+        }
+        finally
+        {
+            // Drop the reference to the buffer. A converter that reenters the grid finds no cached writer and creates its own.
+            writer.Reset(JsonSettings.Nowhere);
+            _writer = writer;
+            JsonHooks.Writer = outer;
+        }
     }
 }
 
@@ -114,6 +143,9 @@ internal static class JsonSettings
 {
     /// <summary>Includes fields, and writes NaN and infinity as strings.</summary>
     public static JsonSerializerOptions Options { get; } = Make();
+
+    /// <summary>Detects the losses of <see cref="Options"/>.</summary>
+    public static JsonLossCheck Losses { get; } = JsonLossCheck.For(Options);
 
     /// <summary>Begins an object that the default contract of its type cannot restore. Other JSON readers see only white space.</summary>
     public static ReadOnlySpan<byte> EntityPrefix => "\t{"u8;
@@ -133,7 +165,7 @@ internal static class JsonSettings
             IncludeFields = true,
             NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { JsonHooks.Install } },
         };
         options.MakeReadOnly();
         return options;

@@ -1,25 +1,28 @@
 using System.Reflection;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.Serialization;
 
 /// <summary>Detects state that a JSON round trip would silently lose. Runs once per type, before the first value is stored.</summary>
 internal static class JsonLosses
 {
-    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
-
     /// <summary>Returns a message with the first loss in a type or its members and how to fix it, or null if there is none.</summary>
-    public static string? Find(JsonTypeInfo type) => Find(type, []);
+    /// <remarks>Its verdict selects the formats of keys and entities, so it must never change.</remarks>
+    public static string? Find(JsonTypeInfo type) => Find(type, onlyCertain: false, []);
 
-    private static string? Find(JsonTypeInfo type, HashSet<Type> seen)
+    /// <summary>Like <see cref="Find(JsonTypeInfo)"/>, but accepts a field that a member with another name may restore.</summary>
+    public static string? FindCertain(JsonTypeInfo type) => Find(type, onlyCertain: true, []);
+
+    private static string? Find(JsonTypeInfo type, bool onlyCertain, HashSet<Type> seen)
     {
         if (!seen.Add(type.Type))
             return null;
         if (type.Kind == JsonTypeInfoKind.Object && Nullable.GetUnderlyingType(type.Type) is { } underlying)
-            return Find(type.Options.GetTypeInfo(underlying), seen);
-        if (type.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
-            return type.ElementType is { } element ? Find(type.Options.GetTypeInfo(element), seen) : null;
+            return Find(type.Options.GetTypeInfo(underlying), onlyCertain, seen);
+        if (type.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary || (onlyCertain && JsonHooks.IsWrapper(type)))
+            return type.ElementType is { } element ? Find(type.Options.GetTypeInfo(element), onlyCertain, seen) : null;
         if (type.Kind != JsonTypeInfoKind.Object)
             return type.Type == typeof(object)
                 ? "a value declared as object would lose its type. Declare the concrete type, or use [GenerateSerializer] and [Id(n)]."
@@ -27,33 +30,31 @@ internal static class JsonLosses
         if (type.PolymorphismOptions is null && (type.Type.IsAbstract || type.Type.IsInterface))
             return $"{type.Type.Name} is {(type.Type.IsInterface ? "an interface" : "abstract")}, so the concrete type is unknown when it is read. " +
                 "Declare the derived types with [JsonDerivedType], or use a concrete type.";
-        return OfMembers(type) ?? type.Properties
+        return OfMembers(type, onlyCertain) ?? type.Properties
             .Where(static property => property.CustomConverter is null && (property.Get is not null || property.Set is not null))
-            .Select(property => Find(type.Options.GetTypeInfo(property.PropertyType), seen))
+            .Select(property => Find(type.Options.GetTypeInfo(property.PropertyType), onlyCertain, seen))
             .FirstOrDefault(static loss => loss is not null);
     }
 
-    private static string? OfMembers(JsonTypeInfo type)
+    private static string? OfMembers(JsonTypeInfo type, bool onlyCertain)
     {
         HashSet<string> restored = new(StringComparer.OrdinalIgnoreCase);
-        foreach (JsonPropertyInfo property in type.Properties.Where(static property => property.Set is not null || property.AssociatedParameter is not null))
+        FieldInfo[] fields = [.. TypeFacts.FieldsOf(type.Type)];
+        bool mayRestoreOthers = false;
+        foreach (JsonPropertyInfo property in type.Properties.Where(static one => one is not { Set: null, AssociatedParameter: null }))
         {
-            if (property.AttributeProvider is MemberInfo member)
-                restored.Add(member.Name);
-            if (property.AssociatedParameter is { } parameter)
-                restored.Add(parameter.Name);
+            string?[] names = [(property.AttributeProvider as MemberInfo)?.Name, property.AssociatedParameter?.Name];
+            restored.UnionWith(names.OfType<string>());
+            mayRestoreOthers |= !fields.Any(field => names.Contains(TypeFacts.NameOf(field), StringComparer.OrdinalIgnoreCase));
         }
 
-        for (Type? owner = type.Type; owner is not null && owner != typeof(object) && owner != typeof(ValueType); owner = owner.BaseType)
+        foreach (FieldInfo field in fields)
         {
-            foreach (FieldInfo field in owner.GetFields(Declared))
-            {
-                string name = NameOf(field);
-                if (restored.Contains(name) || IsLeftOut(field, owner, name))
-                    continue;
-                return $"{type.Type.Name}.{name} would be lost: it has no public setter and no matching constructor parameter. " +
-                    $"{Remedy(type.Type.Name)} To exclude it, use [JsonIgnore].";
-            }
+            string name = TypeFacts.NameOf(field);
+            if (restored.Contains(name) || IsLeftOut(field, field.DeclaringType!, name) || (onlyCertain && mayRestoreOthers))
+                continue;
+            return $"{type.Type.Name}.{name} would be lost: it has no public setter and no matching constructor parameter. " +
+                $"{Remedy(type.Type.Name)} To exclude it, use [JsonIgnore].";
         }
 
         return null;
@@ -61,19 +62,10 @@ internal static class JsonLosses
 
     private static string Remedy(string type) => $"Add one, or add [GenerateSerializer] to {type} and [Id(n)] to its members.";
 
-    /// <summary>Returns the name of the property or parameter that a field backs.</summary>
-    private static string NameOf(FieldInfo field)
-    {
-        string name = field.Name;
-        if (name.StartsWith('<') && name.IndexOf('>') is > 1 and int end)
-            return name[1..end];
-        return name.StartsWith("m_", StringComparison.Ordinal) ? name[2..] : name.TrimStart('_');
-    }
-
     /// <summary>Returns whether a field is explicitly excluded or is a delegate.</summary>
     private static bool IsLeftOut(FieldInfo field, Type owner, string name) =>
         field.IsDefined(typeof(NonSerializedAttribute))
         || typeof(Delegate).IsAssignableFrom(field.FieldType)
         || field.IsDefined(typeof(JsonIgnoreAttribute))
-        || owner.GetProperty(name, Declared | BindingFlags.IgnoreCase)?.IsDefined(typeof(JsonIgnoreAttribute)) == true;
+        || owner.GetProperty(name, TypeFacts.Declared | BindingFlags.IgnoreCase)?.IsDefined(typeof(JsonIgnoreAttribute)) == true;
 }

@@ -1,6 +1,6 @@
-using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.Serialization;
 
@@ -94,7 +94,7 @@ internal static class KeyContracts
                 continue;
             if (property.AssociatedParameter is { HasDefaultValue: true } parameter)
             {
-                object? omitted = parameter.DefaultValue ?? DefaultOf(property.PropertyType);
+                object? omitted = parameter.DefaultValue ?? TypeFacts.DefaultOf(property.PropertyType);
                 property.ShouldSerialize = (_, value) => !Equals(value, omitted);
                 continue;
             }
@@ -119,7 +119,4 @@ internal static class KeyContracts
         if (fields > contract.Properties.Count(IsStored))
             contract.OnSerializing += key => RequireStoredIdentity(key, hasGetter: computed.Length > 0);
     }
-
-    private static object? DefaultOf(Type type) =>
-        type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 }

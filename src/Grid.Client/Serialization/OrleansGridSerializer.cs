@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using Orleans.Serialization;
-using Orleans.Serialization.Session;
 
 namespace Grid.Client.Serialization;
 
@@ -65,38 +64,4 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : IGrid
             return new JsonForm<T>();
         }
     }
-}
-
-/// <summary>Encodes a type with its Orleans codec. Also reads JSON, for values stored before the type had a codec.</summary>
-internal sealed class CodecForm<T>(Serializer<T> serializer, SerializerSessionPool sessions) : Form<T>
-{
-    private readonly Lazy<JsonForm<T>> _json = new();
-
-    public SerializerSessionPool Sessions => sessions;
-
-    public override void Write(T value, IBufferWriter<byte> destination)
-    {
-        try
-        {
-            serializer.Serialize(value, destination);
-        }
-        catch (CodecNotFoundException) when (typeof(T).IsAbstract)
-        {
-            // Orleans has a codec for every abstract type, and fails on the runtime type's codec before it writes anything.
-            _json.Value.Write(value, destination);
-        }
-        catch (CodecNotFoundException missing)
-        {
-            throw new NotSupportedException(
-                $"{missing.Message.TrimEnd('.')}, which is part of this {typeof(T).Name}. " +
-                "Add [GenerateSerializer] to that type and [Id(n)] to its members.", missing);
-        }
-    }
-
-    public override T Read(ReadOnlySpan<byte> source) => source.IsEmpty || (OrleansGridSerializer.IsOrleans(source) && !IsCounter(source))
-        ? serializer.Deserialize(source)!
-        : _json.Value.Read(source);
-
-    /// <summary>An increment writes decimal text, whose digits 0 and 8 look like an Orleans header, though never like that of a number.</summary>
-    private static bool IsCounter(ReadOnlySpan<byte> source) => source[0] is (byte)'0' or (byte)'8' && NumberType<T>.Instance is not null;
 }

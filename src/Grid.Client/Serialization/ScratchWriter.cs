@@ -36,6 +36,9 @@ internal sealed class ScratchWriter : IBufferWriter<byte>
             _bytes = new byte[512];
     }
 
+    /// <summary>Removes the bytes after a length that the buffer had.</summary>
+    public void Truncate(int length) => Length = length;
+
     public void Advance(int count)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);

@@ -1,5 +1,7 @@
 using System.Text;
+using Grid.Client.Keyspaces;
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 
 namespace Grid.Client.Topics;
 
@@ -11,14 +13,17 @@ internal sealed class Topic<T> : ITopic<T>
     private readonly Form<T> _form;
     private readonly int _maxBufferedBytes;
 
-    public Topic(ITopicBus bus, string name, IGridSerializer serializer, TopicOptions? options)
+    public Topic(ITopicBus bus, string name, IGridSerializer serializer, TopicOptions? options, TypeGuard? guard = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         options ??= new TopicOptions();
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(options.MaxBufferedBytes);
         _name = Encoding.UTF8.GetBytes(name);
         TopicLimits.Check(_name);
-        (_bus, Name, _form, _maxBufferedBytes) = (bus, name, Form<T>.For(options.Serializer ?? serializer), options.MaxBufferedBytes);
+        _bus = bus;
+        Name = name;
+        _form = (guard ?? TypeGuard.Off).Check(Form<T>.ForValues(options.Serializer ?? serializer), "topic", name);
+        _maxBufferedBytes = options.MaxBufferedBytes;
     }
 
     public string Name { get; }

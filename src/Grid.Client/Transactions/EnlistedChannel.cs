@@ -11,7 +11,9 @@ internal sealed class EnlistedChannel(TransactionAttempt attempt, ClusterChannel
 
     public override UpdateScope Scope => attempt.Scope;
 
-    public override TypeGuard Guard => origin.Calls.Dispatcher.TypeGuard;
+    public override TypeGuard Guard => origin.Guard;
+
+    public override bool DropsUnknownMembers => origin.Calls.DropsUnknownMembers;
 
     public override DateTimeOffset UtcNow => origin.UtcNow;
 

@@ -37,6 +37,8 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
         {
             token.ThrowIfCancellationRequested();
             TransactionAttempt attempt = new(_dispatcher, ++_attempts, _reservation, token);
+            if (options.DropUnknownMembers)
+                attempt.Scope.End();
             TimeSpan began = Elapsed;
             span?.SetTag(GridAttributes.TransactionAttempts, _attempts);
             try

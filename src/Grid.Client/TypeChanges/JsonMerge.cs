@@ -1,115 +1,104 @@
-using System.Runtime.InteropServices;
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
+using System.Buffers;
 
 namespace Grid.Client.TypeChanges;
 
-/// <summary>Writes one value with the unknown members of its origins.</summary>
-internal sealed class JsonMerge(Origins origins, Utf8JsonWriter writer)
+/// <summary>Writes one value with the unknown members of its <i>origins</i>, the objects that its own objects continue.</summary>
+/// <remarks>Only identity is evidence: the entry itself, the same instance, an equal ID, or a copy. A position proves nothing.</remarks>
+internal sealed class JsonMerge(Origins origins, ValueTree written, WriteTarget target)
 {
-    private const string Untraceable =
-        "an object may be a changed copy of the one that has it, or a new one. Mark the member that identifies it with [Key]";
+    private const string Untraceable = "an object may be a changed copy of the one that has it, or a new one. Give its type an ID or " +
+        "[JsonExtensionData], or set DropUnknownMembers";
 
-    /// <summary>Describes the first unknown member that was not written although it may belong to the value, or is null.</summary>
-    public string? Loss { get; private set; }
+    private readonly Dictionary<ValueNode, ValueNode> _matches = [];
+    private readonly HashSet<ValueNode> _continued = [];
+    private string? _loss;
 
     /// <summary>Describes the loss of a member whose format cannot be merged.</summary>
-    public static string DescribeUnwritable(string member) =>
+    public static string? DescribeUnwritable(string? member) => member is null ? null :
         $"its serializer cannot write back the unknown member '{member}'. Deploy a new member to all processes before any of them sets it";
 
-    /// <summary>Writes a part of a value.</summary>
-    /// <param name="node">The part.</param>
-    /// <param name="replaced">The part that was read from the same place, or null.</param>
-    public void Write(ValueNode node, ValueNode? replaced)
+    private IEnumerable<ValueNode> Unmatched => written.Nodes.Where(node => !_matches.ContainsKey(node));
+
+    /// <returns>A description of the first unknown member that was left out although it may belong to the value, or null.</returns>
+    public string? Write(IBufferWriter<byte> destination)
     {
-        ValueNode? origin = node.IsComposite ? FindOrigin(node, replaced) : null;
-        if (origin?.Unwritable is { } member)
-            Loss ??= DescribeUnwritable(member);
-        if (node.Kind == JsonTypeInfoKind.None)
+        written.Nodes.ForEach(node => Match(node, origins.FindSame(node)));
+        MatchEntry();
+        ValueTree? replaced = target.Replaced ?? Unmatched.Select(node => FindOrigin(node, target.Elements)).Concat(_continued)
+            .FirstOrDefault(origin => origin is not null && target.MayReplace(origin.Tree))?.Tree;
+
+        // If two objects continue the same one, or that one is still there, then one of them is new.
+        foreach (IGrouping<ValueNode?, ValueNode> claim in Unmatched.ToLookup(node => FindOrigin(node, replaced)))
         {
-            WriteRaw(node.Json);
+            if (claim.Key is { } origin && claim.Count() == 1 && !_continued.Contains(origin))
+                Match(claim.First(), origin);
         }
-        else if (node.Kind == JsonTypeInfoKind.Enumerable)
-        {
-            writer.WriteStartArray();
-            WriteElements(node.Children, origin?.Children ?? []);
-            writer.WriteEndArray();
-        }
+
+        foreach (ValueNode node in Unmatched)
+            Match(node, origins.FindEqual(node, node.Parent is null ? replaced : _matches.GetValueOrDefault(node.Parent)));
+        FindDoubts(replaced);
+        UnknownMembers.Insert(written, _matches.Where(static match => match.Value.Unknown is not null).Select(Arrange), destination);
+        return _loss ?? DescribeUnwritable(replaced?.Unwritable ?? _continued.Max(static origin => origin.Unwritable));
+    }
+
+    /// <summary>A type discriminator must stay first. A renamed member must be last, in case its old name's setter overwrites it.</summary>
+    private static (ValueNode, byte[]?, byte[]) Arrange(KeyValuePair<ValueNode, ValueNode> match)
+    {
+        (ValueNode node, ValueNode origin) = match;
+        byte[][] members = [.. origin.Unknown!.Select(range => origin.Tree.Json[range])];
+        bool leads = node.Leading is null && origin.Leading is { } name && (name.StartsWith('$') || origin.RenamedTo is null);
+        return (node, leads ? members[0] : null, [.. members[(leads ? 1 : 0)..].SelectMany(json => json.Prepend((byte)',')).Skip(1)]);
+    }
+
+    private void Match(ValueNode node, ValueNode? origin)
+    {
+        if (origin is null)
+            return;
+        _matches[node] = origin;
+        _continued.Add(origin);
+    }
+
+    private void MatchEntry()
+    {
+        if (!target.IsEntry || target.Replaced?.Root is not { } entry || written.Root is not { } root)
+            return;
+        if (_matches.ContainsKey(root) || _continued.Contains(entry))
+            return;
+        if (root.MayContinue(entry))
+            Match(root, entry);
         else
+            NoteLoss(entry.Tree.FirstUnknown, "the ID or the type has changed. To replace an entry, delete it first or use a plain set");
+    }
+
+    /// <summary>A copy in another entry or field continues its source only if an ID confirms that.</summary>
+    private ValueNode? FindOrigin(ValueNode node, object? home) => origins.FindById(node, home)
+        ?? (origins.FindSources(node).ToArray() is [var only] && (only.Id != 0 || target.MayReplace(only.Tree)) ? only : null);
+
+    /// <summary>Looks for an object without an origin that may nevertheless be a changed copy.</summary>
+    private void FindDoubts(ValueTree? replaced)
+    {
+        HashSet<(Type, ulong)> open = [];
+        foreach (ValueNode node in Unmatched)
         {
-            WriteObject(node, origin);
-        }
-    }
-
-    /// <summary>Writes elements that replace some of those that were read.</summary>
-    public void WriteElements(ValueNode[] elements, IEnumerable<ValueNode> read)
-    {
-        ValueNode?[] matches = origins.Match(elements, read, out string? doubtful);
-        NoteLoss(doubtful, Untraceable);
-        for (int i = 0; i < elements.Length; i++)
-            Write(elements[i], matches[i]);
-    }
-
-    private ValueNode? FindOrigin(ValueNode node, ValueNode? replaced)
-    {
-        if (origins.Find(node.Instance) is { } same)
-            return IfSameType(node, same);
-        if (replaced is { IsComposite: true } && (replaced.Key == node.Key || replaced.Type != node.Type))
-            return IfSameType(node, replaced);
-        if (node.Kind != JsonTypeInfoKind.Object)
-            return null;
-
-        // A copy in another place continues its source only if a key confirms that.
-        ValueNode[] sources = [.. origins.SourcesOf(node)];
-        if (sources is [{ Key.Length: > 0 } source])
-            return source;
-        NoteLoss(Array.Find(sources, static one => one.FirstUnknown is not null)?.FirstUnknown, Untraceable);
-        if (node.Parent is null)
-            NoteLoss(replaced?.FirstUnknown, "the ID has changed. To replace an entry, delete it first or use a plain set");
-        return null;
-    }
-
-    private ValueNode? IfSameType(ValueNode node, ValueNode origin)
-    {
-        if (origin.Kind == node.Kind && (node.Kind != JsonTypeInfoKind.Object || origin.Type == node.Type))
-            return origin;
-        NoteLoss(origin.FirstUnknown, "the type of its object has changed. To replace an entry, delete it first or use a plain set");
-        return null;
-    }
-
-    private void WriteObject(ValueNode node, ValueNode? origin)
-    {
-        // A type discriminator must stay first. A renamed member must be last, in case its old name has a setter that overwrites it.
-        ReadOnlySpan<JsonProperty> unknown = origin?.Unknown;
-        bool mayBeDiscriminator = origin is { BeginsWithUnknown: true } && !node.IsPolymorphic
-            && (unknown[0].Name.StartsWith('$') || origin.FindRename() is null);
-        int leading = mayBeDiscriminator ? 1 : 0;
-        writer.WriteStartObject();
-        WriteUnknown(unknown[..leading]);
-        foreach (ValueNode child in node.Children)
-        {
-            writer.WritePropertyName(child.Name);
-            Write(child, origin?.Child(child.Name));
+            open.UnionWith([(node.Type, node.Id), (node.Type, 0)]);
+            NoteLoss(origins.FindSources(node).Max(static source => source.FirstUnknown), Untraceable);
+            if (replaced is null && node.Parent is null)
+                NoteLoss(target.FindDoubt(node), Untraceable);
         }
 
-        WriteUnknown(unknown[leading..]);
-        writer.WriteEndObject();
-    }
-
-    private void WriteUnknown(ReadOnlySpan<JsonProperty> members)
-    {
-        foreach (JsonProperty member in members)
+        foreach (ValueNode origin in open.Count > 0 ? replaced?.Nodes ?? [] : [])
         {
-            writer.WritePropertyName(member.Name);
-            WriteRaw(member.Value);
+            if (!_continued.Contains(origin) && open.Contains((origin.Type, origin.Id)) && !IsRemoved(origin.Parent))
+                NoteLoss(origin.FirstUnknown ?? origin.Unwritable, Untraceable);
         }
-    }
 
-    private void WriteRaw(JsonElement json) => writer.WriteRawValue(JsonMarshal.GetRawUtf8Value(json), skipInputValidation: true);
+        bool IsRemoved(ValueNode? owner) => owner is not null && !_continued.Contains(owner)
+            && ((owner.Id != 0 && !open.Contains((owner.Type, owner.Id))) || IsRemoved(owner.Parent));
+    }
 
     private void NoteLoss(string? member, string reason)
     {
         if (member is not null)
-            Loss ??= $"the unknown member '{member}' is left out, because {reason}";
+            _loss ??= $"the unknown member '{member}' is left out, because {reason}";
     }
 }

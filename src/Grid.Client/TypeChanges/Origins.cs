@@ -1,8 +1,6 @@
-using System.Text.Json.Serialization.Metadata;
-
 namespace Grid.Client.TypeChanges;
 
-/// <summary>Traces the parts of a value that is written to their <i>origins</i>, the parts that were read. Not thread-safe.</summary>
+/// <summary>An index of the objects that were read with unknown members. Not thread-safe.</summary>
 /// <remarks>
 /// Deserialization creates a new instance for each string and object. A <c>with</c> expression copies those references, so an object that
 /// shares one with an origin was derived from it.
@@ -11,72 +9,54 @@ internal sealed class Origins
 {
     private readonly Dictionary<object, ValueNode> _byInstance = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Adds a value that was read, with all of its parts.</summary>
-    public void Add(ValueNode origin)
+    /// <summary>The owner is null if there are several.</summary>
+    private readonly Dictionary<object, (ValueNode? Owner, string Member)> _byPart = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>The origin is null if several different ones have the key.</summary>
+    private readonly Dictionary<(object Home, Type Type, ulong Key, ulong? Path), ValueNode?> _byKey = [];
+
+    /// <param name="tree">A value that was read.</param>
+    /// <param name="elements">The entry, if the value is one of its elements without an address.</param>
+    public void Add(ValueTree tree, object? elements)
     {
-        bool isOwnInstance = origin.Instance switch
+        foreach (ValueNode node in tree.Nodes)
         {
-            null or ValueType => false,
-            string text => text.Length > 0 && !ReferenceEquals(string.IsInterned(text), text),
-            _ => origin.Children.Length > 0 || origin.HasUnknown,
-        };
-        if (origin.IsStored && isOwnInstance)
-            _byInstance.TryAdd(origin.Instance!, origin);
-        foreach (ValueNode child in origin.Children)
-            Add(child);
+            if (node.Instance is not (null or ValueType))
+                _byInstance.TryAdd(node.Instance, node);
+            foreach ((string member, object part) in node.Parts())
+                _byPart[part] = _byPart.ContainsKey(part) ? default : (node, member);
+            if (node.Type.IsValueType)
+                AddKey((node.Parent ?? (object)tree, node.Type, node.Content, node.Path), node);
+            if (node.Id == 0)
+                continue;
+            AddKey((tree, node.Type, node.QualifiedId, null), node);
+            AddKey((tree, node.Type, node.QualifiedId, node.Path), node);
+            if (elements is not null && node.Parent is null)
+                AddKey((elements, node.Type, node.QualifiedId, null), node);
+        }
     }
 
     /// <summary>Returns the origin of an object that was read itself, or null.</summary>
-    public ValueNode? Find(object? instance) => instance is null ? null : _byInstance.GetValueOrDefault(instance);
+    public ValueNode? FindSame(ValueNode node) =>
+        node.Instance is not null && _byInstance.GetValueOrDefault(node.Instance) is { } same && same.Type == node.Type ? same : null;
 
-    /// <summary>Returns the origins that share the instance of a member with a part, unless their keys differ.</summary>
-    public IEnumerable<ValueNode> SourcesOf(ValueNode copy) => copy.Children
-        .Select(child => Find(child.Instance) is { } shared && shared.Name == child.Name ? shared.Parent : null)
+    /// <summary>Returns the only origin with an object's ID in a value, or among the elements of an entry, or null.</summary>
+    public ValueNode? FindById(ValueNode node, object? home) => node.Id == 0 || home is null
+        ? null
+        : _byKey.GetValueOrDefault((home, node.Type, node.QualifiedId, null))
+            ?? _byKey.GetValueOrDefault((home, node.Type, node.QualifiedId, node.Path));
+
+    /// <summary>Returns the origin of a struct that is unchanged in its owner, or null. A struct has no other identity.</summary>
+    public ValueNode? FindEqual(ValueNode node, object? owner) =>
+        node.Type.IsValueType && owner is not null ? _byKey.GetValueOrDefault((owner, node.Type, node.Content, node.Path)) : null;
+
+    /// <summary>Returns the origins that share the instance of a member with an object, unless their IDs differ.</summary>
+    public IEnumerable<ValueNode> FindSources(ValueNode copy) => copy.Parts()
+        .Select(part => _byPart.GetValueOrDefault(part.Instance) is var shared && shared.Member == part.Member ? shared.Owner : null)
         .OfType<ValueNode>()
-        .Where(source => source.Type == copy.Type && source.Key == copy.Key)
+        .Where(copy.MayContinue)
         .Distinct();
 
-    /// <summary>Finds the origin of each element of a list. A position proves nothing, because elements move.</summary>
-    /// <param name="elements">The elements that are written.</param>
-    /// <param name="read">The elements that were read.</param>
-    /// <param name="doubtful">An unknown member of an element that may have been changed instead of removed, or null.</param>
-    public ValueNode?[] Match(ValueNode[] elements, IEnumerable<ValueNode> read, out string? doubtful)
-    {
-        ValueNode?[] origins = Array.ConvertAll(elements, element => Find(element.Instance));
-        HashSet<ValueNode> free = [.. read.Except(origins.OfType<ValueNode>())];
-
-        ILookup<string, ValueNode> byKey = free.Where(static origin => origin.Key.Length > 0).ToLookup(static origin => origin.Key);
-        MatchUnique(element => byKey[element.Key].Count() == 1 ? byKey[element.Key] : []);
-        MatchUnique(SourcesOf);
-        ILookup<string, ValueNode> byJson = free.ToLookup(static origin => origin.Json.GetRawText());
-        foreach (IGrouping<string, int> equal in Unmatched().ToLookup(index => elements[index].Json.GetRawText()))
-        {
-            foreach ((int index, ValueNode origin) in equal.Zip(byJson[equal.Key]))
-                Assign(index, origin);
-        }
-
-        HashSet<string> openKeys = [.. Unmatched().Select(index => elements[index].Key)];
-        doubtful = free.FirstOrDefault(origin => origin.FirstUnknown is not null && openKeys.Contains(origin.Key))?.FirstUnknown;
-        return origins;
-
-        IEnumerable<int> Unmatched() => Enumerable.Range(0, elements.Length).Where(i => origins[i] is null && elements[i].IsComposite);
-
-        void Assign(int index, ValueNode origin)
-        {
-            origins[index] = origin;
-            free.Remove(origin);
-        }
-
-        void MatchUnique(Func<ValueNode, IEnumerable<ValueNode>> candidatesOf)
-        {
-            ILookup<ValueNode?, int> claims = Unmatched()
-                .Where(index => elements[index].Kind != JsonTypeInfoKind.None)
-                .ToLookup(index => candidatesOf(elements[index]).Where(free.Contains).ToArray() is [var only] ? only : null);
-            foreach (IGrouping<ValueNode?, int> claim in claims)
-            {
-                if (claim.Key is not null && claim.Count() == 1)
-                    Assign(claim.First(), claim.Key);
-            }
-        }
-    }
+    private void AddKey((object, Type, ulong, ulong?) key, ValueNode node) =>
+        _byKey[key] = !_byKey.TryGetValue(key, out ValueNode? other) || other?.Json.SequenceEqual(node.Json) is true ? node : null;
 }

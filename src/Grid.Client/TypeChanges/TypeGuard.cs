@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Client.TypeChanges;
 
-/// <summary>Reports each loss of a member that a type doesn't know, and refuses it in strict mode. Thread-safe.</summary>
+/// <summary>Reports each loss of data that a type cannot keep, and refuses it in strict mode. Thread-safe.</summary>
 /// <param name="isStrict">The value of <see cref="GridClientOptions.StrictTypes"/>.</param>
 /// <param name="services">Provides the logger and the meter, or is null.</param>
 internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? services)
@@ -17,29 +17,21 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
     private readonly ConcurrentDictionary<(string Subject, Type Type), bool> _warned = new();
     private readonly ILogger? _logger = services?.GetService<ILogger<IGrid>>();
     private readonly Counter<long>? _losses = services?.GetService<IMeterFactory>()?.Create(GridTelemetry.MeterName).CreateCounter<long>(
-        "grid.client.unknown_members", "{value}", "Updates, procedure arguments and jobs with a member that their type cannot keep.");
+        "grid.client.unknown_members", "{value}", "Values with a member that their type cannot keep.");
 
     /// <summary>A guard that reports nothing, for internal clients.</summary>
     public static TypeGuard Off { get; } = new(isStrict: false, services: null);
 
     /// <summary>Checks the argument that the handler of a job or a procedure is about to receive.</summary>
-    /// <exception cref="GridSerializationException">The handler must not run.</exception>
-    public void CheckArgument<T>(Form<T> form, ReadOnlySpan<byte> stored, T value, string subject)
+    /// <exception cref="GridSerializationException">The mode is strict, and the handler must not run.</exception>
+    public void CheckArgument<T>(Form<T> form, ReadOnlySpan<byte> stored, string subject)
     {
-        if (UnknownMembers.Find(form, stored, value) is not { FirstUnknown: { } member } origin)
+        if (UnknownMembers.Find(form, stored) is not { FirstUnknown: { } member } tree)
             return;
-
-        // The handler would receive a default in place of the caller's value, which is wrong in any mode.
-        if (origin.FindRename() is var (from, to))
-        {
-            string problem = $"it has the unknown member '{from}' and lacks '{to}'. If the member was renamed, keep its stored name " +
-                "with [JsonPropertyName]. Otherwise, declare both members";
-            Report(subject, typeof(T), problem, refuses: true);
-        }
-        else
-        {
-            OnLoss(subject, typeof(T), $"its handler doesn't know '{member}'. Deploy a new member to the handlers before callers set it");
-        }
+        OnLoss(subject, typeof(T), tree.Nodes.Find(static node => node.RenamedTo is not null) is { } renamed
+            ? $"it has the unknown member '{renamed.FirstUnknown}' and lacks '{renamed.RenamedTo}'. If the member was renamed, keep its " +
+                "stored name with [JsonPropertyName]"
+            : $"its handler doesn't know '{member}'. Deploy a new member to the handlers before callers set it");
     }
 
     /// <summary>Counts a loss, and logs the first one of each subject and type.</summary>
@@ -47,7 +39,15 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
     /// <param name="type">The type of the value.</param>
     /// <param name="problem">The member, the cause and the remedy.</param>
     /// <exception cref="GridSerializationException">The mode is strict.</exception>
-    public void OnLoss(string subject, Type type, string problem) => Report(subject, type, problem, isStrict);
+    public void OnLoss(string subject, Type type, string problem)
+    {
+        string outcome = isStrict ? "refused" : "dropped";
+        _losses?.Add(1, new KeyValuePair<string, object?>("grid.outcome", outcome));
+        if (_logger is not null && IsFirst(subject, type))
+            LogLoss(_logger, outcome, type.Name, subject, problem);
+        if (isStrict)
+            throw new GridSerializationException($"The {type.Name} of {subject} would lose data: {problem}.");
+    }
 
     /// <summary>Logs the first problem with the keys of each keyspace and type.</summary>
     /// <param name="keyspace">The keyspace.</param>
@@ -61,16 +61,6 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
 
     private bool IsFirst(string subject, Type type) =>
         !_warned.ContainsKey((subject, type)) && _warned.Count < MaxWarnings && _warned.TryAdd((subject, type), true);
-
-    private void Report(string subject, Type type, string problem, bool refuses)
-    {
-        string outcome = refuses ? "refused" : "dropped";
-        _losses?.Add(1, new KeyValuePair<string, object?>("grid.outcome", outcome));
-        if (_logger is not null && IsFirst(subject, type))
-            LogLoss(_logger, outcome, type.Name, subject, problem);
-        if (refuses)
-            throw new GridSerializationException($"The {type.Name} of {subject} would lose data: {problem}.");
-    }
 
     [LoggerMessage(EventId = 1240, Level = LogLevel.Warning,
         Message = "Grid {Outcome} data that the type {Type} of {Subject} cannot keep: {Problem}. " +

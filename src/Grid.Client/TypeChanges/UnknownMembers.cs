@@ -1,74 +1,85 @@
+using System.Buffers;
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.TypeChanges;
 
-/// <summary>Finds the stored members that a type doesn't know, by comparing a value's bytes with those that the type writes back.</summary>
-/// <remarks>The bytes of a type that hasn't changed are equal, so it costs one serialization and no parsing.</remarks>
+/// <summary>Finds the stored members that a type doesn't know. No callback runs again on the caller's value.</summary>
 internal static class UnknownMembers
 {
-    /// <summary>Returns false for types without members, such as strings and numbers.</summary>
-    public static bool ArePossible<T>() => Traits<T>.HasMembers;
+    /// <summary>Each object has one more member, whose value is the index of its node.</summary>
+    private static readonly JsonSerializerOptions Numbered =
+        new(JsonSettings.Options) { TypeInfoResolver = JsonSettings.Options.TypeInfoResolver!.WithAddedModifier(AddNumber) };
 
-    /// <summary>Describes a value that was just deserialized. Returns null if its type knows all stored members.</summary>
-    public static ValueNode? Find<T>(Form<T> form, ReadOnlySpan<byte> stored, T value)
+    [ThreadStatic]
+    private static ValueTree? _reading;
+
+    /// <summary>Returns whether the default JSON contract describes some bytes of a form.</summary>
+    public static bool HasContract<T>(Form<T> form, ReadOnlySpan<byte> bytes) => MemberPaths.IsComposite(bytes) && (form.Effective
+        is JsonForm<T> { HasDefaultContract: true } || (form.Effective is CodecForm<T> && !OrleansGridSerializer.IsOrleans(bytes)));
+
+    /// <summary>Describes a stored value. Returns null if its type knows all members.</summary>
+    public static ValueTree? Find<T>(Form<T> form, ReadOnlySpan<byte> stored)
     {
-        if (!ArePossible<T>() || value is null)
-            return null;
-        form = form.Effective;
-
         // The primary of an entity completes it from the database's model.
-        if (form is JsonForm<T> { HasDefaultContract: false })
+        if (!ValueTraits<T>.HasMembers || form.Effective is JsonForm<T> { HasDefaultContract: false })
             return null;
-        ScratchWriter rewritten = ScratchWriter.Take();
+        if (!HasContract(form, stored))
+            return MemberPaths.FindDropped(stored, form.Effective) is { } name ? new([], false) { Unwritable = name } : null;
+        ValueTree tree = ValueTree.Scan(stored, JsonForm<T>.ExamineForReading(stored), probesConverters: true);
+        return tree.FirstUnknown is not null || tree.Nodes.Exists(static node => node.Unknown is not null) ? tree : null;
+    }
+
+    /// <summary>Deserializes JSON, and links each node to its instance, wherever a collection or a callback has moved that.</summary>
+    public static T Read<T>(ValueTree tree)
+    {
+        ArrayBufferWriter<byte> numbered = new();
+        Insert(tree, tree.Nodes.Select((node, i) => (node, default(byte[]), Encoding.ASCII.GetBytes($"\"\\u0000\":{i}"))), numbered);
+        ValueTree? outer = _reading;
+        _reading = tree;
         try
         {
-            if (!TryWrite(form, value, rewritten) || stored.SequenceEqual(rewritten.Memory.Span))
-                return null;
-            return Compare(form, stored, rewritten.Memory.Span, value) is { HasUnknown: true } origin ? origin : null;
+            return JsonSerializer.Deserialize<T>(numbered.WrittenSpan, Numbered)!;
         }
         finally
         {
-            rewritten.Return();
+            _reading = outer;
         }
     }
 
-    private static ValueNode? Compare<T>(Form<T> form, ReadOnlySpan<byte> stored, ReadOnlySpan<byte> rewritten, T value)
+    /// <summary>Copies the JSON of a tree, and adds members at the start and at the end of some objects.</summary>
+    public static void Insert(ValueTree tree, IEnumerable<(ValueNode Node, byte[]? First, byte[] Last)> members, IBufferWriter<byte> output)
     {
-        if (form is CodecForm<T> codec && OrleansGridSerializer.IsOrleans(stored))
-            return ValueNode.Opaque(value, MemberPaths.FindMissing(stored, rewritten, codec.Sessions));
-        if (MemberPaths.TryParse(stored) is not { } json)
+        List<(int Offset, byte[] Text)> insertions = [];
+        foreach ((ValueNode node, byte[]? first, byte[] last) in members)
         {
-            bool isShorter = form is SerializedForm<T> && rewritten.Length < stored.Length;
-            return ValueNode.Opaque(value, isShorter ? $"({stored.Length - rewritten.Length} bytes)" : null);
+            byte[] separator = node.Json[1..^1].IndexOfAnyExcept(" \t\r\n"u8) < 0 ? [] : [(byte)','];
+            if (first is not null)
+                insertions.Add((node.Start + 1, [.. first, .. separator]));
+            if (last.Length > 0)
+                insertions.Add((node.End - 1, [.. first is null ? separator : [(byte)','], .. last]));
         }
 
-        // A type with a codec still reads the JSON that was stored before it had one.
-        if (MemberPaths.TryParse(rewritten) is not { } known)
-            return form is CodecForm<T> ? Find(JsonForm<T>.Shared, stored, value) : null;
-        ValueNode origin = new(known, value, form is SerializedForm<T> ? null : typeof(T));
-        origin.CompareWith(json);
-        return origin;
+        int copied = 0;
+        foreach ((int offset, byte[] text) in insertions.OrderBy(static insertion => insertion.Offset))
+        {
+            output.Write(tree.Json.AsSpan(copied..offset));
+            output.Write(text);
+            copied = offset;
+        }
+
+        output.Write(tree.Json.AsSpan(copied..));
     }
 
-    /// <summary>A type that is only read doesn't have to be serializable. A write reports the error itself.</summary>
-    private static bool TryWrite<T>(Form<T> form, T value, ScratchWriter destination)
+    private static void AddNumber(JsonTypeInfo contract)
     {
-        try
-        {
-            form.Write(value, destination);
-            return true;
-        }
-        catch (Exception failure) when (failure is not OutOfMemoryException)
-        {
-            return false;
-        }
-    }
-
-    private static class Traits<T>
-    {
-        public static readonly bool HasMembers = Form<T>.BuiltIn is null && NumberType<T>.Instance is null
-            && Type.GetTypeCode(Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T)) == TypeCode.Object
-            && typeof(T) != typeof(JsonElement);
+        if (contract.Kind != JsonTypeInfoKind.Object || JsonHooks.IsWrapper(contract))
+            return;
+        JsonPropertyInfo number = contract.CreateJsonPropertyInfo(typeof(int), "\0");
+        number.Set = static (instance, index) => _reading!.Nodes.ElementAtOrDefault((int)index!)?.Instance = instance;
+        contract.Properties.Add(number);
     }
 }

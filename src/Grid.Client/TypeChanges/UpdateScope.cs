@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
-using System.Text.Json;
 using Grid.Client.Serialization;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.TypeChanges;
 
@@ -30,8 +30,8 @@ internal sealed class UpdateScope
 
     private readonly Lock _lock = new();
 
-    /// <summary>The values that were read without unknown members. One that moves must not inherit those of its new place.</summary>
-    private HashSet<object>? _complete;
+    /// <summary>The values that were read, with their trees. One that moves must not inherit the members of its new place.</summary>
+    private Dictionary<object, ValueTree?>? _values;
     private Dictionary<(string Keyspace, string Key), EntryReads>? _entries;
     private Origins? _origins;
     private volatile bool _hasEnded;
@@ -40,22 +40,23 @@ internal sealed class UpdateScope
     public static UpdateScope? Current => Ambient.Value is { _hasEnded: false } scope ? scope : null;
 
     /// <summary>Begins a scope that is <see cref="Current"/> until it is disposed, unless the type has no members.</summary>
-    public static Lifetime BeginFor<T>() => new(UnknownMembers.ArePossible<T>() ? Ambient.Value = new UpdateScope() : null);
+    public static Lifetime BeginFor<T>() => new(ValueTraits<T>.HasMembers ? Ambient.Value = new UpdateScope() : null);
 
-    /// <summary>Releases the values, because a timer or a task that started meanwhile can retain an ambient scope.</summary>
+    /// <summary>Stops keeping members, and releases the values. A timer or a task can retain an ambient scope.</summary>
     public void End()
     {
         lock (_lock)
         {
             _hasEnded = true;
-            _complete = null;
+            _values = null;
             _entries = null;
             _origins = null;
         }
     }
 
     /// <summary>Returns a form that reads and writes the values of a place as part of this scope.</summary>
-    public Form<T> Track<T>(Form<T> form, ValuePlace place, TypeGuard guard) => new TrackedForm<T>(this, form, place, guard);
+    public Form<T> Track<T>(Form<T> form, ValuePlace place, TypeGuard guard) =>
+        _hasEnded ? form : new TrackedForm<T>(this, form, place, guard);
 
     /// <summary>Records the removal of a field, or of the entry if the place has none. The next write there starts a new value.</summary>
     public void Forget(ValuePlace place)
@@ -69,21 +70,20 @@ internal sealed class UpdateScope
         }
     }
 
-    private void OnRead<T>(ValuePlace place, T value, ValueNode? origin)
+    private void OnRead<T>(ValuePlace place, T value, ValueTree? tree)
     {
         lock (_lock)
         {
-            if (origin is not null)
-            {
-                (_origins ??= new()).Add(origin);
+            if (_hasEnded)
+                return;
+            if (value is not (null or ValueType))
+                (_values ??= new(ReferenceEqualityComparer.Instance))[value] = tree;
+            if (tree is not null)
                 (_entries ??= []).TryAdd(place.Entry, new EntryReads());
-            }
-            else if (value is not (null or ValueType))
-            {
-                (_complete ??= new(ReferenceEqualityComparer.Instance)).Add(value);
-            }
-
-            _entries?.GetValueOrDefault(place.Entry)?.Add(place.FieldName, typeof(T), origin);
+            EntryReads? reads = _entries?.GetValueOrDefault(place.Entry);
+            reads?.Add(place.FieldName, typeof(T), tree);
+            if (tree is not null)
+                (_origins ??= new()).Add(tree, place.Field is null ? reads : null);
         }
     }
 
@@ -98,26 +98,23 @@ internal sealed class UpdateScope
                 return null;
             }
 
-            bool inherits = !place.IsInsertion && _complete?.Contains(value) is not true;
-            EntryReads? reads = inherits ? _entries!.GetValueOrDefault(place.Entry) : null;
-            (ValueNode? replaced, ValueNode[] candidates) = reads?.Find(place.FieldName, typeof(T)) ?? (null, []);
+            ValueTree? own = null;
+            bool isComplete = _values?.TryGetValue(value, out own) is true && own is null;
+            EntryReads? reads = place.IsInsertion || isComplete ? null : _entries!.GetValueOrDefault(place.Entry);
+            WriteTarget target = new(reads, place.FieldName, typeof(T));
+            using WrittenObjects objects = WrittenObjects.Record();
             byte[] bytes = form.Encode(value);
-            bool isOwnForm = form.Effective is JsonForm<T> { HasDefaultContract: true } or CodecForm<T>;
-            if (!isOwnForm || bytes is not [(byte)'{' or (byte)'[', ..])
+            if (!UnknownMembers.HasContract(form, bytes))
             {
                 destination.Write(bytes);
-                ValueNode? origin = _origins.Find(value) ?? replaced ?? Array.Find(candidates, static one => one.FirstUnknown is not null);
-                return origin?.FirstUnknown is { } member ? JsonMerge.DescribeUnwritable(member) : null;
+                return JsonMerge.DescribeUnwritable((own ?? target.Replaced)?.FirstUnknown ?? target.FindDoubt(null));
             }
 
-            using Utf8JsonWriter writer = new(destination, JsonSettings.Writer);
-            JsonMerge merge = new(_origins, writer);
-            ValueNode node = new(JsonElement.Parse(bytes), value, typeof(T));
-            if (replaced is null)
-                merge.WriteElements([node], candidates.Where(static candidate => candidate.IsComposite));
-            else
-                merge.Write(node, replaced);
-            return merge.Loss;
+            ValueTree written = ValueTree.Scan(bytes, JsonSettings.Options.GetTypeInfo(typeof(T)), probesConverters: false);
+            Dictionary<(int End, Type Contract), object> instances = objects.ByPosition();
+            written.Nodes.ForEach(node => node.Instance = instances.GetValueOrDefault((node.End, node.Type)));
+            string? loss = new JsonMerge(_origins, written, target).Write(destination);
+            return loss ?? JsonMerge.DescribeUnwritable(own?.Unwritable ?? (written.Nodes is [] ? target.FindDoubt(null) : null));
         }
     }
 
@@ -127,39 +124,13 @@ internal sealed class UpdateScope
         public void Dispose() => scope?.End();
     }
 
-    /// <summary>The values with unknown members that were read from one entry, by the type that they were read as.</summary>
-    private sealed class EntryReads
-    {
-        private readonly List<(Type Type, ValueNode Origin)> _elements = [];
-
-        public Dictionary<string, Dictionary<Type, ValueNode?>> Fields { get; } = [];
-
-        public void Add(string? field, Type type, ValueNode? origin)
-        {
-            if (field is not null)
-            {
-                Fields.TryAdd(field, []);
-                Fields[field][type] = origin;
-            }
-            else if (origin is not null)
-            {
-                _elements.Add((type, origin));
-            }
-        }
-
-        /// <summary>Returns the value that a write replaces or, if its field was not read, the elements that it may replace.</summary>
-        public (ValueNode? Replaced, ValueNode[] Candidates) Find(string? field, Type type) =>
-            field is not null && Fields.TryGetValue(field, out Dictionary<Type, ValueNode?>? known)
-                ? (known.GetValueOrDefault(type), [])
-                : (null, [.. _elements.Where(element => element.Type == type).Select(static element => element.Origin)]);
-    }
-
     private sealed class TrackedForm<T>(UpdateScope scope, Form<T> form, ValuePlace place, TypeGuard guard) : Form<T>
     {
         public override T Read(ReadOnlySpan<byte> source)
         {
-            T value = form.Read(source);
-            scope.OnRead(place, value, UnknownMembers.Find(form, source, value));
+            ValueTree? tree = UnknownMembers.Find(form, source);
+            T value = tree is { Nodes.Count: > 0 } ? UnknownMembers.Read<T>(tree) : form.Read(source);
+            scope.OnRead(place, value, tree);
             return value;
         }
 

@@ -1,10 +1,13 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Grid.Client.Serialization;
+using Grid.Client.TypeChanges;
 using Grid.Node.Stores;
 using Grid.Replication.Stores;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Stores;
 
@@ -27,7 +30,9 @@ internal sealed class TypedRowStore<TKey, TValue>(
 {
     private Form<TKey> Keys => field ??= Form<TKey>.For(serializer());
 
-    private Form<TValue> Values => field ??= Form<TValue>.For(serializer());
+    private Form<TValue> Values => field ??= Guard.Check(Form<TValue>.ForValues(serializer()), "the backing store of", typeof(TValue).Name);
+
+    private TypeGuard Guard => field ??= new(services.GetService<IOptions<GridClientOptions>>()?.Value.StrictTypes is true, services);
 
     public async Task<LoadedRow[]> LoadAsync(byte[][] keys, CancellationToken cancellation)
     {

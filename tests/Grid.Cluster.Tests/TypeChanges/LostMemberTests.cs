@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Grid.Client;
 using Grid.WorkQueues;
 using Xunit;
@@ -42,13 +43,15 @@ public sealed class LostMemberTests
     }
 
     [Fact]
-    public async Task A_custom_serializer_a_new_codec_and_an_untraceable_element_are_refused()
+    public async Task A_custom_serializer_a_converter_a_new_codec_and_an_untraceable_element_are_refused()
     {
         await using ObservedGrid host = new(isStrict: true);
         IKeyspace<string, Payout> custom = host.Grid.GetKeyspace<string, Payout>("values", new() { Serializer = new OwnSerializer() });
         await RefusedAsync("""{"Amount":1,"x":1}""", custom, static old => old);
         await RefusedAsync("""{"name":"tea","x":1}""", host.As<Binary>(), static old => old);
         await RefusedAsync("""[{"amount":1,"x":1}]""", host.As<Payout[]>(), static _ => [new Payout(2)]);
+        await RefusedAsync("""[{"amount":1,"x":1}]""", host.As<Converted[]>(), static old => old);
+        await RefusedAsync("""{"payout":{"amount":1,"x":1}}""", host.As<ConvertedMember>(), static old => old);
 
         async Task RefusedAsync<T>(string json, IKeyspace<string, T> keyspace, Func<T, T> update)
         {
@@ -72,7 +75,9 @@ public sealed class LostMemberTests
         Exception? refusal = await Record.ExceptionAsync(async () => await keys.CallAsync<NextPayout, int>("pay", "a", new(5, "JPY")));
         Assert.Equal(isStrict, refusal is GridProcedureException);
         Assert.Contains("'currency'", Assert.Single(host.Warnings), StringComparison.Ordinal);
-        await Assert.ThrowsAsync<GridProcedureException>(async () => await keys.CallAsync<RenamedPayout, int>("pay", "a", new(5)));
+        refusal = await Record.ExceptionAsync(async () => await keys.CallAsync<RenamedPayout, int>("pay", "a", new(5)));
+        Assert.Equal(isStrict, refusal is GridProcedureException);
+        Assert.Equal(2, host.Outcomes.Count);
     }
 
     [Fact]
@@ -81,16 +86,19 @@ public sealed class LostMemberTests
     [Fact]
     public Task In_strict_mode_it_waits_for_another_worker() => CheckJobAsync(new NextPayout(5, "JPY"), isStrict: true, runs: false);
 
-    [Fact]
-    public Task A_job_with_a_renamed_member_waits_in_any_mode() => CheckJobAsync(new RenamedPayout(5), isStrict: false, runs: false);
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task A_job_with_a_suspected_rename_is_reported_and_waits_only_in_strict_mode(bool isStrict) =>
+        CheckJobAsync(new RenamedPayout(5), isStrict, runs: !isStrict, "the unknown member 'total' and lacks 'amount'");
 
-    private static async Task CheckJobAsync<T>(T value, bool isStrict, bool runs)
+    private static async Task CheckJobAsync<T>(T value, bool isStrict, bool runs, string warning = "doesn't know 'currency'")
     {
         await using ObservedGrid host = new(isStrict);
         await host.Grid.GetWorkQueue<T>("payouts").EnqueueAsync(value);
         Job<Payout>? first = await WorkAsync<Payout>(() => host.Outcomes.Contains("refused"));
         Assert.Equal(runs, first is not null);
-        Assert.Single(host.Warnings);
+        Assert.Contains(warning, Assert.Single(host.Warnings), StringComparison.Ordinal);
         if (runs)
             return;
         Job<T> second = (await WorkAsync<T>(static () => false))!;
@@ -120,6 +128,24 @@ public sealed class LostMemberTests
     private sealed record NextPayout(int Amount, string? Currency = null);
 
     private sealed record RenamedPayout(int Total);
+
+    [JsonConverter(typeof(AmountConverter<Converted>))]
+    private sealed record Converted;
+
+    private sealed record ConvertedMember([property: JsonConverter(typeof(AmountConverter<object>))] object Payout);
+
+    private sealed class AmountConverter<T> : JsonConverter<T>
+        where T : new()
+    {
+        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            reader.Skip();
+            return new();
+        }
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            writer.WriteRawValue("""{"amount":1}""");
+    }
 
     private sealed class OwnSerializer : IGridSerializer
     {

@@ -16,6 +16,11 @@ internal sealed class ObservedGrid : IAsyncDisposable
     private readonly MeterListener _listener = new();
 
     public ObservedGrid(bool isStrict, params GridProcedure[] procedures)
+        : this(isStrict, static _ => { }, procedures)
+    {
+    }
+
+    public ObservedGrid(bool isStrict, Action<IServiceCollection> configure, params GridProcedure[] procedures)
     {
         IServiceCollection services = new ServiceCollection().AddMetrics().AddLogging(logging => logging.AddProvider(new LineLog(_log)));
         services.AddGridHybridCache().AddInProcessGrid().Configure<GridClientOptions>(client =>
@@ -25,6 +30,7 @@ internal sealed class ObservedGrid : IAsyncDisposable
         });
         foreach (GridProcedure procedure in procedures)
             services.AddSingleton(procedure);
+        configure(services);
         Services = services.BuildServiceProvider();
         IMeterFactory meters = Services.GetRequiredService<IMeterFactory>();
         _listener.InstrumentPublished = (instrument, listener) =>

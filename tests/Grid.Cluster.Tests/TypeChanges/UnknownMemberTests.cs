@@ -12,13 +12,23 @@ namespace Grid.Cluster.Tests.TypeChanges;
 public sealed class UnknownMemberTests : IAsyncDisposable
 {
     private static readonly GridProcedureReference<string, int> Increase = new("increase", static key => [key]);
+    private static readonly GridProcedureReference<string, int> Erase = new("erase", static key => [key]);
 
-    private readonly ObservedGrid _host = new(isStrict: true, new InlineProcedure<string>(Increase, static async (context, key) =>
-    {
-        Line line = (await context.GetAsync<Line>(key)).Value!;
-        await context.SetAsync(key, line with { Count = line.Count + 1 });
-        return 0;
-    }));
+    private readonly ObservedGrid _host = new(
+        isStrict: true,
+        new InlineProcedure<string>(Increase, static async (context, key) =>
+        {
+            Line line = (await context.GetAsync<Line>(key)).Value!;
+            await context.SetAsync(key, line with { Count = line.Count + 1 });
+            return 0;
+        }),
+        new InlineProcedure<string>(Erase, static async (context, key) =>
+        {
+            Line line = (await context.GetAsync<Line>(key)).Value!;
+            context.DropUnknownMembers();
+            await context.SetAsync(key, line);
+            return 0;
+        }));
 
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
@@ -45,28 +55,81 @@ public sealed class UnknownMemberTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Members_follow_their_objects_at_any_depth()
+    public async Task Members_follow_the_entry_an_instance_an_ID_and_a_copy()
     {
-        await ExpectAsync<Box<Box<Point>>>("{'v':{'v':{'n':1,'x':[{}]},'y':null},'z':1e400}", _ => new(new(new Point(2))),
-            "{'v':{'v':{'n':2,'x':[{}]},'y':null},'z':1e400}");
-        await ExpectAsync<Box<Keyed?>>("{'v':{'n':1,'x':1}}", _ => new((Keyed?)null), "{'v':null}");
-        await ExpectAsync<Dictionary<string, Point>>("{'a':{'n':1,'x':1},'A':{'n':2,'x':2}}", _ => new() { ["A"] = new(3), ["b"] = new(4) },
-            "{'A':{'n':3,'x':2},'b':{'n':4}}");
-        await ExpectAsync<Box<Stack<Point>>>("{'v':[{'n':1,'x':1},{'n':2,'x':2}]}", box => box, "{'v':[{'n':2,'x':2},{'n':1,'x':1}]}");
+        await ExpectAsync<Shape>("{'$type':'circle','x':1,'r':1}", _ => new Circle(2), "{'$type':'circle','r':2,'x':1}");
+        await ExpectAsync<Point>("{'$type':'point','n':1,'z':1e400}", _ => new(2), "{'$type':'point','n':2,'z':1e400}");
+        await ExpectAsync<Pair>("{'a':{'v':1,'x':1},'b':{'v':2}}", pair => new(pair.B, pair.A), "{'a':{'v':2},'b':{'v':1,'x':1}}");
+        await ExpectAsync<Box<Stack<Point>>>("{'v':[{'n':1,'x':1},{'n':2,'x':2}]}", box => box, "{'v':[{'n':1,'x':1},{'n':2,'x':2}]}");
         await ExpectAsync<Keyed[]>("[{'k':1,'n':0,'x':1},{'k':2,'n':0,'x':2}]", _ => [new(3, 0), new(2, 5)],
             "[{'k':3,'n':0},{'k':2,'n':5,'x':2}]");
         await ExpectAsync<Box<Keyed>>("{'v':{'k':1,'n':0,'x':1}}", _ => new(new Keyed(2, 0)), "{'v':{'k':2,'n':0}}");
-        await ExpectAsync<Pair>("{'a':{'v':1,'x':1},'b':{'v':2}}", pair => new(pair.B, pair.A), "{'a':{'v':2},'b':{'v':1,'x':1}}");
-        await ExpectAsync<Shape>("{'$type':'circle','x':1,'r':1}", _ => new Circle(2), "{'$type':'circle','r':2,'x':1}");
-        await ExpectAsync<Point>("{'$type':'point','n':1}", _ => new(2), "{'$type':'point','n':2}");
+        await ExpectAsync<Box<Keyed?>>("{'v':{'n':1,'x':1}}", _ => new((Keyed?)null), "{'v':null}");
+        await ExpectAsync<Box<IEnumerable<Line>>>("{'v':[{'product':'tea','count':1,'x':[{}],'y':null}]}",
+            box => new(box.V.Select(line => line.Add(1))), "{'v':[{'product':'tea','count':2,'x':[{}],'y':null}]}");
+        await ExpectAsync<Box<Empty>>("{'v':{ 'x':1, 'y':2 }}", box => box, "{'v':{'x':1,'y':2}}");
+    }
+
+    [Fact]
+    public async Task An_ID_identifies_an_object_only_within_its_parent()
+    {
+        const string Stored = "[{'id':1,'lines':[{'k':1,'n':0,'x':1}]},{'id':2,'lines':[{'k':1,'n':0,'x':2}]}]";
+        await ExpectAsync<Order[]>(Stored, _ => [new(3, [new(1, 5)]), new(2, [new(1, 6)])],
+            "[{'id':3,'lines':[{'k':1,'n':5}]},{'id':2,'lines':[{'k':1,'n':6,'x':2}]}]");
+    }
+
+    [Fact]
+    public async Task A_position_an_empty_ID_and_a_member_of_an_object_that_stays_prove_nothing()
+    {
+        const string Tea = "{'product':'tea','count':1,'x':1}";
+        await ExpectDropAsync<Box<Line>>($"{{'v':{Tea}}}", _ => new(new Line("tea", 1)), "{'v':{'product':'tea','count':1}}");
+        await ExpectDropAsync<Dictionary<string, Point>>("{'a':{'n':1,'x':1}}", _ => new() { ["a"] = new(3) }, "{'a':{'n':3}}");
+        await ExpectDropAsync<Keyed[]>("[{'k':0,'n':1,'x':1}]", _ => [new(0, 2)], "[{'k':0,'n':2}]");
+        await ExpectDropAsync<Line[]>($"[{Tea}]", old => [old[0], new(old[0].Product, 2)], $"[{Tea},{{'product':'tea','count':2}}]");
+        await ExpectDropAsync<Keyed>("{'k':1,'n':1,'x':1}", _ => new(2, 1), "{'k':2,'n':1}");
     }
 
     [Fact]
     public async Task A_known_member_that_the_caller_removes_stays_removed()
     {
-        await ExpectAsync<Sparse>("{'TEXT':'a','length':1,'x':1}", _ => new((string?)null), "{'length':0,'x':1}");
+        await ExpectAsync<Sparse>("{'TEXT':'a','length':1,'card':'4242','x':1}", _ => new((string?)null), "{'length':0,'x':1}");
         await ExpectAsync<Extensible>("{'x':1,'inner':{'n':1,'y':1}}", value => value with { Rest = null }, "{'inner':{'n':1,'y':1}}");
         await ExpectAsync<Box<JsonObject>>("{'v':{'a':1},'x':1}", _ => new(new JsonObject()), "{'v':{},'x':1}");
+    }
+
+    [Fact]
+    public async Task Callbacks_run_once_and_their_changes_are_kept()
+    {
+        await ExpectAsync<Box<Wallet>>("{'v':{'euros':1,'lines':[{'k':2,'n':2,'x':2},{'k':1,'n':1,'x':1}]},'x':3}", box => box,
+            "{'v':{'cents':100,'reads':1,'writes':1,'lines':[{'k':1,'n':1,'x':1},{'k':2,'n':2,'x':2}]},'x':3}");
+    }
+
+    [Fact]
+    public async Task An_option_of_a_call_a_keyspace_a_transaction_or_a_procedure_drops_the_members()
+    {
+        IKeyspace<string, Line> lines = _host.As<Line>();
+        IKeyspace<string, Line> dropping = _host.Grid.GetKeyspace<string, Line>(lines.Name, new() { DropUnknownMembers = true });
+        Func<Task>[] updates =
+        [
+            async () => await lines.UpdateAsync("a", static old => old.Value!, options: new() { DropUnknownMembers = true }),
+            async () => await dropping.UpdateAsync("a", static old => old.Value!),
+            async () => await _host.Grid.RunTransactionAsync(tx => RewriteAsync(tx, dropping)),
+            async () => await _host.Grid.RunTransactionAsync(tx => RewriteAsync(tx, lines), new() { DropUnknownMembers = true }),
+            async () => await lines.Bytes.CallAsync(Erase, "a"),
+        ];
+        foreach (Func<Task> update in updates)
+        {
+            await _host.As<NextLine>().SetAsync("a", new("tea", 1, "gift"));
+            await update();
+            Assert.Equal("""{"product":"tea","count":1}""", await _host.GetAsync<string>("a"));
+        }
+
+        await _host.As<NextLine>().SetAsync("a", new("tea", 1, "gift"));
+        await dropping.UpdateAsync("a", static old => old.Value!, options: new() { DropUnknownMembers = false });
+        Assert.Equal("gift", (await _host.GetAsync<NextLine>("a")).Note);
+
+        static async Task RewriteAsync(IGridTransaction tx, IKeyspace<string, Line> keyspace) =>
+            tx.Set(keyspace, "a", (await tx.GetAsync(keyspace, "a")).Value!);
     }
 
     /// <summary>The model is the next release, which applies the same edits to a type that has the member.</summary>
@@ -113,7 +176,7 @@ public sealed class UnknownMemberTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_elements_of_hashes_and_lists_keep_their_members()
+    public async Task The_copies_of_the_elements_of_hashes_and_lists_keep_their_members()
     {
         IKeyspace keys = _host.As<Line>().Bytes;
         await keys.GetHash<int, NextLine>("hash")
@@ -122,24 +185,53 @@ public sealed class UnknownMemberTests : IAsyncDisposable
         await _host.Grid.RunTransactionAsync(async tx =>
         {
             GridHash<int, Line> hash = tx.Enlist(keys.GetHash<int, Line>("hash"));
-            await hash.GetAsync(1);
-            await hash.GetManyAsync([4, 2, 3]);
+            Line first = (await hash.GetAsync(1)).Value!;
+            Line second = (await hash.GetManyAsync([4, 2, 3]))[1].Value!;
             await hash.RemoveAsync(3);
-            tx.Add(hash, static fields => fields.SetManyAsync([new(1, new("b", 1)), new(2, new("b", 1)), new(3, new("b", 1))]));
+            tx.Add(hash, fields => fields.SetManyAsync([new(1, first.Add(1)), new(2, second.Add(1)), new(3, new("b", 1))]));
             GridList<Line> list = tx.Enlist(keys.GetList<Line>("list"));
             await list.PushAsync((await list.PopAsync()).Value!);
             await list.SetAsync(0, (await list.GetAsync(0)).Value!.Add(1));
             await list.PushAsync(new Line("c", 0));
         });
-        Assert.Equal([new("b", 1, "1"), new("b", 1, "2"), new("b", 1, null)], await keys.GetHash<int, NextLine>("hash").GetValuesAsync());
+        Assert.Equal([new("a", 1, "1"), new("a", 1, "2"), new("b", 1, null)], await keys.GetHash<int, NextLine>("hash").GetValuesAsync());
         Assert.Equal([new("a", 1, "2"), new("a", 0, "1"), new("c", 0, null)], await keys.GetList<NextLine>("list").RangeAsync());
     }
 
-    private async Task ExpectAsync<T>(string stored, Func<T, T> update, string expected)
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_new_object_in_a_hash_field_does_not_inherit_members(bool readsAll)
     {
-        await _host.As<string>().SetAsync("a", stored.Replace('\'', '"'));
-        await _host.As<T>().UpdateAsync("a", old => update(old.Value!));
-        Assert.Equal(expected, (await _host.GetAsync<string>("a")).Replace('"', '\''));
+        await using ObservedGrid lenient = new(isStrict: false);
+        IKeyspace keys = lenient.As<Line>().Bytes;
+        await keys.GetHash<int, NextLine>("hash").SetAsync(1, new("tea", 1, "gift"));
+        await lenient.Grid.RunTransactionAsync(async tx =>
+        {
+            GridHash<int, Line> hash = tx.Enlist(keys.GetHash<int, Line>("hash"));
+            await (readsAll ? hash.GetValuesAsync().AsTask() : (Task)hash.GetAsync(1).AsTask());
+            await hash.SetAsync(1, new("milk", 1));
+        });
+        Assert.Equal([new("milk", 1, null)], await keys.GetHash<int, NextLine>("hash").GetValuesAsync());
+        Assert.Equal(["dropped"], lenient.Outcomes);
+    }
+
+    private async Task ExpectDropAsync<T>(string stored, Func<T, T> update, string expected)
+    {
+        await Assert.ThrowsAsync<GridSerializationException>(() => ExpectAsync(stored, update, expected));
+        Assert.Equal(stored, (await _host.GetAsync<string>("a")).Replace('"', '\''));
+        await using ObservedGrid lenient = new(isStrict: false);
+        await ExpectAsync(stored, update, expected, lenient);
+        Assert.Equal(["dropped"], lenient.Outcomes);
+        Assert.Contains("'x'", Assert.Single(lenient.Warnings), StringComparison.Ordinal);
+    }
+
+    private async Task ExpectAsync<T>(string stored, Func<T, T> update, string expected, ObservedGrid? host = null)
+    {
+        host ??= _host;
+        await host.As<string>().SetAsync("a", stored.Replace('\'', '"'));
+        await host.As<T>().UpdateAsync("a", old => update(old.Value!));
+        Assert.Equal(expected, (await host.GetAsync<string>("a")).Replace('"', '\''));
     }
 
     public class Decorator : DispatchProxy
@@ -172,6 +264,37 @@ public sealed class UnknownMemberTests : IAsyncDisposable
     private sealed record Sparse([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Text)
     {
         public int Length => Text?.Length ?? 0;
+
+        [JsonIgnore]
+        public string? Card { get; set; }
+    }
+
+    private sealed record Empty;
+
+    private sealed record Order(int Id, Keyed[] Lines);
+
+    private sealed class Wallet : IJsonOnDeserialized, IJsonOnSerializing
+    {
+        public long Cents { get; set; }
+
+        public int Reads { get; set; }
+
+        public int Writes { get; set; }
+
+        public List<Keyed> Lines { get; set; } = [];
+
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement> Rest { get; set; } = [];
+
+        public void OnSerializing() => Writes++;
+
+        public void OnDeserialized()
+        {
+            Reads++;
+            Lines.Sort(static (left, right) => left.K.CompareTo(right.K));
+            if (Rest.Remove("euros", out JsonElement euros))
+                Cents = euros.GetInt64() * 100;
+        }
     }
 
     private sealed record Extensible(Point Inner)

@@ -1,0 +1,50 @@
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Grid.Client.Serialization.RoundTrips;
+
+/// <summary>Corrects how System.Text.Json reads collections, and observes the objects that it writes. No written byte changes.</summary>
+internal static class JsonHooks
+{
+    /// <summary>The writer of the value that this thread is serializing, or null.</summary>
+    [field: ThreadStatic]
+    public static Utf8JsonWriter? Writer { get; set; }
+
+    /// <summary>Modifies the contract of a type. It leaves alone what a converter handles.</summary>
+    public static void Install(JsonTypeInfo contract)
+    {
+        if (contract.Kind == JsonTypeInfoKind.Enumerable && !IsWrapper(contract) && TypeFacts.IsStack(contract.Type))
+            contract.OnDeserialized = Stacks.CreateReverser(contract.Type) + contract.OnDeserialized;
+        if (contract.Kind != JsonTypeInfoKind.Object || IsWrapper(contract))
+            return;
+        Type declared = contract.Type;
+        contract.OnSerialized = (value => Observe(value, declared)) + contract.OnSerialized;
+        foreach (JsonPropertyInfo property in contract.Properties)
+            KeepComparer(contract, property);
+    }
+
+    /// <summary>Returns whether a type is a nullable or an F# option, whose JSON is that of its element.</summary>
+    public static bool IsWrapper(JsonTypeInfo contract) => contract.ElementType is not null
+        && (Nullable.GetUnderlyingType(contract.Type) is not null || contract.Type.Namespace == "Microsoft.FSharp.Core");
+
+    /// <summary>Returns whether the deserializer adds to a member's initial value, instead of replacing it.</summary>
+    public static bool IsPopulated(JsonTypeInfo owner, JsonPropertyInfo property) => !property.PropertyType.IsPrimitive
+        && property.PropertyType != typeof(string)
+        && (property.ObjectCreationHandling ?? owner.PreferredPropertyObjectCreationHandling
+            ?? owner.Options.PreferredObjectCreationHandling) == JsonObjectCreationHandling.Populate;
+
+    private static void Observe(object value, Type contract) =>
+        WrittenObjects.Add(new(value, contract, Writer is { } writer ? (int)writer.BytesCommitted + writer.BytesPending : 0));
+
+    private static void KeepComparer(JsonTypeInfo owner, JsonPropertyInfo property)
+    {
+        bool isReplaced = property is { CustomConverter: null, IsExtensionData: false } && !IsPopulated(owner, property);
+        if (!isReplaced || property.Set is not { } set || !Comparers.ArePossible(property.PropertyType))
+            return;
+        FieldInfo? initial = TypeFacts.BackingFieldOf(owner.Type, (property.AttributeProvider as MemberInfo)?.Name);
+        if (initial?.FieldType.IsAssignableTo(property.PropertyType) is true)
+            property.Set = (target, read) => set(target, Comparers.Restore(read, initial.GetValue(target)));
+    }
+}

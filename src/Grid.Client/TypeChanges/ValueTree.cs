@@ -1,0 +1,126 @@
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization;
+using Grid.Client.Serialization.RoundTrips;
+
+namespace Grid.Client.TypeChanges;
+
+/// <summary>The objects in the JSON of a value, and the members that their contracts don't know. It takes one pass to build.</summary>
+internal sealed class ValueTree(byte[] json, bool probesConverters)
+{
+    public byte[] Json => json;
+
+    /// <summary>The objects, each before its parts.</summary>
+    public List<ValueNode> Nodes { get; } = [];
+
+    /// <summary>The object that is the whole value, or null.</summary>
+    public ValueNode? Root => Nodes is [var first, ..] && json.AsSpan(..first.Start).IndexOfAny("[{"u8) < 0 ? first : null;
+
+    /// <summary>An unknown member outside of any object that cannot be written back, or null.</summary>
+    public string? Unwritable { get; set; }
+
+    /// <summary>The first unknown member at any depth that isn't null, or null.</summary>
+    public string? FirstUnknown =>
+        Unwritable ?? Nodes.Select(static node => node.FirstUnknown ?? node.Unwritable).OfType<string>().FirstOrDefault();
+
+    /// <exception cref="JsonException">The bytes aren't JSON.</exception>
+    public static ValueTree Scan(ReadOnlySpan<byte> bytes, JsonTypeInfo contract, bool probesConverters)
+    {
+        ValueTree tree = new(bytes.TrimStart("\uFEFF"u8).ToArray(), probesConverters);
+        Utf8JsonReader reader = new(tree.Json, new JsonReaderOptions { MaxDepth = contract.Options.MaxDepth });
+        reader.Read();
+        tree.ReadValue(ref reader, contract, owner: null, path: 0);
+        return tree;
+    }
+
+    public static ulong Combine(ulong hash, ulong next) => XxHash3.HashToUInt64(MemoryMarshal.AsBytes([next]), (long)hash);
+
+    private static ulong HashScalar(in Utf8JsonReader reader) =>
+        reader.TokenType is JsonTokenType.Null or JsonTokenType.False || reader.ValueSpan.IndexOfAnyExcept("0.-"u8) < 0
+            ? 0
+            : XxHash3.HashToUInt64(reader.ValueSpan);
+
+    /// <summary>Returns the hash of a value, and leaves the reader on its last token.</summary>
+    private ulong ReadValue(ref Utf8JsonReader reader, JsonTypeInfo? contract, ValueNode? owner, ulong path)
+    {
+        bool isArray = reader.TokenType == JsonTokenType.StartArray;
+        if (!isArray && reader.TokenType != JsonTokenType.StartObject)
+            return HashScalar(reader);
+        while (contract is not null && JsonHooks.IsWrapper(contract))
+            contract = contract.Options.GetTypeInfo(contract.ElementType!);
+        if (contract?.Kind == JsonTypeInfoKind.Object && !isArray)
+            return ReadObject(ref reader, contract, owner, path);
+        bool hasElements = contract?.Kind == (isArray ? JsonTypeInfoKind.Enumerable : JsonTypeInfoKind.Dictionary);
+        JsonTypeInfo? element = hasElements ? contract!.Options.GetTypeInfo(contract.ElementType!) : null;
+        int start = (int)reader.TokenStartIndex;
+        ulong hash = 0;
+        while (reader.Read() && reader.TokenType is not (JsonTokenType.EndArray or JsonTokenType.EndObject))
+        {
+            ulong key = isArray ? 0 : XxHash3.HashToUInt64(reader.ValueSpan);
+            if (!isArray)
+                reader.Read();
+            ulong value = ReadValue(ref reader, element, owner, isArray ? path : Combine(path, key));
+            hash = isArray ? Combine(hash, value) : unchecked(hash + (value == 0 ? 0 : Combine(key, value)));
+        }
+
+        if (!probesConverters || contract?.Kind != JsonTypeInfoKind.None || TypeFacts.IsLibrary(contract.Converter.GetType()))
+            return hash;
+        string? dropped = MemberPaths.FindDropped(json.AsSpan(start..(int)reader.BytesConsumed), contract);
+        Unwritable ??= owner is null ? dropped : null;
+        owner?.Unwritable ??= dropped;
+        return hash;
+    }
+
+    private ulong ReadObject(ref Utf8JsonReader reader, JsonTypeInfo contract, ValueNode? owner, ulong path)
+    {
+        int start = (int)reader.TokenStartIndex;
+        string? discriminator = KnownMembers.ReadDiscriminator(ref reader, contract, out JsonTypeInfo? derived);
+        contract = derived ?? contract;
+        ValueNode node = new(this, contract, owner, path, start) { Leading = discriminator };
+        node.Unwritable = derived is null ? discriminator : null;
+        Nodes.Add(node);
+        Dictionary<string, KnownMember> members = KnownMembers.Of(contract);
+        bool knowsAll = contract.Properties.Count > members.Count;
+        for (bool isFirst = true; reader.Read() && reader.TokenType != JsonTokenType.EndObject; isFirst = false)
+        {
+            int memberStart = (int)reader.TokenStartIndex;
+            string name = reader.GetString()!;
+            reader.Read();
+            if (members.TryGetValue(name, out KnownMember? member) && member.IsRead)
+            {
+                ReadMember(ref reader, node, member);
+                continue;
+            }
+
+            JsonTokenType token = reader.TokenType;
+            reader.Skip();
+            if (member is not null || knowsAll)
+                continue;
+            (node.Unknown ??= []).Add(memberStart..(int)reader.BytesConsumed);
+            node.Leading ??= isFirst ? name : null;
+            node.FirstUnknown ??= token == JsonTokenType.Null ? null : name;
+        }
+
+        node.End = (int)reader.BytesConsumed;
+        return node.Content;
+    }
+
+    private void ReadMember(ref Utf8JsonReader reader, ValueNode node, KnownMember known)
+    {
+        JsonPropertyInfo member = known.Member;
+        bool isComposite = reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
+        bool isText = reader.TokenType == JsonTokenType.String && member.PropertyType == typeof(string) && member.CustomConverter is null;
+        JsonTypeInfo? contract = isComposite ? known.Contract : null;
+        int start = (int)reader.TokenStartIndex;
+        ulong value = ReadValue(ref reader, contract, node, known.NameHash);
+
+        // An empty value and the result of a converter can be a shared instance.
+        bool isNew = reader.BytesConsumed - start > 2 && (isText || contract?.Kind > JsonTypeInfoKind.None);
+        node.Members.Add((member, isNew && !member.PropertyType.IsValueType));
+        ulong hash = value == 0 ? 0 : Combine(known.NameHash, value);
+        node.Content = unchecked(node.Content + hash);
+        node.Id = unchecked(node.Id + (known.IsId ? hash : 0));
+    }
+}
