@@ -32,7 +32,7 @@ public sealed class GrainStates<TState>
         ArgumentNullException.ThrowIfNull(stateName);
         if (services.GetKeyedService<IGrainStorage>(storageName) is not GridGrainStorage storage)
             throw new ArgumentException($"'{storageName}' is not a grain storage on the grid. Add it with AddGridGrainStorage.", nameof(storageName));
-        StateSerializer serializer =
+        QueriedStates serializer =
             new(services, storage.Serializer, grainType is null ? "" : $"{grainType}/", EntryNames.SuffixOf(stateName));
         _states = services.GetRequiredService<IGrid>().GetKeyspace<GrainId, TState>(storage.Keyspace, new KeyspaceOptions { Serializer = serializer });
     }
@@ -51,17 +51,20 @@ public sealed class GrainStates<TState>
     public ValueTask<KeyspaceIndex> CreateIndexAsync<TMembers>(Expression<Func<TState, TMembers>> members, CancellationToken cancellationToken = default) =>
         _states.CreateIndexAsync(members, JsonSerializerOptions, cancellationToken);
 
-    private sealed record StateSerializer(IServiceProvider Services, IGrainStorageSerializer States, string KeyPrefix, string KeySuffix)
+    private sealed record QueriedStates(IServiceProvider Services, IGrainStorageSerializer States, string KeyPrefix, string KeySuffix)
         : IQueryableSerializer
     {
-        public StoredType Describe(Type type) => States switch
+        private IGrainStorageSerializer Inner => (States as StateSerializer)?.Inner ?? States;
+
+        public StoredType Describe(Type type) => Inner switch
         {
+            _ when States is StateSerializer { Settings: { } settings } => NewtonsoftType.Of(type, settings),
             JsonGrainStorageSerializer => NewtonsoftType.Of(type, Options<OrleansJsonSerializerOptions>().JsonSerializerSettings),
             SystemTextJsonGrainStorageSerializer =>
                 SystemTextJsonType.Of(type, Options<SystemTextJsonGrainStorageSerializerOptions>().JsonSerializerOptions),
             _ => throw new NotSupportedException(
-                $"The states cannot be queried, because the JSON that {States.GetType().Name} writes is not known. Use one of Orleans' JSON " +
-                $"serializers, or set {nameof(JsonSerializerOptions)} to the options of the serializer."),
+                $"The states cannot be queried, because the JSON that {Inner.GetType().Name} writes is not known. " +
+                $"Use one of Orleans' JSON serializers, or set {nameof(JsonSerializerOptions)} to the options of the serializer."),
         };
 
         public void Serialize<T>(T value, IBufferWriter<byte> destination) => throw new NotSupportedException("Only a grain writes its state.");

@@ -14,7 +14,7 @@ public sealed class GridGrainStorageOptions : IStorageProviderSerializerOptions
 
     /// <summary>
     /// Gets or sets the serializer of the states. The default is the serializer registered under the storage's name, or else Orleans' JSON
-    /// serializer.
+    /// serializer, with which Grid also restores the zeros, nulls and collections of members that have initializers.
     /// </summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 }

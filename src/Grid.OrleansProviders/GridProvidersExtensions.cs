@@ -123,7 +123,8 @@ public static class GridProvidersExtensions
         IKeyspace<byte[], byte[]> states = grid.GetKeyspace<byte[], byte[]>(
             KeyspaceOf(options, name),
             new KeyspaceOptions { Durability = options.Durability, ReadMode = ReadMode.Linearizable });
-        return new GridGrainStorage(grid, states, options.GrainStorageSerializer, services.GetRequiredService<IActivatorProvider>());
+        StateSerializer serializer = new(options.GrainStorageSerializer, services, Client.Keyspaces.Keyspace.GuardOf(states.Bytes), name);
+        return new GridGrainStorage(grid, states, serializer, services.GetRequiredService<IActivatorProvider>());
     }
 
     /// <summary>Keeps the cache profile from evicting grain state in a keyspace with a custom name.</summary>

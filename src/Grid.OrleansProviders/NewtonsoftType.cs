@@ -95,8 +95,7 @@ internal sealed class NewtonsoftType : StoredType
         const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
         MemberInfo? member = property.DeclaringType?.GetMember(property.UnderlyingName!, MemberTypes.Field | MemberTypes.Property, Declared)
             .FirstOrDefault();
-        bool usesArguments = owner.OverrideCreator is not null || owner.DefaultCreator is null
-            || (owner.DefaultCreatorNonPublic && _serializer.ConstructorHandling != ConstructorHandling.AllowNonPublicDefaultConstructor);
+        bool usesArguments = StateContracts.UsesArguments(owner, _serializer);
         bool isArgument = usesArguments && owner.CreatorParameters.GetClosestMatchProperty(name) is not null;
         bool isPopulated = !isArgument && !type.IsValueType && type != typeof(string) && !type.IsArray && property.Converter is null
             && (property.ObjectCreationHandling ?? _serializer.ObjectCreationHandling) != ObjectCreationHandling.Replace
@@ -116,21 +115,5 @@ internal sealed class NewtonsoftType : StoredType
         StoredType TypeOf() => (property.Converter ?? property.ItemConverter) is null
             ? For(type)
             : new NewtonsoftType(type, _settings, property.Converter, property.ItemConverter);
-    }
-
-    /// <summary>Applies the converter of a member to its type, whether or not the converter claims that type.</summary>
-    private sealed class AttachedConverter(JsonConverter inner, Type type) : JsonConverter
-    {
-        public override bool CanRead => inner.CanRead;
-
-        public override bool CanWrite => inner.CanWrite;
-
-        public override bool CanConvert(Type objectType) => objectType.NonNullable() == type.NonNullable();
-
-        public override object? ReadJson(JsonReader reader, Type objectType, object? existingValue, JsonSerializer serializer) =>
-            inner.ReadJson(reader, objectType, existingValue, serializer);
-
-        public override void WriteJson(JsonWriter writer, object? value, JsonSerializer serializer) =>
-            inner.WriteJson(writer, value, serializer);
     }
 }

@@ -1,11 +1,14 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization;
+using Grid.Client.Serialization.RoundTrips;
+using Grid.Client.TypeChanges;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -13,9 +16,11 @@ namespace Grid.Caching.Hybrid;
 
 /// <summary>The serialization of one type.</summary>
 /// <param name="Serializer">The serializer.</param>
-/// <param name="IsShared">Whether values are immutable, so that callers can share one instance.</param>
-internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, bool IsShared)
+internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer)
 {
+    /// <summary>Whether values are immutable, so that callers can share one instance.</summary>
+    private static bool IsShared => Immutability<T>.IsImmutable;
+
     /// <summary>Returns the value of an entry.</summary>
     public T Read(CachedEntry entry)
     {
@@ -23,11 +28,18 @@ internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, bool I
             return default!;
         if (entry.Shared is T shared)
             return shared;
+        if (entry.CompleteAs != typeof(T))
+            (Serializer as CacheJson<T>)?.RequireMembers(bytes.Span);
+        entry.CompleteAs = typeof(T);
         T value = Serializer.Deserialize(new ReadOnlySequence<byte>(bytes));
         if (IsShared)
             entry.Shared = value;
         return value;
     }
+
+    /// <summary>Returns a new entry with a value.</summary>
+    public CachedEntry CreateEntry(TagMark[] tags, T value) =>
+        new(tags, Write(value)) { Shared = IsShared ? value : null, CompleteAs = typeof(T) };
 
     /// <summary>Serializes a value. Returns null for null.</summary>
     public ReadOnlyMemory<byte>? Write(T value)
@@ -45,7 +57,7 @@ internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, bool I
 /// registered factory, and finally JSON with the application's keyed options.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
-internal sealed class CacheSerializers(IServiceProvider services)
+internal sealed class CacheSerializers(IServiceProvider services, TypeGuard? guard = null)
 {
     /// <summary>The default options. Like .NET's cache, they include the fields of types that have no properties, such as tuples.</summary>
     private static readonly JsonSerializerOptions DefaultJson = new()
@@ -54,12 +66,13 @@ internal sealed class CacheSerializers(IServiceProvider services)
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { OmitFieldsOfTypesWithProperties } },
     };
 
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Hooked = [];
+
     private readonly ConcurrentDictionary<Type, object> _forms = new();
 
-    public ValueForm<T> Of<T>() => (ValueForm<T>)_forms.GetOrAdd(
-        typeof(T), static (_, services) => new ValueForm<T>(Find<T>(services), Immutability<T>.IsImmutable), services);
+    public ValueForm<T> Of<T>() => (ValueForm<T>)_forms.GetOrAdd(typeof(T), static (_, all) => new ValueForm<T>(all.Find<T>()), this);
 
-    private static IHybridCacheSerializer<T> Find<T>(IServiceProvider services)
+    private IHybridCacheSerializer<T> Find<T>()
     {
         if (services.GetService<IHybridCacheSerializer<T>>() is { } own)
             return own;
@@ -74,10 +87,18 @@ internal sealed class CacheSerializers(IServiceProvider services)
         }
 
         IKeyedServiceProvider? keyed = services as IKeyedServiceProvider;
-        return new JsonForm<T>(
-            keyed?.GetKeyedService<JsonSerializerOptions>(typeof(IHybridCacheSerializer<T>))
+        JsonSerializerOptions options = keyed?.GetKeyedService<JsonSerializerOptions>(typeof(IHybridCacheSerializer<T>))
             ?? keyed?.GetKeyedService<JsonSerializerOptions>(typeof(IHybridCacheSerializer<>))
-            ?? DefaultJson);
+            ?? DefaultJson;
+        return new CacheJson<T>(Hooked.GetValue(options, AddHooks), guard ?? TypeGuard.Off);
+    }
+
+    private static JsonSerializerOptions AddHooks(JsonSerializerOptions options)
+    {
+        IJsonTypeInfoResolver resolver = options.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver();
+        JsonSerializerOptions hooked = new(options) { TypeInfoResolver = resolver.WithAddedModifier(JsonHooks.Install) };
+        hooked.MakeReadOnly();
+        return hooked;
     }
 
     /// <summary>Such fields are rarely part of the value and often cannot be serialized: a lock, a delegate or a back reference.</summary>
@@ -101,20 +122,5 @@ internal sealed class CacheSerializers(IServiceProvider services)
         byte[] IHybridCacheSerializer<byte[]>.Deserialize(ReadOnlySequence<byte> source) => source.ToArray();
 
         void IHybridCacheSerializer<byte[]>.Serialize(byte[] value, IBufferWriter<byte> target) => target.Write(value);
-    }
-
-    private sealed class JsonForm<T>(JsonSerializerOptions options) : IHybridCacheSerializer<T>
-    {
-        public T Deserialize(ReadOnlySequence<byte> source)
-        {
-            Utf8JsonReader reader = new(source);
-            return JsonSerializer.Deserialize<T>(ref reader, options)!;
-        }
-
-        public void Serialize(T value, IBufferWriter<byte> target)
-        {
-            using Utf8JsonWriter writer = new(target);
-            JsonSerializer.Serialize(writer, value, options);
-        }
     }
 }

@@ -27,6 +27,9 @@ internal sealed record CachedEntry(TagMark[] Tags, ReadOnlyMemory<byte>? Value)
     /// <summary>The deserialized value, if its type is immutable and callers can share it.</summary>
     public object? Shared { get; set; }
 
+    /// <summary>The last type for which the value is known to have all members, or null.</summary>
+    public Type? CompleteAs { get; set; }
+
     /// <summary>Parses an entry. Returns null for a tombstone or an unknown kind.</summary>
     public static CachedEntry? Read(byte[] bytes)
     {

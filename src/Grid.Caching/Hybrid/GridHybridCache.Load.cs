@@ -49,7 +49,7 @@ internal sealed partial class GridHybridCache
         async ValueTask<CachedEntry> CreateAsync(TagMark[] marks, CancellationToken token)
         {
             T value = await factory(state, token).ConfigureAwait(false);
-            return created = new CachedEntry(marks, form.Write(value)) { Shared = form.IsShared ? value : null };
+            return created = form.CreateEntry(marks, value);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -52,7 +53,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         _time = time ?? TimeProvider.System;
         _defaults = EntryPolicy.CreateDefault(_options, services);
         _grid = new CacheKeyspace(grid, _options);
-        _forms = new CacheSerializers(services);
+        _forms = new CacheSerializers(services, Keyspace.GuardOf(_grid.All));
         _entries = new LocalCacheLevel<CachedEntry>(_options.LocalBytesMax, _time);
         _tags = new LocalCacheLevel<Guid>(MaxTags, _time);
         _watching = WatchAsync();
@@ -102,7 +103,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         await WaitForWatchAsync(cancellationToken).ConfigureAwait(false);
         _loads.Forget(key);
         TagMark[] marks = await MarksAsync(tags, cancellationToken).ConfigureAwait(false);
-        CachedEntry entry = new(marks, form.Write(value)) { Shared = form.IsShared ? value : null };
+        CachedEntry entry = form.CreateEntry(marks, value);
 
         // The local entry is obsolete even if the outcome of the write is unknown.
         _entries.OnChanged(key, ulong.MaxValue);

@@ -2,13 +2,15 @@ using System.Diagnostics;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Grid.Client.Serialization.RoundTrips;
+using Grid.Client.TypeChanges;
 using Grid.DurableStreams.Storage;
 using Orleans.Serialization;
 
 namespace Grid.DurableStreams.Producers;
 
 /// <summary>Serializes events and their ambient context. Thread-safe.</summary>
-internal sealed class EventSerializer(Serializer serializer)
+internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, string provider)
 {
     private const int MaxTraceStateLength = 512;
     private const int MaxDescriptionLength = 16_000;
@@ -22,6 +24,7 @@ internal sealed class EventSerializer(Serializer serializer)
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
+    private readonly OrleansLossCheck _losses = new();
     private readonly Serializer<object?> _events = serializer.GetSerializer<object?>();
     private readonly Serializer<Dictionary<string, object>> _contexts = serializer.GetSerializer<Dictionary<string, object>>();
 
@@ -33,7 +36,13 @@ internal sealed class EventSerializer(Serializer serializer)
     }
 
     /// <summary>Includes the event's type, so that a filter or a consumer of a base type can read it.</summary>
-    public ReadOnlyMemory<byte> Serialize<T>(T item) => _events.SerializeToArray(item);
+    public ReadOnlyMemory<byte> Serialize<T>(T item)
+    {
+        byte[] payload = _events.SerializeToArray(item);
+        if (_losses.Find(item, payload, bytes => (T)_events.Deserialize(bytes)!) is { } loss)
+            guard.OnLoss($"an event of stream provider '{provider}'", item!.GetType(), loss);
+        return payload;
+    }
 
     public T Deserialize<T>(ReadOnlyMemory<byte> payload) => Read(_events, payload) switch
     {

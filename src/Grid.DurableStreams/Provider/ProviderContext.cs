@@ -40,7 +40,7 @@ internal sealed class ProviderContext
         Time = grid.TimeProvider;
         Store = new ProviderStore(grid, name, options.Durability);
         Partitions = [.. Enumerable.Range(0, options.PartitionCount).Select(Store.GetPartition)];
-        Serializer = new EventSerializer(services.GetRequiredService<Serializer>());
+        Serializer = new EventSerializer(services.GetRequiredService<Serializer>(), Store.TypeGuard, name);
         Telemetry = new StreamTelemetry(name, services.GetService<IMeterFactory>());
         Logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("Grid.DurableStreams");
     }

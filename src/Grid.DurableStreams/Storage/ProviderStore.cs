@@ -1,5 +1,7 @@
 using System.IO.Hashing;
 using Grid.Client;
+using Grid.Client.Keyspaces;
+using Grid.Client.TypeChanges;
 
 namespace Grid.DurableStreams.Storage;
 
@@ -31,6 +33,8 @@ internal sealed class ProviderStore
     }
 
     public string Name { get; }
+
+    public TypeGuard TypeGuard => Keyspace.GuardOf(_keyspace);
 
     /// <summary>The addresses of the silos that run the provider.</summary>
     public GridSet<string> Silos { get; }

@@ -1,0 +1,127 @@
+using System.Reflection;
+using Grid.Client.Serialization.RoundTrips;
+using Grid.Client.TypeChanges;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
+using Orleans.Serialization;
+using Orleans.Storage;
+
+namespace Grid.OrleansProviders;
+
+/// <summary>Serializes grain states, and reports those that would not be read back as they are. Thread-safe.</summary>
+internal sealed class StateSerializer : IGrainStorageSerializer
+{
+    private readonly TypeGuard _guard;
+    private readonly string _subject;
+    private readonly LossCheck? _losses;
+
+    /// <param name="configured">The storage's serializer. A custom one is used as it is.</param>
+    /// <param name="services">The silo's services.</param>
+    /// <param name="guard">Receives the losses.</param>
+    /// <param name="storage">The name of the storage.</param>
+    public StateSerializer(IGrainStorageSerializer configured, IServiceProvider services, TypeGuard guard, string storage)
+    {
+        _guard = guard;
+        _subject = $"a write to grain storage '{storage}'";
+        Inner = configured;
+        Settings = configured.GetType() == typeof(JsonGrainStorageSerializer)
+            ? FieldOf<JsonSerializerSettings>(FieldOf<OrleansJsonSerializer>(configured))
+            : null;
+        IOptions<OrleansJsonSerializerOptions> shared = services.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>();
+        if (Settings is not null && Settings == shared.Value.JsonSerializerSettings)
+        {
+            Settings = Complete(Settings, services);
+            OrleansJsonSerializerOptions completed = new() { JsonSerializerSettings = Settings };
+            Inner = new JsonGrainStorageSerializer(new OrleansJsonSerializer(Options.Create(completed)));
+        }
+
+        _losses = configured switch
+        {
+            _ when Settings is not null => new NewtonsoftLossCheck(Settings),
+            OrleansGrainStorageSerializer => new OrleansLossCheck(),
+            SystemTextJsonGrainStorageSerializer => JsonLossCheck.For(
+                services.GetRequiredService<IOptions<SystemTextJsonGrainStorageSerializerOptions>>().Value.JsonSerializerOptions),
+            _ => null,
+        };
+    }
+
+    /// <summary>The serializer that does the work.</summary>
+    public IGrainStorageSerializer Inner { get; }
+
+    /// <summary>Its settings, or null if it isn't Orleans' Newtonsoft.Json serializer.</summary>
+    public JsonSerializerSettings? Settings { get; }
+
+    public BinaryData Serialize<T>(T? input)
+    {
+        using WrittenObjects objects = WrittenObjects.Record();
+        BinaryData written = Inner.Serialize(input);
+        if (_losses?.Find(input, written, bytes => Inner.Deserialize<T>(new BinaryData(bytes.ToArray())), objects.All) is { } loss)
+            _guard.OnLoss(_subject, typeof(T), loss);
+        return written;
+    }
+
+    public T? Deserialize<T>(BinaryData input) => Inner.Deserialize<T>(input);
+
+    /// <summary>Orleans' serializers don't expose their settings, and the application may have created one with its own.</summary>
+    private static T? FieldOf<T>(object? owner)
+        where T : class => owner?.GetType().GetFields(BindingFlags.Instance | BindingFlags.NonPublic)
+            .Select(field => field.GetValue(owner)).OfType<T>().FirstOrDefault();
+
+    /// <summary>Returns a copy of Orleans' settings that restores more, where the application has not chosen a setting.</summary>
+    private static JsonSerializerSettings Complete(JsonSerializerSettings original, IServiceProvider services)
+    {
+        JsonSerializer effective = JsonSerializer.CreateDefault(original);
+        JsonSerializerSettings completed = new(original) { SerializationBinder = new SequenceBinder(effective.SerializationBinder) };
+        Type resolver = effective.ContractResolver.GetType();
+        if (resolver != typeof(DefaultContractResolver) && resolver != typeof(CamelCasePropertyNamesContractResolver))
+            return completed;
+        var names = (DefaultContractResolver)effective.ContractResolver;
+        JsonSerializerSettings chosen = FindChoices(services);
+        completed.ContractResolver = new StateContracts(original)
+        {
+            NamingStrategy = names.NamingStrategy,
+            IgnoreSerializableAttribute = names.IgnoreSerializableAttribute,
+            IgnoreSerializableInterface = names.IgnoreSerializableInterface,
+            IgnoreIsSpecifiedMembers = names.IgnoreIsSpecifiedMembers,
+            IgnoreShouldSerializeMembers = names.IgnoreShouldSerializeMembers,
+            SerializeCompilerGeneratedMembers = names.SerializeCompilerGeneratedMembers,
+#pragma warning disable CS0618 // An application may still select its members in this way.
+            DefaultMembersSearchFlags = names.DefaultMembersSearchFlags,
+#pragma warning restore CS0618
+            WritesDefaults = chosen.DefaultValueHandling == DefaultValueHandling.Include,
+            WritesNulls = chosen.NullValueHandling == NullValueHandling.Include,
+            ReplacesInitialValues = effective.ObjectCreationHandling == ObjectCreationHandling.Auto,
+        };
+        return completed;
+    }
+
+    /// <summary>Applies the application's configuration to other defaults, which reveals a choice that equals Orleans' default.</summary>
+    private static JsonSerializerSettings FindChoices(IServiceProvider services)
+    {
+        ConfigureOptions<OrleansJsonSerializerOptions> defaults = new(static options =>
+        {
+            options.JsonSerializerSettings.DefaultValueHandling = DefaultValueHandling.Include;
+            options.JsonSerializerSettings.NullValueHandling = NullValueHandling.Include;
+        });
+        OptionsFactory<OrleansJsonSerializerOptions> factory = new(
+            services.GetServices<IConfigureOptions<OrleansJsonSerializerOptions>>().Prepend(defaults),
+            services.GetServices<IPostConfigureOptions<OrleansJsonSerializerOptions>>());
+        return factory.Create(Options.DefaultName).JsonSerializerSettings;
+    }
+
+    /// <summary>Names a sequence that cannot be constructed, such as that of a collection expression or a query, as a list.</summary>
+    private sealed class SequenceBinder(ISerializationBinder inner) : ISerializationBinder
+    {
+        public Type BindToType(string? assemblyName, string typeName) => inner.BindToType(assemblyName, typeName);
+
+        public void BindToName(Type serializedType, out string? assemblyName, out string? typeName)
+        {
+            bool isHidden = !serializedType.IsArray && !serializedType.IsPublic && TypeFacts.IsLibrary(serializedType)
+                && !Comparers.ArePossible(serializedType);
+            Type? element = isHidden ? TypeFacts.ElementOf(serializedType) : null;
+            inner.BindToName(element is null ? serializedType : typeof(List<>).MakeGenericType(element), out assemblyName, out typeName);
+        }
+    }
+}
