@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using Grid.Client;
 using Xunit;
@@ -18,6 +19,24 @@ public sealed class ChangingTypes(RunningGrid running)
         public string? Email { get; init; }
     }
     #endregion
+
+    #region types-extension
+    public record Card(string Number)
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Unknown { get; init; }
+    }
+    #endregion
+
+    [Fact]
+    public async Task A_copy_has_the_extension_data_and_a_new_object_does_not()
+    {
+        IKeyspace<int, string> json = running.Grid.GetKeyspace<int, string>("extended-cards");
+        IKeyspace<int, Card[]> cards = running.Grid.GetKeyspace<int, Card[]>("extended-cards");
+        await json.SetAsync(1, """[{"number":"1111","token":"t"}]""");
+        await cards.UpdateAsync(1, old => [new Card(old.Value![0].Number), old.Value[0] with { Number = "2222" }]);
+        Assert.Equal("""[{"number":"1111"},{"number":"2222","token":"t"}]""", (await json.GetAsync(1)).Value);
+    }
 
     [Fact]
     public async Task A_renamed_member_and_an_unknown_one_keep_their_values()
