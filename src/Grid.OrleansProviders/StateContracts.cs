@@ -111,7 +111,7 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
         {
             property.ObjectCreationHandling = ObjectCreationHandling.Replace;
             FieldInfo? field = TypeFacts.BackingFieldOf(owner.UnderlyingType, property.UnderlyingName);
-            if (Comparers.ArePossible(property.PropertyType) && field?.FieldType.IsAssignableTo(property.PropertyType) is true)
+            if (KeyComparers.ArePossible(property.PropertyType) && field?.FieldType.IsAssignableTo(property.PropertyType) is true)
                 property.ValueProvider = new ComparerProvider(values, field);
         }
         else if (contract is JsonArrayContract or JsonDictionaryContract && !UsesArguments(owner, _original))
@@ -173,6 +173,6 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
     {
         public object? GetValue(object target) => inner.GetValue(target);
 
-        public void SetValue(object target, object? value) => inner.SetValue(target, Comparers.Restore(value, initial.GetValue(target)));
+        public void SetValue(object target, object? value) => inner.SetValue(target, KeyComparers.Restore(value, initial.GetValue(target)));
     }
 }

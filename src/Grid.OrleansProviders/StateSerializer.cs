@@ -119,7 +119,7 @@ internal sealed class StateSerializer : IGrainStorageSerializer
         public void BindToName(Type serializedType, out string? assemblyName, out string? typeName)
         {
             bool isHidden = !serializedType.IsArray && !serializedType.IsPublic && TypeFacts.IsLibrary(serializedType)
-                && !Comparers.ArePossible(serializedType);
+                && !KeyComparers.ArePossible(serializedType);
             Type? element = isHidden ? TypeFacts.ElementOf(serializedType) : null;
             inner.BindToName(element is null ? serializedType : typeof(List<>).MakeGenericType(element), out assemblyName, out typeName);
         }

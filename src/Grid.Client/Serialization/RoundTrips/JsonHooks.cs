@@ -41,10 +41,10 @@ internal static class JsonHooks
     private static void KeepComparer(JsonTypeInfo owner, JsonPropertyInfo property)
     {
         bool isReplaced = property is { CustomConverter: null, IsExtensionData: false } && !IsPopulated(owner, property);
-        if (!isReplaced || property.Set is not { } set || !Comparers.ArePossible(property.PropertyType))
+        if (!isReplaced || property.Set is not { } set || !KeyComparers.ArePossible(property.PropertyType))
             return;
         FieldInfo? initial = TypeFacts.BackingFieldOf(owner.Type, (property.AttributeProvider as MemberInfo)?.Name);
         if (initial?.FieldType.IsAssignableTo(property.PropertyType) is true)
-            property.Set = (target, read) => set(target, Comparers.Restore(read, initial.GetValue(target)));
+            property.Set = (target, read) => set(target, KeyComparers.Restore(read, initial.GetValue(target)));
     }
 }

@@ -19,7 +19,7 @@ internal sealed class TypeShape
         IsLibrary = TypeFacts.IsLibrary(type);
         Type? element = TypeFacts.ElementOf(type);
         IsSequence = element is not null;
-        IsUnordered = Comparers.ArePossible(type) || TypeFacts.IsGeneric(type, typeof(ConcurrentBag<>));
+        IsUnordered = KeyComparers.ArePossible(type) || TypeFacts.IsGeneric(type, typeof(ConcurrentBag<>));
         _isMaterialized = IsSequence && IsMaterialized(type);
         _uninitialized = _isMaterialized ? TypeFacts.DefaultOf(type) : null;
 

@@ -53,7 +53,7 @@ internal sealed class ValueDigest(LossCheck check)
         foreach (FieldInfo field in shape.Content)
             hash = HashCode.Combine(hash, Hash(field.GetValue(value)));
         if (shape.HasElements(value))
-            hash = HashElements((IEnumerable)value, shape.IsUnordered, HashCode.Combine(hash, Comparers.Describe(value)));
+            hash = HashElements((IEnumerable)value, shape.IsUnordered, HashCode.Combine(hash, KeyComparers.Describe(value)));
         _ancestors.Remove(value);
         return hash;
     }

@@ -52,7 +52,7 @@ internal sealed class ValueSlot
         }
 
         Risks = risks;
-        HasComparer = risks.HasFlag(FieldRisks.Parts) && Comparers.ArePossible(Declared);
+        HasComparer = risks.HasFlag(FieldRisks.Parts) && KeyComparers.ArePossible(Declared);
         IsSettled = risks == FieldRisks.None;
     }
 

@@ -133,8 +133,10 @@ internal sealed class ValueWalk
     }
 
     /// <summary>A collection that is only read keeps the order of its elements without a comparer.</summary>
-    private static object? DescribeComparer(object collection, ValueSlot slot) => Comparers.Describe(collection) is { } comparer
-        && (comparer != Comparers.DefaultOrder || !slot.Declared.Name.StartsWith("IReadOnly", StringComparison.Ordinal)) ? comparer : null;
+    private static object? DescribeComparer(object collection, ValueSlot slot) => KeyComparers.Describe(collection) is { } comparer
+        && (comparer != KeyComparers.DefaultOrder || !slot.Declared.Name.StartsWith("IReadOnly", StringComparison.Ordinal))
+            ? comparer
+            : null;
 
     private void Note(in Observation observation)
     {

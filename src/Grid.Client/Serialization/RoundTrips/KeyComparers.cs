@@ -7,7 +7,7 @@ using System.Reflection;
 namespace Grid.Client.Serialization.RoundTrips;
 
 /// <summary>Reads and restores the comparers of sets and dictionaries, which JSON doesn't store. Thread-safe.</summary>
-internal static class Comparers
+internal static class KeyComparers
 {
     /// <summary>The description of a collection that is sorted in the default order.</summary>
     public static readonly object DefaultOrder = new();
@@ -60,7 +60,7 @@ internal static class Comparers
     /// <summary>A read-only view, which has the comparer of the collection in its protected property.</summary>
     private sealed class Wrapper(PropertyInfo inner) : Accessor
     {
-        public override object? Describe(object collection) => Comparers.Describe(inner.GetValue(collection)!);
+        public override object? Describe(object collection) => KeyComparers.Describe(inner.GetValue(collection)!);
 
         public override object? Copy(object elements, object model) => null;
     }
