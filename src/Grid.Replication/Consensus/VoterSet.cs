@@ -31,7 +31,7 @@ internal sealed record VoterSet
 
     public int Majority => (Voters.Length / 2) + 1;
 
-    /// <summary>The number of times an operator has forced a new set after a quorum lost its state.</summary>
+    /// <summary>A count that rises whenever a new set is forced after a quorum has lost its state.</summary>
     public long Renewals => Number >> RenewalShift;
 
     /// <summary>Returns the first set of a new cluster.</summary>
@@ -44,7 +44,14 @@ internal sealed record VoterSet
     /// Returns a successor forced by an operator. Its number is above any that the old voters could still reach, and includes a hash of the
     /// founder so that two concurrent renewals get different numbers.
     /// </summary>
-    public VoterSet Renewed(Voter firstVoter) => new() { Cluster = Cluster, Number = ((Renewals + 1) << RenewalShift) + (firstVoter.Id.GetHashCode() & FirstVoterMask), Voters = [firstVoter] };
+    /// <param name="firstVoter">The only voter.</param>
+    /// <param name="minRenewals">The lowest acceptable <see cref="Renewals"/> of the successor.</param>
+    public VoterSet Renewed(Voter firstVoter, long minRenewals = 0) => new()
+    {
+        Cluster = Cluster,
+        Number = (Math.Max(Renewals + 1, minRenewals) << RenewalShift) + (firstVoter.Id.GetHashCode() & FirstVoterMask),
+        Voters = [firstVoter],
+    };
 
     public Voter? Find(Guid voter) => Voters.FirstOrDefault(one => one.Id == voter);
 

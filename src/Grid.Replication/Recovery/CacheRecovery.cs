@@ -74,13 +74,25 @@ internal sealed class CacheRecovery(string own)
     public static long EpochAfterLoss(long epochSeen, long clockEpoch, long renewals) =>
         Math.Max(epochSeen + (2 * EpochMargin), clockEpoch == 0 ? 0 : clockEpoch + (renewals * EpochsPerRenewal));
 
-    /// <summary>Returns the epoch that a copy must take as seen. The other parameters are those of <see cref="EpochAfterLoss"/>.</summary>
-    public static long Raise(EpochRaise raise, long epochSeen, long clockEpoch, long renewals) => raise switch
+    /// <summary>Returns the count of renewals with which a shard of which nothing remains continues well above the surviving ones.</summary>
+    /// <param name="highestEpoch">The highest epoch of any surviving copy.</param>
+    /// <param name="clockEpoch">The epoch in which a new cache would begin.</param>
+    public static long RenewalsAbove(long highestEpoch, long clockEpoch) =>
+        1 + ((highestEpoch + (EpochsPerRenewal / 2) - clockEpoch) / EpochsPerRenewal);
+
+    /// <summary>Returns the epoch that a copy must take as seen.</summary>
+    /// <param name="raise">The raise that is due.</param>
+    /// <param name="epochSeen">The highest epoch that the copy has seen.</param>
+    /// <param name="highestEpoch">The highest epoch of any copy on its silo.</param>
+    /// <param name="clockEpoch">The epoch in which a new cache would begin.</param>
+    /// <param name="renewals">The count of renewals so far.</param>
+    public static long Raise(EpochRaise raise, long epochSeen, long highestEpoch, long clockEpoch, long renewals)
     {
-        EpochRaise.AboveFailover => epochSeen + EpochMargin,
-        EpochRaise.AboveRenewal => EpochAfterLoss(epochSeen + EpochMargin, clockEpoch, renewals + 1) + EpochMargin,
-        _ => epochSeen,
-    };
+        if (raise != EpochRaise.AboveRenewal)
+            return raise == EpochRaise.None ? epochSeen : epochSeen + EpochMargin;
+        long rivalRenewals = Math.Max(renewals + 1, RenewalsAbove(highestEpoch + (2 * EpochMargin), clockEpoch));
+        return EpochAfterLoss(epochSeen + EpochMargin, clockEpoch, rivalRenewals) + EpochMargin;
+    }
 
     /// <summary>Updates the state, and returns whether this silo must renew the metadata now.</summary>
     public RenewalBasis Observe(RecoverySurvey survey, long nowMs)
@@ -155,7 +167,7 @@ internal sealed class CacheRecovery(string own)
     /// <summary>A tie changes nothing, and a silo resumes only when the other side has had the time to stop.</summary>
     private void UpdateFence(RecoverySurvey survey, long nowMs)
     {
-        string[] found = [.. survey.Listed.Where(silo => MayBeRival(survey, silo))];
+        string[] found = FindRivals(survey);
         int rivals = found.Length;
         bool isBehind = 2 * rivals > survey.Listed.Count || (survey.HasLookupFailed && rivals > 0);
         bool isAhead = !isBehind && 2 * rivals < survey.Listed.Count;
@@ -165,6 +177,14 @@ internal sealed class CacheRecovery(string own)
         bool isReunited = rivals == 0 && Array.TrueForAll(_rivals, survey.Responses.ContainsKey);
         bool mayResume = isReunited || nowMs - _aheadSinceMs >= AgreeMs;
         IsOutnumbered = IsOutnumbered ? !mayResume : nowMs - _behindSinceMs >= FenceMs;
+    }
+
+    /// <summary>DNS still lists the silos that have stopped in order for a while. They alone can't be another side.</summary>
+    private string[] FindRivals(RecoverySurvey survey)
+    {
+        string[] rivals = [.. survey.Listed.Where(silo => MayBeRival(survey, silo))];
+        bool haveAllExited = Array.TrueForAll(rivals, silo => survey.Exited.Contains(silo) && !survey.Responses.ContainsKey(silo));
+        return haveAllExited && survey.Members.All(survey.Responses.ContainsKey) ? [] : rivals;
     }
 
     /// <summary>A listed silo takes a refusing address for a process that is restarting, which must not stop the healthy ones.</summary>

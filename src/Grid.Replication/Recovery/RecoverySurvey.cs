@@ -8,7 +8,8 @@ namespace Grid.Replication.Recovery;
 /// set, and reports <see cref="AnySet"/>.
 /// </param>
 /// <param name="KnowsCluster">Whether it has the cluster's state, and can therefore write that back.</param>
-internal sealed record RecoveryState(long AgreedSet, bool KnowsCluster)
+/// <param name="HighestEpoch">The highest epoch that one of its copies had seen when it agreed.</param>
+internal sealed record RecoveryState(long AgreedSet, bool KnowsCluster, long HighestEpoch = 0)
 {
     public const long AnySet = -1;
 }
@@ -41,6 +42,9 @@ internal sealed record RecoverySurvey
 
     /// <summary>The addresses at which all members have been declared dead.</summary>
     public required IReadOnlyCollection<string> Dead { get; init; }
+
+    /// <summary>The addresses whose last members have stopped in order.</summary>
+    public IReadOnlyCollection<string> Exited { get; init; } = [];
 
     /// <summary>The last answer of DNS. It is empty unless the cluster has a DNS name, and may recover without proof.</summary>
     public required IReadOnlyCollection<string> Listed { get; init; }

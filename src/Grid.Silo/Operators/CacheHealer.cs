@@ -26,13 +26,16 @@ internal sealed partial class CacheHealer(
     ClusterBootstrap bootstrap,
     CacheRestart restart,
     CopyHost host,
+    IMembershipTable table,
     GridSettings settings,
     TimeProvider time,
     ILogger<CacheHealer> logger,
     RegisterNode? node = null,
     VoterStatus? voters = null) : SiloLoop
 {
-    private const string Outnumbered = "most addresses of the seeds' DNS name are unreachable, and may continue without this silo";
+    private const string Outnumbered =
+        "addresses of the seeds' DNS name are unreachable, and may continue without this silo, as they are the majority or DNS is failing";
+
     private const string CutOff = "it reaches neither all other silos nor the cluster metadata, so the others may continue without it";
 
     /// <summary>A silo that has found its cluster is usually active within this time.</summary>
@@ -41,6 +44,7 @@ internal sealed partial class CacheHealer(
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
     private long _agreedSet;
+    private long _highestEpoch;
     private volatile bool _isOutnumbered;
 
     /// <inheritdoc/>
@@ -101,7 +105,9 @@ internal sealed partial class CacheHealer(
         CacheRecovery recovery = new(own.Settings.Address.ToString());
         RecoverySurveyor surveyor = new(own, settings.Current.RecoverUnattended ? own.Settings.ServiceName : null);
         own.Recovery = () => new RecoveryState(
-            own is { Set: null, WaitsForQuorum: true } ? RecoveryState.AnySet : Volatile.Read(ref _agreedSet), bootstrap.Known is not null);
+            own is { Set: null, WaitsForQuorum: true } ? RecoveryState.AnySet : Volatile.Read(ref _agreedSet),
+            bootstrap.Known is not null,
+            Volatile.Read(ref _highestEpoch));
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         long foundAtMs = time.NowMs;
         while (await timer.WaitForNextTickAsync(stopping))
@@ -116,7 +122,7 @@ internal sealed partial class CacheHealer(
             if (recovery.IsCalm && !SuspectsLoss(surveyor.Listed, foundAtMs))
                 continue;
             RecoverySurvey survey = await surveyor.SurveyAsync(set, membership.Current.Members, stopping);
-            RenewalBasis basis = recovery.Observe(survey, time.NowMs);
+            RenewalBasis basis = recovery.Observe(survey with { Exited = await FindExitedAsync(survey, stopping) }, time.NowMs);
             if (recovery.DueRaise != EpochRaise.None)
                 RaiseEpochs(recovery.DueRaise, set.Renewals);
             Volatile.Write(ref _agreedSet, recovery.AgreedSet);
@@ -136,18 +142,47 @@ internal sealed partial class CacheHealer(
             || listed.Except(joined.Select(static silo => SiloAddress.FromParsableString(silo).Endpoint.ToString())).Any();
     }
 
+    /// <summary>Reads the table only if all members respond, because the read would otherwise delay the fence.</summary>
+    private async Task<string[]> FindExitedAsync(RecoverySurvey survey, CancellationToken stopping)
+    {
+        if (!survey.Members.All(survey.Responses.ContainsKey) || survey.Listed.All(survey.Responses.ContainsKey))
+            return [];
+        try
+        {
+            MembershipTableData rows = await table.ReadAllAsync(stopping).WaitAsync(Period, time, stopping);
+            return
+            [
+                .. rows.Members.Select(static row => row.Item1.SiloAddress)
+                    .GroupBy(static silo => silo.Endpoint.ToString())
+                    .Where(address => address.All(silo => CacheRestart.HasExited(silo, rows)))
+                    .Select(static address => address.Key),
+            ];
+        }
+        catch (Exception failure) when (!stopping.IsCancellationRequested)
+        {
+            // Each storage provider has its own exception types.
+            LogNotRead(failure.Message);
+            return [];
+        }
+    }
+
+    private long FindHighestEpoch() => host.All.Select(static hosted => hosted.Use(static copy => copy.EpochSeen)).DefaultIfEmpty().Max();
+
     /// <summary>A primary steps down when its copy has seen a higher epoch, and the next takeover begins above that.</summary>
     private void RaiseEpochs(EpochRaise raise, long renewals)
     {
         long clockEpoch = CacheOrigin.At(time.GetUtcNow()).Epoch;
+        long highestEpoch = FindHighestEpoch();
         foreach (HostedCopy hosted in host.All)
         {
             hosted.Use(copy =>
             {
-                copy.Observe(CacheRecovery.Raise(raise, copy.EpochSeen, clockEpoch, renewals), 0);
+                copy.Observe(CacheRecovery.Raise(raise, copy.EpochSeen, highestEpoch, clockEpoch, renewals), 0);
                 return true;
             });
         }
+
+        Volatile.Write(ref _highestEpoch, FindHighestEpoch());
     }
 
     private async Task RenewAsync(RegisterNode own, VoterSet last, Dictionary<string, VoterHandshake> responses, RenewalBasis basis)
@@ -157,7 +192,9 @@ internal sealed partial class CacheHealer(
         else
             LogMajority(last);
         VoterHandshake[] members = [.. responses.Values.Where(own.IsMember)];
-        string? problem = await services.GetRequiredService<RecordsRenewal>().RenewCacheAsync(last, members, IsLost);
+        long highestEpoch = members.Select(static silo => silo.Recovery?.HighestEpoch ?? 0).Append(Volatile.Read(ref _highestEpoch)).Max();
+        long renewals = CacheRecovery.RenewalsAbove(highestEpoch, CacheOrigin.At(time.GetUtcNow()).Epoch);
+        string? problem = await services.GetRequiredService<RecordsRenewal>().RenewCacheAsync(last, members, IsLost, renewals);
         if (problem is not null)
         {
             LogNotRenewed(problem);

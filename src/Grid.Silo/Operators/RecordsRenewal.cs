@@ -54,8 +54,9 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
     /// <param name="last">The newest voter set.</param>
     /// <param name="members">The responding silos of this cluster.</param>
     /// <param name="isLost">Returns whether a member is declared dead by the renewal.</param>
+    /// <param name="minRenewals">The lowest acceptable <see cref="VoterSet.Renewals"/> of the new set.</param>
     /// <returns>Null on success; otherwise, the reason for the failure.</returns>
-    public async Task<string?> RenewCacheAsync(VoterSet last, VoterHandshake[] members, Func<SiloAddress, bool> isLost)
+    public async Task<string?> RenewCacheAsync(VoterSet last, VoterHandshake[] members, Func<SiloAddress, bool> isLost, long minRenewals)
     {
         await _lock.WaitAsync().ConfigureAwait(false);
         try
@@ -67,7 +68,7 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
             bool awaitsWriteBack = left.Count == 0 && services.GetRequiredService<ClusterBootstrap>().Known is not null;
             ClusterMembershipSnapshot view = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot;
             RenewedMembership.Apply(left, node, view, isLost, services.GetRequiredService<TimeProvider>().GetUtcNow().UtcDateTime);
-            return await BeginAsync(last, left, "The cache", awaitsWriteBack).ConfigureAwait(false);
+            return await BeginAsync(last, left, "The cache", awaitsWriteBack, minRenewals).ConfigureAwait(false);
         }
         finally
         {
@@ -178,10 +179,10 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
     }
 
     /// <returns>Null on success; otherwise, the reason for the failure.</returns>
-    private async Task<string?> BeginAsync(VoterSet last, List<Register> left, string actor, bool awaitsWriteBack)
+    private async Task<string?> BeginAsync(VoterSet last, List<Register> left, string actor, bool awaitsWriteBack, long minRenewals = 0)
     {
         services.GetRequiredService<IAuditLog>().Destroys(IAuditLog.SiloUser, from: null, "renew the cluster metadata");
-        VoterSet next = last.Renewed(node.Self);
+        VoterSet next = last.Renewed(node.Self, minRenewals);
         Succession begun = Succession.Of(next, left);
 
         // Starting silos must not see an empty membership table, or they would bootstrap another cluster.

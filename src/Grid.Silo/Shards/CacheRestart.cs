@@ -115,7 +115,9 @@ internal sealed partial class CacheRestart(
         MembershipTableData members = await table.ReadAllAsync(stopping).WaitAsync(StoreAttempt.TimeMax, stopping);
         foreach (SiloAddress silo in record.InSync.Select(static copy => SiloAddress.FromParsableString(copy.Silo)))
         {
-            if (!HasExited(silo, members) && !await ClosedPorts.RefusesAsync(silo.Endpoint, stopping))
+            // A renewal can leave an outdated record that names a member. That member has ended its primaries, and has been polled.
+            bool isPolled = Renewals > 0 && members.TryGet(silo)?.Item1.Status == SiloStatus.Active;
+            if (!isPolled && !HasExited(silo, members) && !await ClosedPorts.RefusesAsync(silo.Endpoint, stopping))
                 return false;
         }
 

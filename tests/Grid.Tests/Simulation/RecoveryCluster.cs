@@ -109,7 +109,7 @@ internal sealed class RecoveryCluster(SimRandom random, bool isDeclared)
     {
         RecoverySurvey survey = Survey(process, store);
         RenewalBasis basis = process.Recovery.Observe(survey, Second * 1000L);
-        process.Epoch = CacheRecovery.Raise(process.Recovery.DueRaise, process.Epoch, clockEpoch: 1, store.Set.Renewals);
+        process.Epoch = CacheRecovery.Raise(process.Recovery.DueRaise, process.Epoch, process.Epoch, clockEpoch: 1, store.Set.Renewals);
         if (basis != RenewalBasis.None)
         {
             Process[] members = [.. Peers(process).Where(static other => other.Store is not null)];
