@@ -8,7 +8,11 @@ namespace Grid.Replication.Demotion;
 /// <param name="NeededSilos">The number of silos that a write needs.</param>
 /// <param name="ShortPeers">The other silos that report a shortage.</param>
 internal readonly record struct HeapInputs(
-    bool IsExhausted, long OtherBytes, long LimitBytes, int Silos, int NeededSilos, IReadOnlyCollection<string> ShortPeers);
+    bool IsExhausted, long OtherBytes, long LimitBytes, int Silos, int NeededSilos, IReadOnlyCollection<string> ShortPeers)
+{
+    /// <summary>The smallest share of its heap that the application has on another silo, or 0 if that is unknown.</summary>
+    public double LeastPeerShare { get; init; }
+}
 
 /// <summary>Decides when a silo gives up its copies because its application has taken its heap, and when it takes them again.</summary>
 /// <remarks>
@@ -24,6 +28,9 @@ internal sealed class HeapShortage(string own)
     /// <summary>Giving up the copies frees memory too, so only a fall of the application's own memory to this share ends a shortage.</summary>
     private const double RecoveredShare = 0.75;
 
+    /// <summary>If the application has this part of its share here on all other silos too, it is simply large.</summary>
+    private const double AlikeAtStart = 0.75, AlikeAtEnd = 0.9;
+
     /// <summary>The memory that the application used when the shortage began, or null if there is none.</summary>
     public long? OtherBytes { get; private set; }
 
@@ -34,16 +41,18 @@ internal sealed class HeapShortage(string own)
     public void Update(in HeapInputs inputs)
     {
         int permits = Math.Min(inputs.Silos / 2, inputs.Silos - inputs.NeededSilos);
+        double peerBytes = inputs.LeastPeerShare * inputs.LimitBytes;
         if (OtherBytes is not { } beganWith)
         {
-            if (inputs.IsExhausted && IsTaken(inputs.OtherBytes, inputs.LimitBytes) && inputs.ShortPeers.Count < permits)
+            bool standsOut = IsTaken(inputs.OtherBytes, inputs.LimitBytes) && peerBytes < AlikeAtStart * inputs.OtherBytes;
+            if (inputs.IsExhausted && standsOut && inputs.ShortPeers.Count < permits)
                 OtherBytes = inputs.OtherBytes;
             return;
         }
 
         // If too many have decided at once, the first by address keep their permits.
         int earlier = inputs.ShortPeers.Count(peer => string.CompareOrdinal(peer, own) < 0);
-        if (earlier >= permits || inputs.OtherBytes < RecoveredShare * beganWith)
+        if (earlier >= permits || inputs.OtherBytes < RecoveredShare * beganWith || peerBytes >= AlikeAtEnd * inputs.OtherBytes)
             OtherBytes = null;
     }
 }

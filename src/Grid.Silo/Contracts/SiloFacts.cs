@@ -66,6 +66,9 @@ internal readonly record struct SiloFacts(
     /// <summary>The silo's <see cref="SiloTenure"/>.</summary>
     [Id(22)] public int Tenure { get; init; }
 
+    /// <summary>The share of the heap that the silo's application uses, or 0 if unknown. Only a poll returns it.</summary>
+    [Id(23)] public double ApplicationHeapShare { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.

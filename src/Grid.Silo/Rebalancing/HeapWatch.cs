@@ -49,6 +49,7 @@ internal sealed partial class HeapWatch(
     protected override async Task RunAsync(CancellationToken stopping)
     {
         pages.Memory.Exhausted = OnExhausted;
+        role.MeasureApplicationHeap = () => (double)OtherBytes / Heap.LimitBytes;
         try
         {
             while (true)
@@ -113,9 +114,12 @@ internal sealed partial class HeapWatch(
     {
         string[] peers = [.. membership.Current.Active.Where(silo => silo != membership.Local)];
         string[] shortPeers = [.. peers.Where(siloFacts.LacksHeap)];
-        int able = peers.Count(silo => !siloFacts.Of(silo).Draining);
-        int silos = settings.Current.DemoteSlowSilos ? 1 + able + shortPeers.Length : 1;
-        return new HeapInputs(pages.Memory.IsExhausted, OtherBytes, Heap.LimitBytes, silos, settings.Current.MinInSync + 1, shortPeers);
+        SiloFacts[] able = [.. peers.Select(siloFacts.Of).Where(static facts => !facts.Draining)];
+        int silos = settings.Current.DemoteSlowSilos ? 1 + able.Length + shortPeers.Length : 1;
+        return new HeapInputs(pages.Memory.IsExhausted, OtherBytes, Heap.LimitBytes, silos, settings.Current.MinInSync + 1, shortPeers)
+        {
+            LeastPeerShare = able.Select(static facts => facts.ApplicationHeapShare).DefaultIfEmpty().Min(),
+        };
     }
 
     private void Report(long? otherBytes)

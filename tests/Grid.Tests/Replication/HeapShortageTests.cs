@@ -27,6 +27,15 @@ public sealed class HeapShortageTests
         Assert.Null(After(Leaked with { OtherBytes = 500 }));
     }
 
+    [Fact]
+    public void An_application_that_is_as_large_on_all_silos_has_no_shortage()
+    {
+        Assert.Null(After(Leaked with { LeastPeerShare = 0.7 }));
+        Assert.NotNull(After(Leaked with { LeastPeerShare = 0.5 }));
+        Assert.NotNull(After(Leaked with { LeastPeerShare = 0.7 }));
+        Assert.Null(After(Leaked with { LeastPeerShare = 0.75 }));
+    }
+
     [Theory]
     [InlineData(1, 1, 0, false)]
     [InlineData(2, 1, 0, true)]

@@ -163,7 +163,12 @@ internal sealed partial class SiloFactsCache(
     }
 
     /// <summary>Returns the response to a poll, which also has the facts that change too often to be sent.</summary>
-    public SiloFacts Answer() => Report() with { PageBytes = host.PageBytes, Traffic = traffic.Read() };
+    public SiloFacts Answer() => Report() with
+    {
+        PageBytes = host.PageBytes,
+        Traffic = traffic.Read(),
+        ApplicationHeapShare = role.MeasureApplicationHeap?.Invoke() ?? 0,
+    };
 
     /// <summary>Returns the counters of the active silos as of their last polls, or null unless all of them have reported any.</summary>
     public TrafficSample[]? ReadTraffic()
@@ -335,7 +340,8 @@ internal sealed partial class SiloFactsCache(
             before = Find(facts.Silo);
             if (facts.Revision < before?.Revision)
                 return false;
-            _known[facts.Silo] = facts with { Traffic = facts.Traffic ?? before?.Traffic };
+            double heapShare = facts.ApplicationHeapShare > 0 ? facts.ApplicationHeapShare : before?.ApplicationHeapShare ?? 0;
+            _known[facts.Silo] = facts with { Traffic = facts.Traffic ?? before?.Traffic, ApplicationHeapShare = heapShare };
             awaited.Note(facts);
             heartbeat.Plan.OnReport(facts.Silo, facts.Suspects ?? [], time.NowMs);
         }

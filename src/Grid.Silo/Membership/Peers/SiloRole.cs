@@ -47,6 +47,9 @@ internal sealed class SiloRole : IDisposable
         set => _heapShortage = value;
     }
 
+    /// <summary>Returns the share of the heap that the application uses, or is null in a standalone silo.</summary>
+    public Func<double>? MeasureApplicationHeap { get; set; }
+
     /// <summary>The report on demotion that the other silos receive.</summary>
     public SlownessFacts Demotion => HeapShortage ?? Slowness;
 
