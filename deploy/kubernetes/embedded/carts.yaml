@@ -28,6 +28,16 @@ spec:
         runAsGroup: 1654
         seccompProfile:
           type: RuntimeDefault
+      # The cache heals only when DNS no longer lists the pods of a lost node. The default is 5 minutes.
+      tolerations:
+        - key: node.kubernetes.io/unreachable
+          operator: Exists
+          effect: NoExecute
+          tolerationSeconds: 20
+        - key: node.kubernetes.io/not-ready
+          operator: Exists
+          effect: NoExecute
+          tolerationSeconds: 20
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -67,7 +77,7 @@ spec:
               value: "15000"
             # The rest of the heap is for the application.
             - name: Grid__MemoryMax
-              value: 40%
+              value: 30%
             - name: Silo__Address
               valueFrom:
                 fieldRef:

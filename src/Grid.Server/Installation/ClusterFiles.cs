@@ -38,7 +38,7 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
     private const int SharedMemoryPercent = 75;
 
     /// <summary>The share of the heap for the data of a silo that shares it with an application.</summary>
-    private const int ApplicationMemoryPercent = 40;
+    private const int ApplicationMemoryPercent = 30;
 
     private readonly string _installation = $"grid-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
 

@@ -26,7 +26,7 @@ internal sealed class SetupWarnings(
 
     private const string DataTakesHeap =
         "Grid:MemoryMax has the profile's default of 80% of the heap, which suits a server without an application. When the data reaches " +
-        "it, this application can run out of memory. Set Grid:MemoryMax to the share that the application can spare, such as 40%.";
+        "it, this application can run out of memory. Set Grid:MemoryMax to the share that the application can spare, such as 30%.";
 
     private const string RecoveryIsLimited =
         "Grid:RecoverUnattended has no effect, because it applies only to the Cache profile without a data directory.";
