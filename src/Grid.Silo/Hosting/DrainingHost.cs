@@ -4,14 +4,17 @@ using Microsoft.Extensions.Hosting;
 
 namespace Grid.Silo.Hosting;
 
-/// <summary>Wraps the application's host, and stops its silo in order if the host fails to start.</summary>
+/// <summary>Wraps the application's host, and stops its silo in order if the host is disposed of after a failed start.</summary>
 /// <remarks>
 /// .NET disposes of such a host without stopping its services, and has no event for the failure. The silo would end as in a crash.
+/// Until then, the application may start the host again.
 /// </remarks>
 /// <param name="host">The host.</param>
 /// <param name="getSilo">Returns the silo's services.</param>
 internal sealed class DrainingHost(IHost host, Func<IServiceProvider> getSilo) : IHost, IAsyncDisposable
 {
+    private bool _hasFailed;
+
     public IServiceProvider Services => host.Services;
 
     /// <summary>Wraps the registered host, if there is one.</summary>
@@ -27,28 +30,44 @@ internal sealed class DrainingHost(IHost host, Func<IServiceProvider> getSilo) :
 
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
+        _hasFailed = false;
         try
         {
             await host.StartAsync(cancellationToken).ConfigureAwait(false);
         }
         catch
         {
-            // The caller needs the original error. The silo logs its own, and can't even be created if its settings are the cause.
-            await Task.Run(LeaveAsync, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _hasFailed = true;
             throw;
         }
     }
 
-    public Task StopAsync(CancellationToken cancellationToken = default) => host.StopAsync(cancellationToken);
-
-    public void Dispose() => host.Dispose();
-
-    public ValueTask DisposeAsync()
+    public Task StopAsync(CancellationToken cancellationToken = default)
     {
-        if (host is IAsyncDisposable disposable)
-            return disposable.DisposeAsync();
+        _hasFailed = false;
+        return host.StopAsync(cancellationToken);
+    }
+
+    public void Dispose()
+    {
+        LeaveIfFailedAsync().GetAwaiter().GetResult();
         host.Dispose();
-        return ValueTask.CompletedTask;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await LeaveIfFailedAsync().ConfigureAwait(false);
+        if (host is IAsyncDisposable disposable)
+            await disposable.DisposeAsync().ConfigureAwait(false);
+        else
+            host.Dispose();
+    }
+
+    /// <summary>The caller needs the error of the start. The silo logs its own, and can't even be created if its settings are the cause.</summary>
+    private async Task LeaveIfFailedAsync()
+    {
+        if (Interlocked.Exchange(ref _hasFailed, false))
+            await Task.Run(LeaveAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task LeaveAsync()

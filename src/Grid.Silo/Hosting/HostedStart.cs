@@ -63,7 +63,7 @@ internal sealed partial class HostedStart(
 
     /// <summary>With an optional grid, <see cref="OptionalStart"/> has already waited for as long as the host may.</summary>
     Task IHostedService.StartAsync(CancellationToken cancellationToken) =>
-        client.Value.Optional ? Task.CompletedTask : StartAsync(cancellationToken);
+        client.Value.OptionalSilo ? Task.CompletedTask : StartAsync(cancellationToken);
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -115,6 +115,8 @@ internal sealed partial class HostedStart(
     {
         foreach (string warning in settings.Warnings.Concat(warnings.BeforeJoining()))
             LogWarning(warning);
+        if (client.Value is { Optional: true, OptionalSilo: false })
+            LogWarning("GridClientOptions.Optional has no effect in a host with a silo. To run without the grid, set OptionalSilo.");
         EndpointOptions own = endpoints.Value;
         if (security.Value.Exposure("Silo:Address", own.AdvertisedIPAddress) is { } exposure)
             LogWarning(exposure);

@@ -54,7 +54,7 @@ internal static class InProcessServices
     {
         Disconnect(services);
         RemoveHostedServices(services, typeof(Orleans.Runtime.Silo).Assembly);
-        services.RemoveAll<LocalSiloStart>().RemoveAll<HostedStart>();
+        services.RemoveAll<LocalSiloStart>().RemoveAll<HostedStart>().RemoveAll<OptionalStart>();
 
         // Read only the Grid section. The silo's other settings would resolve host names and look for free ports.
         services.Replace(ServiceDescriptor.Singleton(static provider => new EmbeddedSettings(

@@ -40,6 +40,7 @@ public sealed class ApplicationAccidentTests
         gate.Fail();
 
         Assert.Equal(Gate.Error, (await Assert.ThrowsAsync<InvalidOperationException>(() => starting)).Message);
+        await ((IAsyncDisposable)failing).DisposeAsync();
         Assert.Equal(8, CopiesOf(first));
         Assert.Equal(100, await CountAsync(first));
         await first.StopAsync(Token);
@@ -195,7 +196,7 @@ public sealed class ApplicationAccidentTests
     private static IHost BuildOptional(string setting) => EmbeddedHost.Build(
         static builder =>
         {
-            builder.AddGrid().AddGridClient(static client => (client.Optional, client.Timeout) = (true, TimeSpan.FromSeconds(2)));
+            builder.AddGrid().AddGridClient(static client => (client.OptionalSilo, client.Timeout) = (true, TimeSpan.FromSeconds(2)));
             builder.Services.AddHealthChecks().AddGrid();
         },
         [.. AnyPorts, setting]);
