@@ -6,7 +6,8 @@ namespace Grid.Silo.Hosting;
 /// <summary>Finds the keys that have no effect, although they ask for more durability or security than the silo would have.</summary>
 /// <remarks>
 /// Such a key is misspelled, is in the wrong section, or is in a section that the host ignores. The check never applies a value. It accepts
-/// any key whose request is met, so an application can copy its own keys to the options in code.
+/// any key whose request is met, so an application can copy its own keys to the options in code. An application shares the
+/// <c>Security</c> section and plain variables with Grid. There, a key that only resembles one of Grid's causes a warning.
 /// </remarks>
 internal sealed class SafeguardCheck(IConfiguration configuration)
 {
@@ -33,21 +34,20 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
     /// <summary>Returns one message that lists those keys, or null if the silo may run. It omits their values.</summary>
     public string? Check(AppliedSettings applied)
     {
-        IEnumerable<string?> configured =
-            from section in configuration.GetChildren()
-            where OwnsAllKeys || section.Value is not null || Array.Exists(Sections, name => EditDistance.IsNear(section.Key, name))
-            from entry in section.AsEnumerable()
-            where !string.IsNullOrWhiteSpace(entry.Value) && !IsCommentedOut(entry.Key)
-            select FindProblem(entry.Key, entry.Value!.Trim(), applied);
+        IEnumerable<string> configured = FindProblems(applied).Where(static one => one.IsFatal).Select(static one => one.Message);
         IEnumerable<string> unread =
             from entry in Unread
             from safeguard in Safeguards
             where entry.Value.Length > 0 && IsSame(entry.Key, safeguard.Key) && safeguard.AsksForMore(entry.Value, applied) is true
             select $"{entry.Source} has no effect. Set {safeguard.Key} instead.";
-        string list = string.Concat(configured.Concat(unread).OfType<string>().Select(static one => $"{Environment.NewLine}    - {one}"));
+        string list = string.Concat(configured.Concat(unread).Select(static one => $"{Environment.NewLine}    - {one}"));
         string cause = SectionsProblem is null ? "" : $"{Environment.NewLine}Correct the Grid and Silo sections: {SectionsProblem}";
         return list.Length == 0 ? null : $"The silo would run with less durability or security than its settings ask for:{list}{cause}";
     }
+
+    /// <summary>Returns a warning for each key that is either a mistake or the application's own.</summary>
+    public IEnumerable<string> FindNearMisses(AppliedSettings applied) =>
+        FindProblems(applied).Where(static one => !one.IsFatal).Select(static one => one.Message);
 
     private static bool IsSame(string first, string second) => first.Equals(second, StringComparison.OrdinalIgnoreCase);
 
@@ -59,7 +59,19 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
     private static bool IsSecuritySetting(string name) =>
         Array.Exists(typeof(GridSecurityOptions).GetProperties(), property => IsSame(property.Name, name));
 
-    private string? FindProblem(string path, string value, AppliedSettings applied)
+    private static bool IsInOwnSection(string path) => path.Split(':') is [var section, _, ..]
+        && (IsSame(section, SiloSection.Section) || EditDistance.IsNear(section, GridSection));
+
+    private IEnumerable<Problem> FindProblems(AppliedSettings applied) =>
+        from section in configuration.GetChildren()
+        where OwnsAllKeys || section.Value is not null || Array.Exists(Sections, name => EditDistance.IsNear(section.Key, name))
+        from entry in section.AsEnumerable()
+        where !string.IsNullOrWhiteSpace(entry.Value) && !IsCommentedOut(entry.Key)
+        let problem = FindProblem(entry.Key, entry.Value!.Trim(), applied)
+        where problem is not null
+        select problem;
+
+    private Problem? FindProblem(string path, string value, AppliedSettings applied)
     {
         IEnumerable<Safeguard> candidates = path.Split(':') is [_, _, .. { Length: > 0 } keyspace, _]
             ? Safeguards.Append(Safeguard.OfKeyspace(string.Join(':', keyspace)))
@@ -69,17 +81,21 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
             if (IsSame(path, safeguard.Key))
             {
                 if (IsIgnored(safeguard) && safeguard.AsksForMore(value, applied) is not false)
-                    return $"{path} has no effect{(SectionsProblem is null ? " by itself. Set it in code, or remove it" : "")}.";
+                    return new($"{path} has no effect{(SectionsProblem is null ? " by itself. Set it in code, or remove it" : "")}.");
             }
             else if (Resembles(path, safeguard) && safeguard.AsksForMore(value, applied) is true)
             {
-                return $"{path} is not a Grid setting. Change it to {safeguard.Key}, or rename it if it has another purpose.";
+                return OwnsAllKeys || IsInOwnSection(path)
+                    ? new($"{path} is not a Grid setting. Change it to {safeguard.Key}, or rename it if it has another purpose.")
+                    : new($"Grid ignores {path}. If it is meant for Grid, change it to {safeguard.Key}.", IsFatal: false);
             }
         }
 
-        return applied.LacksEncryption && AsksForEncryption(path, value)
-            ? $"{path} is set, but nothing is encrypted. Set Security:Certificate, or set Security:AllowInsecure to true."
-            : null;
+        if (!applied.LacksEncryption || !AsksForEncryption(path, value))
+            return null;
+        return OwnsAllKeys || Safeguard.NeedsCertificateExactly(path, value)
+            ? new($"{path} is set, but nothing is encrypted. Set Security:Certificate, or set Security:AllowInsecure to true.")
+            : new($"Grid ignores {path}, and nothing is encrypted. If it is meant for Grid, set Security:Certificate.", IsFatal: false);
     }
 
     private bool IsIgnored(Safeguard safeguard) =>
@@ -120,4 +136,6 @@ internal sealed class SafeguardCheck(IConfiguration configuration)
         bool isVariant = correct.Length >= LongNameLength && (isExtended || EditDistance.Between(name, correct) <= 2);
         return EditDistance.IsNear(name, correct) || isAbbreviated || isVariant || (isExtended && OwnsAllKeys);
     }
+
+    private sealed record Problem(string Message, bool IsFatal = true);
 }

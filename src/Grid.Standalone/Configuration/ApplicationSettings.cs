@@ -47,7 +47,8 @@ internal static class ApplicationSettings
         List<string> unknown = [.. reader.Warnings, .. FindServerKeys(configuration.Root)];
         GridSecurityOptions security = ReadSecurity(configuration, errors, unknown);
         errors = [.. errors.Distinct()];
-        warnings = [.. unknown.Select(static text => new SettingWarning(SettingWarningKind.General, text))];
+        IEnumerable<string> nearMisses = startsSilo ? host.Safeguards.FindNearMisses(ServerSettings.AppliedWith(host, security)) : [];
+        warnings = [.. unknown.Concat(nearMisses).Select(static text => new SettingWarning(SettingWarningKind.General, text))];
 
         ClusteringSettings clustering = new() { Provider = ProviderOf(configuration.Root), Silos = string.Join(',', host.Seeds) };
         if (startsSilo && ServerSettings.CheckRequirements(host, security, clustering) is { } missing)

@@ -232,10 +232,13 @@ internal sealed class ServerSettings
         string?[] problems =
         [
             host.RequirementsWith(security, usesEmbeddedStore, clustering.Provider == ClusteringProvider.Development).Check(),
-            host.Safeguards.Check(new AppliedSettings(host.Grid) { Security = security, Zone = host.Silo.Zone, Address = host.Address }),
+            host.Safeguards.Check(AppliedWith(host, security)),
         ];
         return string.Join(Environment.NewLine, problems.OfType<string>()) is { Length: > 0 } message ? message : null;
     }
+
+    internal static AppliedSettings AppliedWith(HostSettings host, GridSecurityOptions security) =>
+        new(host.Grid) { Security = security, Zone = host.Silo.Zone, Address = host.Address };
 
     /// <summary>Returns a warning if the silo may be killed before it has stopped.</summary>
     internal static IEnumerable<SettingWarning> CheckStopGrace(SiloSettings silo, GridOptions grid)

@@ -38,14 +38,10 @@ public sealed class SafeguardTests
     [InlineData("Grid:DataDir=data", "Grid:DataDirectory")]
     [InlineData("Gird:DataDirectory=data", "Grid:DataDirectory")]
     [InlineData("Silo:DataDirectory=data", "Grid:DataDirectory")]
-    [InlineData("Grid_DataDirectory=data", "Grid:DataDirectory")]
     [InlineData("Grid:Profle=Production", "Grid:Profile")]
     [InlineData("Grid:Replicas=1 Grid:Replikas=2", "Grid:Replicas")]
     [InlineData("Grid:Profile=Cache Grid:Keyspaces:carts:Evictoin=None", "carts:Eviction")]
-    [InlineData("Security:Certficate=silo.crt", "Security:Certificate")]
-    [InlineData("Securty:Certificate=silo.crt", "Security:Certificate")]
     [InlineData("Grid:Security:Certificate=silo.crt", "Security:Certificate")]
-    [InlineData("Security:Adminstrator=anna", "Security:Administrator")]
     [InlineData("Security:Encryption=Required", "nothing is encrypted")]
     [InlineData("Security:Authority=ca.crt", "nothing is encrypted")]
     public async Task No_host_starts_with_a_safeguard_that_has_no_effect(string settings, string reason)
@@ -57,6 +53,10 @@ public sealed class SafeguardTests
     }
 
     [Theory]
+    [InlineData("Grid_DataDirectory=data", true)]
+    [InlineData("Security:Certficate=silo.crt", true)]
+    [InlineData("Securty:Certificate=silo.crt", true)]
+    [InlineData("Security:Adminstrator=anna", true)]
     [InlineData("DataDirectory=data", true)]
     [InlineData("Security:CertFile=silo.crt", true)]
     [InlineData("Security:Cert=silo.crt Security:AllowInsecure=true", true)]
@@ -72,6 +72,22 @@ public sealed class SafeguardTests
         "Grid:Profile=Wide Grid:Weight=bold Grid:Profiler=true Grid:Zone=north Grid:Replica=eu Grid:Export:DataDirectory=out " +
         "DataDirectory=files Security:Authority=https://login.example Security:Encryption=AES Security:Key=secret " +
         "Security:CertificatePath=web.pfx Security:Administrators=anna Security:AdministratorPassword=secret"));
+
+    [Fact]
+    public async Task A_near_miss_outside_the_sections_of_Grid_only_causes_a_warning()
+    {
+        ConcurrentQueue<string> log = new();
+        string[] own =
+        [
+            "GRID_REPLICAS=3", "Grid_DataDirectory=data", "Security:Encryption:SslMode=Require", "Security:Certificates=/etc/shop",
+            "Security:Authority:SigningCertificate=idp.pem", "Securty:Certificate=silo.crt", "Security:Adminstrator=anna",
+        ];
+
+        await AssertServesAsync(EmbeddedHost.BuildSilo(log, ["Silo:SiloPort=0", "Silo:GatewayPort=0", "Grid:ShardCount=2", .. own]));
+
+        Assert.All(own, setting =>
+            Assert.Single(log, line => line.StartsWith($"Grid ignores {setting.Split('=')[0]}", StringComparison.Ordinal)));
+    }
 
     [Fact]
     public async Task An_application_starts_if_its_code_provides_what_the_keys_ask_for()
