@@ -22,7 +22,7 @@ internal sealed class ConfiguredClustering : IProviderBuilder<IClientBuilder>
             return;
         ConnectionText target = OwnClient.ReadTarget(null, builder.Configuration);
         builder.Configure<ClusterOptions>(cluster => OwnClient.Name(cluster, target));
-        builder.Services.AddSingleton(new RequiredInstallation(target.Installation));
+        builder.Services.AddSingleton(new RequiredInstallation(target.Installation) { Failover = target.Failover });
         builder.Services.AddSingleton<IGatewayListProvider>(services => OwnClient.GatewaysOf(target, services));
     }
 }

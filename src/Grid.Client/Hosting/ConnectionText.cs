@@ -60,6 +60,8 @@ internal sealed record ConnectionText
     /// <summary>The default cluster id and service id.</summary>
     public const string DefaultId = "grid";
 
+    private const StringSplitOptions Trimmed = StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
+
     /// <summary>The addresses on which silos listen for clients.</summary>
     public IReadOnlyList<HostPort> Gateways { get; private init; } = [];
 
@@ -74,6 +76,9 @@ internal sealed record ConnectionText
 
     /// <summary>The only installation that a client may use, or empty for any.</summary>
     public string Installation { get; private init; } = "";
+
+    /// <summary>The installations to which a client switches as soon as it has lost its cluster.</summary>
+    public IReadOnlyList<string> Failover { get; private init; } = [];
 
     /// <summary>
     /// Returns the connection string's name: <c>Orleans:Clustering:ServiceKey</c> if Grid provides clustering and that key is set,
@@ -92,7 +97,7 @@ internal sealed record ConnectionText
     {
         ConnectionText read = new();
         problem = null;
-        string[] parts = (text ?? "").Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        string[] parts = (text ?? "").Split(';', Trimmed);
         for (int i = 0; i < parts.Length && problem is null; i++)
         {
             int equals = parts[i].IndexOf('=');
@@ -105,6 +110,7 @@ internal sealed record ConnectionText
                 "CLUSTER" or "CLUSTERID" when value.Length > 0 => read with { ClusterId = value },
                 "SERVICE" or "SERVICEID" when value.Length > 0 => read with { ServiceId = value },
                 "INSTALLATION" when value.Length > 0 => read with { Installation = value },
+                "FAILOVER" when value.Split(',', Trimmed) is [_, ..] names => read with { Failover = names },
                 _ => Unknown(read, i, ref problem),
             };
         }

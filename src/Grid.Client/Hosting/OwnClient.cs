@@ -66,7 +66,7 @@ internal sealed partial class OwnClient : IClientConnectionRetryFilter, IAsyncDi
                 services.Add(setting);
         }
 
-        services.AddSingleton(new RequiredInstallation(target.Installation));
+        services.AddSingleton(new RequiredInstallation(target.Installation) { Failover = target.Failover });
         ClientMiddleware.AddTo(services);
         GatewayWatch.AddTo(services);
         services.AddSingleton<IClientConnectionRetryFilter>(this);

@@ -42,8 +42,11 @@ internal sealed class ClusterPin(string installation)
     /// <summary>The chosen cluster, or <see cref="ClusterIdentity.Unknown"/>.</summary>
     public ClusterIdentity Current { get; private set; } = ClusterIdentity.Unknown;
 
+    /// <summary>The installations that may replace a lost cluster at once. The client may use them besides a required one.</summary>
+    public IReadOnlyList<string> Failover { get; init; } = [];
+
     /// <summary>Returns whether a silo certainly does not belong to the client's cluster.</summary>
-    public bool Excludes(ClusterIdentity silo) => ClusterIdentity.Differ(installation, silo.Installation) || Current.ConflictsWith(silo);
+    public bool Excludes(ClusterIdentity silo) => IsForbidden(silo) || Current.ConflictsWith(silo);
 
     /// <summary>Judges a new connection. If it may be used, the caller must call <see cref="OnClosed"/> when it ends.</summary>
     /// <param name="gateway">The address of the gateway.</param>
@@ -52,7 +55,7 @@ internal sealed class ClusterPin(string installation)
     /// <param name="nowMs">The monotonic time.</param>
     public PinVerdict Judge(string gateway, ClusterIdentity identity, IEnumerable<string>? listed, long nowMs)
     {
-        if (ClusterIdentity.Differ(installation, identity.Installation))
+        if (IsForbidden(identity))
             return PinVerdict.Refused;
         Record(gateway, identity, nowMs);
         PinVerdict verdict = Decide(identity, listed?.Union([gateway]).ToArray(), nowMs);
@@ -74,6 +77,9 @@ internal sealed class ClusterPin(string installation)
         _closedAtMs = nowMs;
     }
 
+    private bool IsForbidden(ClusterIdentity silo) =>
+        ClusterIdentity.Differ(installation, silo.Installation) && !Failover.Contains(silo.Installation);
+
     private PinVerdict Decide(ClusterIdentity identity, string[]? listed, long nowMs)
     {
         bool isRequested = installation.Length > 0 && identity.Installation == installation;
@@ -88,7 +94,8 @@ internal sealed class ClusterPin(string installation)
             return PinVerdict.Refused;
         if (listed is null)
             return PinVerdict.Undecided;
-        return isRequested || IsReplacement(identity, listed, nowMs) ? PinVerdict.Switched : PinVerdict.Refused;
+        bool isDeclared = isRequested || Failover.Contains(identity.Installation);
+        return isDeclared || IsReplacement(identity, listed, nowMs) ? PinVerdict.Switched : PinVerdict.Refused;
     }
 
     /// <summary>In a tie, the client uses neither cluster.</summary>

@@ -10,7 +10,11 @@ using Orleans.Messaging;
 namespace Grid.Client.Security;
 
 /// <summary>A service that restricts a client to one installation, unless the name is empty.</summary>
-internal sealed record RequiredInstallation(string Name);
+internal sealed record RequiredInstallation(string Name)
+{
+    /// <inheritdoc cref="ClusterPin.Failover"/>
+    public IReadOnlyList<string> Failover { get; init; } = [];
+}
 
 /// <summary>Applies a <see cref="ClusterPin"/> to a client's connections, as connection middleware. Thread-safe.</summary>
 internal sealed partial class GatewayIdentityCheck(IServiceProvider services, RequiredInstallation? required = null)
@@ -20,7 +24,11 @@ internal sealed partial class GatewayIdentityCheck(IServiceProvider services, Re
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _lock = new();
-    private readonly ClusterPin _pin = new(ClusterIdentity.Encode(required?.Name ?? ""));
+    private readonly ClusterPin _pin = new(ClusterIdentity.Encode(required?.Name ?? ""))
+    {
+        Failover = [.. required?.Failover.Select(ClusterIdentity.Encode) ?? []],
+    };
+
     private readonly HashSet<ConnectionContext> _direct = [];
     private long _logsAtMs;
 
@@ -142,7 +150,8 @@ internal sealed partial class GatewayIdentityCheck(IServiceProvider services, Re
     }
 
     [LoggerMessage(EventId = 1270, Level = LogLevel.Warning,
-        Message = "Refused a gateway: {Reason}. If this continues, correct the client's gateway addresses")]
+        Message = "Refused a gateway: {Reason}. If this continues, correct the client's gateway addresses. For a standby " +
+            "cluster, add failover=INSTALLATION to the connection string")]
     private static partial void LogRefused(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 1271, Level = LogLevel.Warning,

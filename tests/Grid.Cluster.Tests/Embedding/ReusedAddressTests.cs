@@ -64,6 +64,30 @@ public sealed class ReusedAddressTests : IAsyncDisposable
         await client.StopAsync(Token);
     }
 
+    [Fact]
+    public async Task A_client_switches_at_once_to_a_declared_standby_behind_its_load_balancer_and_back()
+    {
+        IHost east = await StartClusterAsync("east", "Grid:Installation=east");
+        IHost west = await StartClusterAsync("west", "Grid:Installation=west");
+        using SwitchedGateway balancer = new(EmbeddedHost.GatewayOf(east));
+        balancer.SwitchOn();
+        using IHost client = EmbeddedHost.Build(
+            builder => builder.AddGridClient().Logging.AddProvider(new LineLog(_log)),
+            $"ConnectionStrings:grid={balancer.Address};failover=east, west");
+        await client.StartAsync(Token);
+
+        foreach ((IHost cluster, string owner) in (IEnumerable<(IHost, string)>)[(west, "west"), (east, "east")])
+        {
+            balancer.Target = EmbeddedHost.GatewayOf(cluster);
+            balancer.SwitchOff();
+            balancer.SwitchOn();
+            await Until.AnswersAsync($"the client uses {owner}", async () => await ReadOwnerAsync(client) == owner);
+        }
+
+        Assert.Equal(2, _log.Count(static line => line.StartsWith("The client now uses", StringComparison.Ordinal)));
+        await client.StopAsync(Token);
+    }
+
     private static IKeyspace<string, string> OwnersOf(IHost host) => EmbeddedHost.GridOf(host).GetKeyspace<string, string>("owners");
 
     private static async Task<string?> ReadOwnerAsync(IHost host) =>

@@ -39,6 +39,24 @@ public sealed class ClusterPinTests
         Assert.Equal(PinVerdict.Admitted, _pin.Judge("a", Ours, ["a"], ClusterPin.SurveyMs));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("shop")]
+    public void Only_a_declared_standby_replaces_a_lost_cluster_at_once(string required)
+    {
+        ClusterPin pin = new(required) { Failover = ["standby"] };
+        ClusterIdentity standby = Theirs with { Installation = "standby" };
+        Assert.Equal(PinVerdict.Admitted, pin.Judge("a", Ours, ["a"], 0));
+        Assert.Equal(PinVerdict.Refused, pin.Judge("a", standby, ["a"], 1));
+
+        pin.OnClosed(2);
+
+        Assert.Equal(PinVerdict.Refused, pin.Judge("a", Theirs with { Installation = "test" }, ["a"], 3));
+        Assert.Equal(PinVerdict.Switched, pin.Judge("a", standby, ["a"], 3));
+        Assert.False(pin.Excludes(standby));
+        Assert.True(pin.Excludes(Ours));
+    }
+
     [Fact]
     public void A_required_installation_needs_no_survey_and_excludes_all_others()
     {
