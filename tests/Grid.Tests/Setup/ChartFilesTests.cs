@@ -25,7 +25,7 @@ public sealed class ChartFilesTests
         Assert.Contains($"appVersion: {version}", Read("Chart.yaml"));
     }
 
-    /// <summary>A chart cannot read a file outside its folder.</summary>
+    /// <summary>A chart cannot read a file outside its folder. Only the series for users' own queries differ.</summary>
     [Theory]
     [InlineData("grid.alerts.yml")]
     [InlineData("grid.recording.yml")]
@@ -33,9 +33,21 @@ public sealed class ChartFilesTests
     {
         string source = $"deploy/observability/rules/{name}", copy = $"deploy/helm/grid/rules/{name}";
         bool isCurrent = File.Exists(Path.Combine(Page.Root, copy))
-            && File.ReadLines(Path.Combine(Page.Root, source)).SequenceEqual(Read($"rules/{name}"));
-        Assert.True(isCurrent, $"Copy {source} to {copy}.");
+            && SharedPart(File.ReadLines(Path.Combine(Page.Root, source))).SequenceEqual(SharedPart(Read($"rules/{name}")));
+        Assert.True(isCurrent, $"Copy the changes of {source} to {copy}.");
     }
+
+    [Fact]
+    public void The_chart_records_the_same_names()
+    {
+        string[] source = File.ReadAllLines(Path.Combine(Page.Root, "deploy", "observability", "rules", "grid.recording.yml"));
+        Assert.Equal(source.Where(IsName), Read("rules/grid.recording.yml").Where(IsName));
+
+        static bool IsName(string line) => line.Contains("- record:", StringComparison.Ordinal);
+    }
+
+    private static IEnumerable<string> SharedPart(IEnumerable<string> rules) =>
+        rules.TakeWhile(static line => !line.Contains("# The series below are for your own queries.", StringComparison.Ordinal));
 
     private static string[] Read(string file) => File.ReadAllLines(Path.Combine(Page.Root, "deploy", "helm", "grid", file));
 }

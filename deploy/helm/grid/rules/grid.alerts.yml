@@ -165,7 +165,7 @@ groups:
 
       - alert: GridShardUnprotected
         expr: |
-          job_shard:grid_shard_in_sync:max == 1
+          cluster_shard:grid_shard_in_sync:max == 1
             and on (grid_cluster, cluster, namespace, job, grid_shard)
               max by (grid_cluster, cluster, namespace, job, grid_shard) (grid_shard_wanted) > 1
         for: 2m
@@ -187,7 +187,7 @@ groups:
           runbook_url: deploy/README.md#gridsilodemoted
 
       - alert: GridShardUnderReplicated
-        expr: job_shard:grid_shard_missing:max > 0
+        expr: cluster_shard:grid_shard_missing:max > 0
         for: 10m
         labels:
           severity: warning
@@ -477,7 +477,7 @@ groups:
           runbook_url: deploy/README.md#gridstoremisconfigured
 
       - alert: GridOperationsFailing
-        expr: job:grid_operations_failed:ratio_rate5m > 0.01
+        expr: cluster:grid_operations_failed:ratio_rate5m > 0.01
         for: 5m
         labels:
           severity: critical
@@ -511,7 +511,7 @@ groups:
           runbook_url: deploy/README.md#gridoverloaded
 
       - alert: GridLatencyHigh
-        expr: job_operation:grid_operation_duration_seconds:p99_5m > 0.25
+        expr: cluster_operation:grid_operation_duration_seconds:p99_5m > 0.25
         for: 10m
         labels:
           severity: warning

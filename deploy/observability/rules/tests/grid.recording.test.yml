@@ -83,3 +83,38 @@ tests:
         exp_samples:
           - labels: 'job:grid_operations:rate1m{job="grid"}'
             value: 10
+
+  - name: the series of a job match other results by job, whatever labels its clusters have
+    interval: 15s
+    input_series:
+      - series: 'grid_operations_total{job="grid", namespace="a", grid_cluster="shop", grid_outcome="ok"}'
+        values: '0+135x40'
+      - series: 'grid_operations_total{job="grid", namespace="b", grid_cluster="shop", grid_outcome="timeout"}'
+        values: '0+15x40'
+      - series: 'grid_shard_in_sync{job="grid", namespace="a", grid_cluster="shop", grid_shard="0"}'
+        values: '2x40'
+      - series: 'grid_shard_wanted{job="grid", namespace="a", grid_cluster="shop", grid_shard="0"}'
+        values: '3x40'
+    promql_expr_test:
+      - expr: job:grid_operations_failed:rate1m / sum by (job) (rate(grid_operations_total[1m]))
+        eval_time: 6m
+        exp_samples:
+          - labels: '{job="grid"}'
+            value: 0.1
+      - expr: job:grid_operations_failed:ratio_rate5m * job:grid_operations:rate1m
+        eval_time: 6m
+        exp_samples:
+          - labels: '{job="grid"}'
+            value: 1
+      - expr: max by (job, grid_shard) (grid_shard_wanted) - job_shard:grid_shard_in_sync:max + job_shard:grid_shard_missing:max
+        eval_time: 6m
+        exp_samples:
+          - labels: '{job="grid", grid_shard="0"}'
+            value: 2
+      - expr: cluster:grid_operations:rate1m
+        eval_time: 6m
+        exp_samples:
+          - labels: 'cluster:grid_operations:rate1m{job="grid", namespace="a", grid_cluster="shop"}'
+            value: 9
+          - labels: 'cluster:grid_operations:rate1m{job="grid", namespace="b", grid_cluster="shop"}'
+            value: 1
