@@ -23,10 +23,16 @@ public static partial class ThreadTimeSlice
     };
 
     /// <summary>Requests a slice for the calling thread. Does nothing if this is denied, or if the thread has another policy.</summary>
+    /// <remarks>
+    /// A seccomp filter can kill the process for the request, and its rules can't be read. A thread with any filter therefore makes the
+    /// request only if the variable <c>GRID_TIME_SLICES</c> is 1. With 0, no thread makes it.
+    /// </remarks>
     /// <param name="slice">From 0.1 to 100 ms. The default is 0.7 to 3 ms, depending on the number of CPUs.</param>
     public static void Request(TimeSpan slice)
     {
-        if (SystemCalls is not { } calls || Read() is not { Policy: NormalPolicy } attributes)
+        if (SystemCalls is not { } calls || !IsAllowed(Environment.GetEnvironmentVariable("GRID_TIME_SLICES"), ReadStatus()))
+            return;
+        if (Read() is not { Policy: NormalPolicy } attributes)
             return;
         attributes.Flags = ResetInNewThreads;
         attributes.SliceNanoseconds = (ulong)slice.TotalNanoseconds;
@@ -38,6 +44,27 @@ public static partial class ThreadTimeSlice
     {
         Attributes attributes = default;
         return SystemCalls is { } calls && SystemCall(calls.Get, thread: 0, ref attributes, Attributes.Size, 0) == 0 ? attributes : null;
+    }
+
+    /// <param name="choice">The value of the variable.</param>
+    /// <param name="status">The lines of the thread's status file, or null if they are unknown.</param>
+    internal static bool IsAllowed(string? choice, string[]? status) => choice switch
+    {
+        "0" => false,
+        "1" => true,
+        _ => status is not null && !status.Any(static line => line.StartsWith("Seccomp:", StringComparison.Ordinal) && line[^1] != '0'),
+    };
+
+    private static string[]? ReadStatus()
+    {
+        try
+        {
+            return File.ReadAllLines("/proc/thread-self/status");
+        }
+        catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
     }
 
     [LibraryImport("libc", EntryPoint = "syscall")]
