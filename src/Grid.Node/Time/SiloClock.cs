@@ -13,6 +13,9 @@ internal sealed partial class SiloClock
     /// <summary>CLOCK_BOOTTIME on Linux and CLOCK_MONOTONIC_RAW on macOS, where <see cref="Stopwatch"/> stops while the machine sleeps.</summary>
     private const int LinuxClock = 7, MacClock = 4;
 
+    /// <summary>CLOCK_REALTIME_COARSE, which is up to 10 ms behind, and several times as fast to read.</summary>
+    private const int LinuxRoughWallClock = 5;
+
     /// <summary>The random ID that Linux assigns to each boot: https://man7.org/linux/man-pages/man4/random.4.html.</summary>
     private const string MachineRunFile = "/proc/sys/kernel/random/boot_id";
 
@@ -24,16 +27,30 @@ internal sealed partial class SiloClock
     private readonly GridTime _time;
     private readonly Guid _machineRun;
 
+    /// <summary>Null unless the clock is the system's.</summary>
+    private readonly ClockGaps? _gaps;
+
     private SiloClock(TimeProvider provider)
     {
         _provider = provider;
         _isSystem = provider == TimeProvider.System;
         _time = new GridTime(MonotonicMs(), WallUnixMs());
         _machineRun = _isSystem ? ReadMachineRun() : Guid.Empty;
+        _gaps = _isSystem ? new ClockGaps(MonotonicMs, WallUnixMs) : null;
     }
 
-    /// <summary>The current monotonic time, which includes suspension where supported, and the expiry clock.</summary>
-    public Instant Now => _time.At(MonotonicMs());
+    /// <summary>The current monotonic time, which includes suspension where supported, its latest gap, and the expiry clock.</summary>
+    public Instant Now
+    {
+        get
+        {
+            long nowMs = MonotonicMs();
+            return _time.At(nowMs, _gaps?.Check(RoughWallUnixMs(), nowMs) ?? 0);
+        }
+    }
+
+    /// <summary>The current monotonic time.</summary>
+    public long NowMs => MonotonicMs();
 
     /// <summary>The current monotonic time and the raw wall clock, including its jumps.</summary>
     public Instant Wall => new(MonotonicMs(), WallUnixMs());
@@ -65,6 +82,9 @@ internal sealed partial class SiloClock
     /// <returns>How far the wall clock is still ahead, in milliseconds.</returns>
     public long FollowWall() => _time.Follow(MonotonicMs(), WallUnixMs());
 
+    /// <inheritdoc cref="ClockGaps.NotePeer"/>
+    public void NotePeer(string silo, long askedAtMs, long peerMs) => _gaps?.NotePeer(silo, askedAtMs, peerMs);
+
     private static Guid ReadMachineRun()
     {
         try
@@ -79,11 +99,14 @@ internal sealed partial class SiloClock
 
     private long WallUnixMs() => _provider.GetUtcNow().ToUnixTimeMilliseconds();
 
+    private long RoughWallUnixMs() =>
+        OperatingSystem.IsLinux() && ClockGetTime(LinuxRoughWallClock, out TimeSpec time) == 0 ? time.Milliseconds : WallUnixMs();
+
     private long MonotonicMs()
     {
         bool hasClock = _isSystem && (OperatingSystem.IsLinux() || OperatingSystem.IsMacOS());
         if (hasClock && ClockGetTime(OperatingSystem.IsLinux() ? LinuxClock : MacClock, out TimeSpec time) == 0)
-            return (time.Seconds * 1000L) + (time.Nanoseconds / 1_000_000);
+            return time.Milliseconds;
         return (long)_provider.GetElapsedTime(0).TotalMilliseconds;
     }
 
@@ -97,6 +120,8 @@ internal sealed partial class SiloClock
     {
         public nint Seconds;
         public nint Nanoseconds;
+
+        public readonly long Milliseconds => (Seconds * 1000L) + (Nanoseconds / 1_000_000);
     }
 }
 
@@ -109,6 +134,6 @@ internal static class SiloClockExtensions
         public Instant Now => SiloClock.Of(time).Now;
 
         /// <summary>The current monotonic time in milliseconds.</summary>
-        public long NowMs => SiloClock.Of(time).Now.MonotonicMs;
+        public long NowMs => SiloClock.Of(time).NowMs;
     }
 }

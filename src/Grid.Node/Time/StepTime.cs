@@ -12,5 +12,9 @@ internal struct StepTime()
     public Instant Latest { get; private set; } = new(long.MinValue, 0);
 
     /// <summary>Returns the time for a step, given a reading from after its input arrived.</summary>
-    public Instant Advance(Instant reading) => reading.MonotonicMs < Latest.MonotonicMs ? Latest : Latest = reading;
+    public Instant Advance(Instant reading)
+    {
+        long gapAtMs = Math.Max(Latest.GapAtMs, reading.GapAtMs);
+        return Latest = (reading.MonotonicMs < Latest.MonotonicMs ? Latest : reading) with { GapAtMs = gapAtMs };
+    }
 }

@@ -22,7 +22,7 @@ internal static class LeasedRead
     /// <returns>False if the copy has no lease for the keyspace, so that the read must be declined.</returns>
     public static bool TryBegin(ShardCopy copy, string name, Instant now, out Keyspace? keyspace)
     {
-        bool isLeased = now.MonotonicMs < copy.FreshUntilMs || copy.ReadLease?.Covers(copy, name, now) is true;
+        bool isLeased = copy.IsLeased(now) || copy.ReadLease?.Covers(copy, name, now) is true;
         keyspace = isLeased ? copy.Store.Find(name) : null;
         return isLeased;
     }
@@ -34,7 +34,7 @@ internal static class LeasedRead
     {
         if (!TryLock(copy))
             return false;
-        if (now.MonotonicMs < copy.FreshUntilMs && copy.Changed <= copy.CommittedSeen && copy.Store.WriteLocks.IsEmpty)
+        if (copy.IsLeased(now) && copy.Changed <= copy.CommittedSeen && copy.Store.WriteLocks.IsEmpty)
             return true;
         copy.Gate.Exit();
         return false;
@@ -86,7 +86,7 @@ internal static class LeasedRead
 
         // A term ends its lease before its copy changes hands, so checking the lease again covers everything read in between.
         ulong dependsOn = isFound ? entry.Version : keyspace?.RemovedAt ?? 0;
-        if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || now.MonotonicMs >= (lease?.UntilMs ?? copy.FreshUntilMs))
+        if (EntryVersion.Offset(dependsOn) > copy.CommittedSeen || !(lease?.IsValid(now) ?? copy.IsLeased(now)))
             return DirectReadReader.Declined;
         if (lease is not null && (backed is not null || !lease.Confirm(copy, isFound ? keyspace : null, hash, applied)))
             return DirectReadReader.Declined;

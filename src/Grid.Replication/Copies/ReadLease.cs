@@ -21,9 +21,11 @@ internal sealed class ReadLease(ReadLeaseGrant grant, PendingKeys pending, ReadR
 
     public ReadReport Report => report;
 
+    public bool IsValid(in Instant now) => now.MonotonicMs < UntilMs && now.HasNoGapSince(grant.FromMs);
+
     /// <summary>Returns whether a read of a keyspace may begin. Call this before finding the keyspace in the store.</summary>
     public bool Covers(ShardCopy copy, string keyspace, Instant now) =>
-        now.MonotonicMs < UntilMs && !KeyspaceBits.MayContain(grant.Excluded, keyspace) && pending.AreKeyspacesCurrent(copy.Applied);
+        IsValid(now) && !KeyspaceBits.MayContain(grant.Excluded, keyspace) && pending.AreKeyspacesCurrent(copy.Applied);
 
     /// <summary>Replaces the expiry clock with a time that the primary's has not passed yet.</summary>
     public Instant WithPrimaryClock(Instant now) => now with

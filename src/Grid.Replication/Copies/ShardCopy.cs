@@ -170,6 +170,9 @@ public sealed class ShardCopy : IDisposable
         set => Volatile.Write(ref _freshUntilMs, value);
     }
 
+    /// <summary>Returns whether the primary's lease guarantees that this copy is current. Thread-safe.</summary>
+    internal bool IsLeased(in Time.Instant now) => now.MonotonicMs < FreshUntilMs && now.HasNoGapSince(FreshAtMs);
+
     /// <summary>The lease under which the copy answers reads as a replica, or null. It may have expired. Thread-safe.</summary>
     internal ReadLease? ReadLease
     {

@@ -10,6 +10,7 @@ namespace Grid.Replication.Primary;
 internal sealed partial class InSyncSet
 {
     private readonly Lease _lease = new();
+    private long _leaseBeginsMs = long.MinValue;
     private long _leaseEndsMs = long.MinValue;
     private long _readLeasesEndMs = long.MinValue;
     private long _beganAtMs = NeverMs;
@@ -18,7 +19,8 @@ internal sealed partial class InSyncSet
     /// Returns whether no other primary can be serving. A primary that is alone in its set needs no grant, but an operator can abandon it
     /// after its silo is declared dead. It therefore serves only while it is in contact with a majority of silos.
     /// </summary>
-    public bool HoldsLease(Instant now) => now.MonotonicMs < _leaseEndsMs && (!IsAlone || IsInContact(now));
+    public bool HoldsLease(Instant now) =>
+        now.MonotonicMs < _leaseEndsMs && now.HasNoGapSince(_leaseBeginsMs) && (!IsAlone || IsInContact(now));
 
     /// <summary>The time when the lease expires unless it is renewed. It may be in the past.</summary>
     public long LeaseUntilMs => IsAlone ? Math.Min(_leaseEndsMs, InContactUntilMs) : _leaseEndsMs;
@@ -54,7 +56,8 @@ internal sealed partial class InSyncSet
     }
 
     /// <summary>Returns whether it is time to renew the lease.</summary>
-    public bool IsLeaseDue(Instant now) => now.MonotonicMs - _lease.AskedAtMs >= (Options.LeaseMs / 4) - Options.EarlyMs;
+    public bool IsLeaseDue(Instant now) =>
+        now.MonotonicMs - _lease.AskedAtMs >= (Options.LeaseMs / 4) - Options.EarlyMs || !now.HasNoGapSince(_lease.AskedAtMs);
 
     /// <summary>Makes a renewal due immediately.</summary>
     public void RenewLeaseSoon() => _lease.AskedAtMs = NeverMs;
@@ -88,13 +91,16 @@ internal sealed partial class InSyncSet
     /// <summary>Records the end of a read lease. The grant of a new member must last that long.</summary>
     public void NoteReadLease(long untilMs) => _readLeasesEndMs = Math.Max(_readLeasesEndMs, untilMs);
 
-    private long InContactUntilMs => Math.Max(_majorityAtMs, _beganAtMs) + Options.ReplicaTimeoutMs;
+    private long InContactAtMs => Math.Max(_majorityAtMs, _beganAtMs);
 
-    private bool IsInContact(Instant now) => now.MonotonicMs < InContactUntilMs;
+    private long InContactUntilMs => InContactAtMs + Options.ReplicaTimeoutMs;
+
+    private bool IsInContact(Instant now) => now.MonotonicMs < InContactUntilMs && now.HasNoGapSince(InContactAtMs);
 
     /// <summary>Recomputes the lease expiry after the grants or the required set have changed.</summary>
     private void RecomputeLeaseExpiry()
     {
+        _leaseBeginsMs = _lease.BeginsAtMs(Required);
         _leaseEndsMs = _lease.EndsAtMs(Required);
         LeaseChanged?.Invoke();
     }

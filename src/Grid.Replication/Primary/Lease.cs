@@ -22,8 +22,10 @@ internal sealed class Lease
 {
     private const int Remembered = 32;
 
-    private readonly long[] _endsAtMs = new long[Remembered];
-    private readonly Dictionary<CopyName, long> _grantedUntilMs = [];
+    private static readonly Period None = new(long.MinValue, long.MinValue);
+
+    private readonly Period[] _requests = new Period[Remembered];
+    private readonly Dictionary<CopyName, Period> _grants = [];
     private long _number;
 
     /// <summary>The time of the last request to all copies.</summary>
@@ -32,7 +34,7 @@ internal sealed class Lease
     /// <summary>Records a request and returns its number.</summary>
     public long Ask(long nowMs, int leaseMs)
     {
-        _endsAtMs[++_number % Remembered] = nowMs + leaseMs - Margin(leaseMs);
+        _requests[++_number % Remembered] = new Period(nowMs, nowMs + leaseMs - Margin(leaseMs));
         return _number;
     }
 
@@ -41,7 +43,9 @@ internal sealed class Lease
     {
         if (number <= _number - Remembered || number > _number || number < 1)
             return;
-        _grantedUntilMs[copy] = Math.Max(_grantedUntilMs.GetValueOrDefault(copy, long.MinValue), _endsAtMs[number % Remembered]);
+        Period granted = _requests[number % Remembered];
+        if (granted.UntilMs >= _grants.GetValueOrDefault(copy, None).UntilMs)
+            _grants[copy] = granted;
     }
 
     /// <summary>Returns whether the copy's latest grant is still valid.</summary>
@@ -54,19 +58,30 @@ internal sealed class Lease
     {
         long ends = long.MaxValue;
         foreach (CopyName copy in copies)
-            ends = Math.Min(ends, _grantedUntilMs.GetValueOrDefault(copy, long.MinValue));
+            ends = Math.Min(ends, _grants.GetValueOrDefault(copy, None).UntilMs);
         return ends;
+    }
+
+    /// <summary>Like <see cref="EndsAtMs"/>, for the earliest time from which one of the grants counts.</summary>
+    public long BeginsAtMs(ReadOnlySpan<CopyName> copies)
+    {
+        long begins = long.MaxValue;
+        foreach (CopyName copy in copies)
+            begins = Math.Min(begins, _grants.GetValueOrDefault(copy, None).FromMs);
+        return begins;
     }
 
     /// <summary>Discards the grants of all copies except <paramref name="asked"/>.</summary>
     public void Keep(ReadOnlySpan<CopyName> asked)
     {
-        foreach (CopyName copy in _grantedUntilMs.Keys)
+        foreach (CopyName copy in _grants.Keys)
         {
             if (!asked.Contains(copy))
-                _grantedUntilMs.Remove(copy);
+                _grants.Remove(copy);
         }
     }
 
     private static int Margin(int leaseMs) => Math.Max(1, leaseMs / 20);
+
+    private readonly record struct Period(long FromMs, long UntilMs);
 }

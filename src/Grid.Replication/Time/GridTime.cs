@@ -43,6 +43,9 @@ public sealed class GridTime
     /// <param name="monotonicMs">The current time on the monotonic clock.</param>
     public Instant At(long monotonicMs) => new(monotonicMs, monotonicMs + Volatile.Read(ref _aheadMs)) { WallAheadMs = Volatile.Read(ref _wallAheadMs) };
 
+    /// <summary>Returns the current time with an <see cref="Instant.GapAtMs"/>.</summary>
+    internal Instant At(long monotonicMs, long gapAtMs) => At(monotonicMs) with { GapAtMs = gapAtMs };
+
     /// <summary>
     /// Adopts the time of the existing silos. After a recent wall clock change they are still slewing, and their entries would otherwise
     /// expire too early or too late here.

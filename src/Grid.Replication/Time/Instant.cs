@@ -12,6 +12,14 @@ public readonly record struct Instant(long MonotonicMs, long UnixMs)
     /// </summary>
     public long WallAheadMs { get; init; }
 
+    /// <summary>
+    /// The monotonic time at which the silo last found that its monotonic clock may have missed a pause, or 0 if it never has.
+    /// </summary>
+    internal long GapAtMs { get; init; }
+
+    /// <summary>Returns whether the clock has no known gap since a time. Otherwise, a lease that counts from then may have ended.</summary>
+    internal bool HasNoGapSince(long monotonicMs) => GapAtMs == 0 || monotonicMs > GapAtMs;
+
     /// <summary>Converts a wall clock time to the clock of <see cref="UnixMs"/>. The value 0 (never) is preserved.</summary>
     public long FromWall(long unixMs) => unixMs == 0 ? 0 : Math.Max(1, unixMs - WallAheadMs);
 

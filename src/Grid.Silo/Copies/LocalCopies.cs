@@ -52,7 +52,7 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
 
         // A primary's copy claims to be current, which a key that a transaction has locked may not be.
         ulong hash = KeyHash.Compute(key);
-        if (copy.Store.WriteLocks.MayContain(hash) && now.MonotonicMs < copy.FreshUntilMs)
+        if (copy.Store.WriteLocks.MayContain(hash) && copy.IsLeased(now))
             return LocalReadOutcome.Uncommitted;
 
         SharedReadStatus status = SharedReadStatus.NotFound;
@@ -72,7 +72,7 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
         entry = new LocalEntry(status == SharedReadStatus.Found, version, now.ToWall(expiryMs), copy.Shard);
         return LocalReadOutcome.Answered;
 
-        bool IsFresh() => copy.FreshAtMs >= freshFromMs || now.MonotonicMs < copy.FreshUntilMs;
+        bool IsFresh() => (copy.FreshAtMs >= freshFromMs && now.HasNoGapSince(copy.FreshAtMs)) || copy.IsLeased(now);
     }
 
     private bool NeedsPrimary(BackedKeyspace backed, in LocalEntry entry) =>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Node.Time;
 using Grid.Silo.Contracts;
 using Grid.Silo.Requests;
 using Grid.Transport;
@@ -41,8 +42,14 @@ internal sealed class ControlCalls(ISiloConnections connections, TimeProvider ti
     public async Task<MembershipVersion> SendHeartbeatAsync(string silo)
     {
         Volatile.Write(ref _heartbeatAt, time.GetTimestamp());
+        long askedAtMs = time.NowMs;
         PooledBuffer reply = await CallAsync(silo, FrameKind.Heartbeat, PooledBuffer.Rent(1)).ConfigureAwait(false);
-        MembershipVersion version = new(new SpanReader(reply.Span).ReadInt64());
+        SpanReader reader = new(reply.Span);
+        MembershipVersion version = new(reader.ReadInt64());
+
+        // Version 0.7.0 does not send its clock.
+        if (reader.Remaining >= sizeof(long))
+            SiloClock.Of(time).NotePeer(silo, askedAtMs, reader.ReadInt64());
         reply.ReleaseReceived();
         return version;
     }

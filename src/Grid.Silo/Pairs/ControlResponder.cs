@@ -31,9 +31,11 @@ internal sealed class ControlResponder(CopyHost host, SiloMembership membership,
 
         // A silo with a stalled thread pool cannot run its shards, and must look silent although its reading thread works.
         bool isPoolRunning = isOnPool || CountPendingWork() == 0 || calls.SinceHeartbeat < RecentActivity;
-        if (isPoolRunning)
-            response.WriteInt64(membership.Current.Version.Value);
-        return isPoolRunning;
+        if (!isPoolRunning)
+            return false;
+        response.WriteInt64(membership.Current.Version.Value);
+        response.WriteInt64(time.NowMs);
+        return true;
     }
 
     /// <returns>Whether the lease is granted, or null if the copy's lock stayed taken.</returns>

@@ -75,7 +75,9 @@ internal sealed class PrimaryRig : IPrimaryOutput, IWaitObserver
     /// <summary>The size of the mutations that the primary has reported, before and after compression.</summary>
     public (long Raw, long Wire) MutationBytes { get; private set; }
 
-    public Instant Now => new(Ms, 1_700_000_000_000 + Ms) { WallAheadMs = WallAheadMs };
+    public Instant Now => new(Ms, 1_700_000_000_000 + Ms) { WallAheadMs = WallAheadMs, GapAtMs = GapAtMs };
+
+    public long GapAtMs { get; set; }
 
     /// <summary>How far the wall clock is ahead of the expiry clock, as after a clock adjustment.</summary>
     public long WallAheadMs { get; set; }
