@@ -59,15 +59,21 @@ internal sealed record PreparedQuery(KeyspaceCalls Calls, CallOptions Options, Q
     /// <summary>Returns the condition that an entry is among the results that a <c>Take</c> or <c>Skip</c> keeps.</summary>
     private static async Task<Term> KeyFilterAsync(KeyspaceCalls calls, CallOptions options, QueryBuilder source, CancellationToken token)
     {
-        QueryBuilder listed = source.Limit is null ? source with { Offset = 0, Limit = source.Offset } : source;
-        List<QueryRow> rows = await QueryRun.ReadRowsAsync(calls, options, listed.KeysOnly(), [], token)
-            .ToListAsync(token).ConfigureAwait(false);
-        Term isListed = Term.Test(
-            TermKind.In, Term.Key(FieldType.Text), [.. rows.Select(static row => OrderedKey.Of(QueryValue.Of(ValueKind.Text, row.Key)))]);
-        if (source.Limit is not null)
-            return isListed;
-        return source.Source is { } earlier
-            ? Term.And(await KeyFilterAsync(calls, options, earlier, token).ConfigureAwait(false), Term.Not(isListed))
-            : Term.Not(isListed);
+        Stack<QueryBuilder> steps = new();
+        for (QueryBuilder? step = source; step is not null; step = step.Source)
+            steps.Push(step);
+        Term kept = Term.True;
+        foreach (QueryBuilder step in steps)
+        {
+            QueryBuilder listed = step.Limit is null ? step with { Offset = 0, Limit = step.Offset } : step;
+            listed = step.Source is null ? listed : listed.Within(kept);
+            List<QueryRow> rows = await QueryRun.ReadRowsAsync(calls, options, listed.KeysOnly(), [], token)
+                .ToListAsync(token).ConfigureAwait(false);
+            byte[][] keys = [.. rows.Select(static row => OrderedKey.Of(QueryValue.Of(ValueKind.Text, row.Key)))];
+            Term isListed = Term.Test(TermKind.In, Term.Key(FieldType.Text), keys);
+            kept = step.Limit is null ? Term.And(kept, Term.Not(isListed)) : isListed;
+        }
+
+        return kept;
     }
 }

@@ -8,6 +8,9 @@ namespace Grid.Client.Queries;
 /// <summary>The steps of a query so far. Each method returns a new instance.</summary>
 internal sealed record QueryBuilder
 {
+    /// <summary>Limits the work of encoding a query. The exact limits depend on the encoding, and are checked afterward.</summary>
+    private const int MaxParts = 16 * Term.MaxNodes;
+
     public string KeyPrefix { get; init; } = "";
 
     public string KeySuffix { get; init; } = "";
@@ -34,7 +37,10 @@ internal sealed record QueryBuilder
     /// <summary>The number of levels at the start of <see cref="Order"/> that the last <c>OrderBy</c> and its <c>ThenBy</c> calls added.</summary>
     private int OpenOrderLevels { get; init; }
 
-    public QueryBuilder Where(Term condition) => Unlimited() with { Filter = Term.And(Filter, condition) };
+    /// <exception cref="NotSupportedException">The query already has too many conditions.</exception>
+    public QueryBuilder Where(Term condition) => Filter.Conjuncts.Length > Term.MaxNodes
+        ? throw ExpressionLimits.TooLarge()
+        : Unlimited() with { Filter = Term.And(Filter, condition) };
 
     public QueryBuilder Sort(Term key, bool isDescending, bool isFirst)
     {
@@ -64,7 +70,8 @@ internal sealed record QueryBuilder
         Unlimited() with { Output = QueryOutput.Groups, Order = [], Selected = keys, Aggregated = aggregated };
 
     /// <summary>Returns the query that the shards run, apart from <see cref="Source"/>.</summary>
-    public Query Build() => new(Filter)
+    /// <exception cref="NotSupportedException">The query has far too many parts.</exception>
+    public Query Build() => IsOversized() ? throw ExpressionLimits.TooLarge() : new(Filter)
     {
         KeyPrefix = Encoding.UTF8.GetBytes(KeyPrefix),
         KeySuffix = Encoding.UTF8.GetBytes(KeySuffix),
@@ -73,6 +80,19 @@ internal sealed record QueryBuilder
         Selected = Selected,
         Aggregated = Aggregated,
     };
+
+    /// <summary>Terms can share operands, so their size can be exponential in the work of translating them.</summary>
+    private bool IsOversized()
+    {
+        Stack<Term> open = new([Filter, .. Order.Select(static level => level.Term), .. Selected, .. Aggregated]);
+        for (int parts = 0; parts < MaxParts && open.TryPop(out Term? term); parts++)
+        {
+            foreach (Term operand in term.Operands)
+                open.Push(operand);
+        }
+
+        return open.Count > 0;
+    }
 
     private QueryBuilder Unlimited() => (Offset, Limit) switch
     {

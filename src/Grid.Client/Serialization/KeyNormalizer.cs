@@ -19,5 +19,14 @@ internal static class KeyNormalizer<T>
 
     /// <summary>Returns the key if it is normal, or else a normal copy.</summary>
     /// <exception cref="NotSupportedException">A part of the key has no normal form.</exception>
-    public static T Normalize(T key, bool tracksReferences) => IsNormal(key, tracksReferences) ? key : (T)KeyParts.Copy(key, depth: 0)!;
+    public static T Normalize(T key, bool tracksReferences)
+    {
+        if (IsNormal(key, tracksReferences))
+            return key;
+        bool isCopiedCompletely = KeyDepth.Of(key) <= KeyParts.MaxDepth;
+        T copy = (T)KeyParts.Copy(key, depth: 0)!;
+        return isCopiedCompletely || IsNormal(copy, tracksReferences) ? copy : throw new NotSupportedException(
+            $"only the first {KeyParts.MaxDepth} levels of a key are normalized, so an equal key could address another entry. Flatten " +
+            "the key, or give its deeper parts their normal form, such as UTC for times.");
+    }
 }

@@ -11,7 +11,10 @@ namespace Grid.Client.Serialization;
 /// <remarks>The normal values are part of the data format, and never change.</remarks>
 internal sealed class KeyParts
 {
-    private const int MaxDepth = 16;
+    /// <summary>The number of levels that <see cref="Copy"/> normalizes.</summary>
+    public const int MaxDepth = 16;
+
+    private const int MaxListedInstances = 32;
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     private static readonly ConcurrentDictionary<Type, FieldInfo[]> Fields = new();
@@ -23,7 +26,9 @@ internal sealed class KeyParts
     private static KeyParts? _mine;
 
     private readonly List<object> _seen = [];
+    private HashSet<object>? _moreSeen;
     private bool _tracksReferences;
+    private int _visits;
     private int _depth;
 
     /// <summary>Returns this thread's visitor. A visit runs no application code, so it is never reentered.</summary>
@@ -31,6 +36,7 @@ internal sealed class KeyParts
     {
         KeyParts parts = _mine ??= new KeyParts();
         parts._tracksReferences = tracksReferences;
+        parts._visits = 0;
         return parts;
     }
 
@@ -116,15 +122,21 @@ internal sealed class KeyParts
         _ => CopyFields(value, depth),
     };
 
-    public void Return() => _seen.Clear();
+    public void Return()
+    {
+        _seen.Clear();
+        _moreSeen = null;
+    }
 
     public bool IsNormalReference(object? value)
     {
         // There is only one empty string, so its bytes never vary.
         if (value is string text)
             return text.Length == 0 || (IsUnicode(text) && IsFirst(text));
-        if (value is null || _depth == MaxDepth)
+        if (value is null)
             return true;
+        if (_depth > KeyDepth.Max || ++_visits > KeyDepth.MaxParts)
+            return false;
         if (IsOpaque(value.GetType()) && CheckOf(value.GetType()) is null)
             return !IsOtherCollection(value.GetType());
         _depth++;
@@ -246,6 +258,8 @@ internal sealed class KeyParts
                 return false;
         }
 
+        if (_seen.Count == MaxListedInstances)
+            return (_moreSeen ??= new(ReferenceEqualityComparer.Instance)).Add(value);
         _seen.Add(value);
         return true;
     }

@@ -26,6 +26,7 @@ internal sealed class Aggregation(Translator translator, Expression element, IRe
     /// <exception cref="NotSupportedException">The key or the selector cannot be evaluated at the shards.</exception>
     public Func<QueryGroup, TResult> GroupBy<TResult>(Expression key, LambdaExpression? selector)
     {
+        selector = selector is null ? null : ExpressionLimits.Enforce(selector);
         (_key, _group) = (SelectKey(key), selector?.Parameters[0]);
         return Expression.Lambda<Func<QueryGroup, TResult>>(selector is null ? _key : Visit(selector.Body), _computed).ToDelegate();
     }

@@ -136,8 +136,13 @@ internal static class Collections
         IEnumerable<Term> Conditions(LambdaExpression predicate) => Limited(collection)
             .Select(value => translator.Condition(Inliner.Apply(predicate, Expression.Constant(value, predicate.Parameters[0].Type))));
 
-        object?[] Limited(IEnumerable values) => values.Cast<object?>().Take(Term.MaxKeys + 1).ToArray() is { Length: <= Term.MaxKeys } all
-            ? all
-            : throw Refusal.Of(call, $"a list can have at most {Term.MaxKeys} values. Run a query for each part of it");
+        object?[] Limited(IEnumerable values)
+        {
+            object?[] all = [.. values.Cast<object?>().Take(Term.MaxKeys + 1)];
+            TranslationStep.CountValues(all.Length);
+            return all.Length <= Term.MaxKeys
+                ? all
+                : throw Refusal.Of(call, $"a list can have at most {Term.MaxKeys} values. Run a query for each part of it");
+        }
     }
 }

@@ -15,17 +15,19 @@ internal static class Comparisons
     /// <summary>Returns a disjunction in which the equality tests of one term are merged.</summary>
     public static Term AnyOf(IEnumerable<Term> conditions)
     {
-        List<Term> merged = [];
+        List<(Term Term, List<byte[]>? Keys)> merged = [];
         foreach (Term condition in conditions.SelectMany(static condition => condition.Kind == TermKind.Or ? condition.Operands : [condition]))
         {
-            if (merged is [.., { Kind: TermKind.In } last] && condition.Kind == TermKind.In && last.Operands[0].Equals(condition.Operands[0]))
-                merged[^1] = last with { Keys = [.. last.Keys, .. condition.Keys] };
+            if (condition.Kind != TermKind.In)
+                merged.Add((condition, null));
+            else if (merged is [.., (var last, { } keys)] && last.Operands[0].Equals(condition.Operands[0]))
+                keys.AddRange(condition.Keys);
             else
-                merged.Add(condition);
+                merged.Add((condition, [.. condition.Keys]));
         }
 
         return Term.Or(
-            [.. merged.Select(static term => term.Kind == TermKind.In ? Term.Test(TermKind.In, term.Operands[0], term.Keys) : term)]);
+            [.. merged.Select(static one => one.Keys is null ? one.Term : Term.Test(TermKind.In, one.Term.Operands[0], [.. one.Keys]))]);
     }
 
     public static Term? Comparison(this Translator translator, BinaryExpression node)

@@ -21,8 +21,11 @@ internal static class Constants
             || (method.DeclaringType == typeof(Guid) && method.Name is nameof(Guid.NewGuid) or nameof(Guid.CreateVersion7)));
 
     /// <summary>Prefers the interpreter, which starts much faster than compiled code but does not support spans.</summary>
-    public static TDelegate ToDelegate<TDelegate>(this Expression<TDelegate> lambda) =>
-        lambda.Compile(preferInterpretation: !lambda.Has(static node => node.Type.IsByRefLike));
+    public static TDelegate ToDelegate<TDelegate>(this Expression<TDelegate> lambda)
+    {
+        lambda = ExpressionLimits.Enforce(lambda);
+        return lambda.Compile(preferInterpretation: !lambda.Has(static node => node.Type.IsByRefLike));
+    }
 
     public static object? Evaluate(Expression expression) => expression switch
     {

@@ -8,10 +8,10 @@ namespace Grid.Client.Queries.Linq;
 /// <summary>Applies a lambda to an expression, and replaces each member of an object that the expression creates with its value.</summary>
 internal sealed class Inliner(ParameterExpression parameter, Expression argument) : ExpressionVisitor
 {
-    /// <exception cref="NotSupportedException">The function is not a lambda with one parameter.</exception>
+    /// <exception cref="NotSupportedException">The function is not a lambda with one parameter, or the result is too large.</exception>
     public static Expression Apply(Expression function, Expression argument) =>
         function is LambdaExpression { Parameters: [var parameter] } lambda
-            ? new Inliner(parameter, argument).Visit(lambda.Body)
+            ? ExpressionLimits.Enforce(new Inliner(parameter, argument).Visit(ExpressionLimits.Enforce(lambda.Body)))
             : throw Refusal.Of(function, "the shards cannot call a delegate. Write a lambda with one parameter in its place");
 
     /// <summary>Returns the expression that creates a <see cref="KeyValuePair{TKey, TValue}"/>.</summary>

@@ -65,6 +65,7 @@ internal sealed class Translator
     /// <summary>Translates an expression whose values the shards can compare.</summary>
     public Term Value(Expression expression)
     {
+        using TranslationStep step = TranslationStep.Begin();
         if (IsConstant(expression))
         {
             return expression.Has(Constants.IsRandom)

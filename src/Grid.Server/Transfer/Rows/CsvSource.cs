@@ -124,7 +124,7 @@ internal sealed class CsvSource : IRowSource
         if (cell == _settings.Null)
         {
             _hasUnquotedNull |= !row.IsQuoted[column.Index];
-            return !(row.IsQuoted[column.Index] && column.Type == ColumnType.Text && (_hasUnquotedNull || HasUnquotedCell(row)));
+            return !(row.IsQuoted[column.Index] && column.Type == ColumnType.Text && (_hasUnquotedNull || row.HasUnquotedCell));
         }
 
         bool isMarker = cell is "NULL" or @"\N" && _settings is { Null: null, IsExport: false };
@@ -136,9 +136,7 @@ internal sealed class CsvSource : IRowSource
     }
 
     /// <summary>Returns whether a quoted marker is a value. Among numbers or dates, it is not if the file quotes every cell.</summary>
-    private static bool IsQuotedText(Column column, CsvRow row) => column.Type == ColumnType.Text || HasUnquotedCell(row);
-
-    private static bool HasUnquotedCell(CsvRow row) => row.Cells.Where((cell, index) => cell.Length > 0 && !row.IsQuoted[index]).Any();
+    private static bool IsQuotedText(Column column, CsvRow row) => column.Type == ColumnType.Text || row.HasUnquotedCell;
 
     /// <summary>Reports all doubtful columns at once, because each attempt reads the whole file.</summary>
     private void InferTypes((Column Column, ColumnProfile Profile)[] untyped)

@@ -3,7 +3,11 @@ using CsvHelper;
 namespace Grid.Server.Transfer.Rows;
 
 /// <summary>A row of a CSV file: its first line, its cells, and whether each cell is in quotes.</summary>
-internal readonly record struct CsvRow(long Line, string[] Cells, bool[] IsQuoted);
+internal readonly record struct CsvRow(long Line, string[] Cells, bool[] IsQuoted)
+{
+    /// <summary>Whether the row has a value without quotes.</summary>
+    public bool HasUnquotedCell { get; } = Cells.Where((cell, index) => cell.Length > 0 && !IsQuoted[index]).Any();
+}
 
 /// <summary>The table in a CSV file. Its header is the first row that names the key column, which also reveals the separator.</summary>
 internal sealed class CsvTable

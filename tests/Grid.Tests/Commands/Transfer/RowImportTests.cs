@@ -56,6 +56,17 @@ public sealed class RowImportTests
         [$$"""1={"id":1,"a":"{{cell}}"}""", """2={"id":2,"a":"NULL"}""", """3={"id":3,"a":"NULL"}"""],
         Import($"id,a\n1,{cell}\n2,NULL\n3,NULL\n"));
 
+    /// <summary>This takes hours if each cell examines the others.</summary>
+    [Fact]
+    public void A_wide_row_of_quoted_markers_is_imported()
+    {
+        IEnumerable<int> columns = Enumerable.Range(0, 100_000);
+        string header = string.Join(',', columns.Select(static column => $"\"c{column}\""));
+        string Row(int id, string cell) => $"\"{id}\",{string.Join(',', columns.Select(_ => $"\"{cell}\""))}\n";
+
+        Assert.Equal("""2={"id":2}""", Import($"\"id\",{header}\n{Row(1, "5")}{Row(2, "NULL")}")[1]);
+    }
+
     [Fact]
     public void Another_column_can_show_that_NULL_is_missing() => Assert.Equal(
         ["""1={"id":1,"a":5,"b":1}""", """2={"id":2,"b":2}""", """3={"id":3}"""], Import("id,a,b\n1,5,1\n2,NULL,2\n3,NULL,NULL\n"));
