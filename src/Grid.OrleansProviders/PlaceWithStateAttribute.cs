@@ -47,21 +47,25 @@ public sealed class PlaceWithStateAttribute(string? stateName = null, string? st
         properties[StatePlacement.StorageProperty] = storage;
     }
 
-    private static IEnumerable<(string State, string Storage)> FindStates(Type grainClass)
+    private static IEnumerable<(string State, string? Written, string Storage)> FindStates(Type grainClass)
     {
         IEnumerable<ParameterInfo> parameters = grainClass.GetConstructors().SelectMany(static constructor => constructor.GetParameters());
-        foreach (Attribute facet in parameters.SelectMany(static parameter => parameter.GetCustomAttributes()))
+        foreach (ParameterInfo parameter in parameters)
         {
-            if (facet is IPersistentStateConfiguration persistent)
-                yield return (persistent.StateName, OrDefault(persistent.StorageName));
-            else if (facet is OutboxStateAttribute outbox)
-                yield return (outbox.StateName, OrDefault(outbox.StorageName));
+            foreach (Attribute facet in parameter.GetCustomAttributes())
+            {
+                // Orleans names a state without a name after its parameter.
+                if (facet is IPersistentStateConfiguration { StateName: var name } persistent)
+                    yield return (string.IsNullOrEmpty(name) ? parameter.Name! : name, name, OrDefault(persistent.StorageName));
+                else if (facet is OutboxStateAttribute outbox)
+                    yield return (outbox.StateName, outbox.StateName, OrDefault(outbox.StorageName));
+            }
         }
 
         for (Type? type = grainClass; type is not null; type = type.BaseType)
         {
             if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(Grain<>))
-                yield return ("state", OrDefault(grainClass.GetCustomAttribute<StorageProviderAttribute>()?.ProviderName));
+                yield return ("state", "state", OrDefault(grainClass.GetCustomAttribute<StorageProviderAttribute>()?.ProviderName));
         }
     }
 
@@ -70,17 +74,19 @@ public sealed class PlaceWithStateAttribute(string? stateName = null, string? st
 
     private (string State, string Storage) SelectState(Type grainClass)
     {
+        (string State, string? Written, string Storage)[] declared = [.. FindStates(grainClass)];
+        if (declared.Where(Matches).Select(static one => (one.State, one.Storage)).Distinct().ToArray() is [var only])
+            return only;
         if (stateName is not null && storageName is not null)
             return (stateName, OrDefault(storageName));
-        (string State, string Storage)[] declared = [.. FindStates(grainClass).Distinct()];
-        if (Array.FindAll(declared, Matches) is [var only])
-            return only;
-        string known = string.Join(", ", declared.Select(static one => $"'{one.State}' in '{one.Storage}'").DefaultIfEmpty("none"));
+        string known = string.Join(
+            ", ", declared.Select(static one => $"'{one.State}' in '{one.Storage}'").Distinct().DefaultIfEmpty("none"));
         throw new InvalidOperationException(
             $"[PlaceWithState] on {grainClass} must select exactly one state. Its declared states: {known}. " +
             "Pass the name of the state, and the name of its storage unless one declared state has that name.");
 
-        bool Matches((string State, string Storage) one) =>
-            (stateName is null || one.State == stateName) && (storageName is null || one.Storage == OrDefault(storageName));
+        bool Matches((string State, string? Written, string Storage) one) =>
+            (stateName is null || one.State == stateName || one.Written == stateName)
+            && (storageName is null || one.Storage == OrDefault(storageName));
     }
 }

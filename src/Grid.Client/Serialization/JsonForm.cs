@@ -21,9 +21,7 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
     private bool _isDoubtful;
 
     public JsonForm()
-        : this(contract: null)
-    {
-    }
+        : this(contract: null) => HotReload.Track(this, static form => form._type = null);
 
     public static JsonForm<T> Shared { get; } = new();
 

@@ -16,6 +16,9 @@ public sealed class PlaceWithStateTests
     [InlineData(typeof(Several), "price", null, "price", "vault")]
     [InlineData(typeof(Several), null, "vault", "price", "vault")]
     [InlineData(typeof(Several), "cart", "redis", "cart", "redis")]
+    [InlineData(typeof(Unnamed), null, null, "Cart", "Default")]
+    [InlineData(typeof(Unnamed), "", "Default", "Cart", "Default")]
+    [InlineData(typeof(Unnamed), "Cart", null, "Cart", "Default")]
     [InlineData(typeof(object), "own", "Default", "own", "Default")]
     public void The_declarations_complete_the_arguments(Type grain, string? state, string? storage, string chosen, string chosenStorage)
     {
@@ -52,6 +55,8 @@ public sealed class PlaceWithStateTests
     internal abstract class PlacedTwice : Grain<Account>;
 
     internal sealed record Outbox([OutboxState("orders")] IOutboxState<Account> Orders);
+
+    internal sealed record Unnamed([PersistentState("")] IPersistentState<Account> Cart);
 
     internal sealed record Several(
         [PersistentState("cart")] IPersistentState<Account> Cart,

@@ -194,6 +194,32 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         Assert.Contains("error GRID0001", publish.Output, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("v8.0", true)]
+    [InlineData("v10.0", false)]
+    public async Task A_build_ignores_Native_AOT_and_warns_about_an_earlier_framework(string version, bool warns)
+    {
+        string folder = workshop.Folder($"framework-{version}", ("app.proj", $"""
+            <Project>
+              <PropertyGroup>
+                <PublishAot>true</PublishAot>
+                <TargetFrameworkIdentifier>.NETCoreApp</TargetFrameworkIdentifier>
+                <TargetFrameworkVersion>{version}</TargetFrameworkVersion>
+              </PropertyGroup>
+              <Import Project="Grid.Client.targets" />
+              <Target Name="ResolvePackageAssets">
+                <Error Condition="'$(PublishAot)' == 'true'" Text="The build would turn off dynamic code." />
+              </Target>
+            </Project>
+            """));
+        using (ZipArchive client = ZipFile.OpenRead(Directory.GetFiles(workshop.Packages, "Grid.Client.*.nupkg").Single()))
+            client.GetEntry("buildTransitive/Grid.Client.targets")!.ExtractToFile(Path.Combine(folder, "Grid.Client.targets"));
+
+        string output = await workshop.RunAsync(folder, "dotnet", "msbuild", "-t:ResolvePackageAssets");
+
+        Assert.Equal(warns, output.Contains("warning GRID0003", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_build_with_an_older_Orleans_package_names_it()
     {

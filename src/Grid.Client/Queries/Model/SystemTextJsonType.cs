@@ -5,13 +5,15 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.Queries.Model;
 
 /// <summary>A type as System.Text.Json stores it.</summary>
 internal sealed class SystemTextJsonType : StoredType
 {
-    private static readonly ConditionalWeakTable<JsonSerializerOptions, ConcurrentDictionary<Type, StoredType>> Known = [];
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, ConcurrentDictionary<Type, StoredType>> Known =
+        HotReload.Track<ConditionalWeakTable<JsonSerializerOptions, ConcurrentDictionary<Type, StoredType>>>([], static all => all.Clear());
 
     private readonly JsonSerializerOptions _options;
     private readonly JsonTypeInfo _info;
