@@ -64,7 +64,7 @@ public static class GridCachingExtensions
 
     /// <summary>
     /// Stores the Data Protection key ring in the grid without expiry, so that every node can read data that another node protected. The
-    /// key ring is read at startup: in a host with a silo, call <c>AddGrid()</c> first.
+    /// key ring is read at startup, after the silo of the host has started.
     /// </summary>
     /// <param name="builder">The result of <c>AddDataProtection()</c>.</param>
     /// <param name="keyspace">

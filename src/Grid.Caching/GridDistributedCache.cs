@@ -1,6 +1,7 @@
 using System.Buffers;
 using Grid.Client;
 using Grid.Client.Keyspaces;
+using Grid.Client.Telemetry;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -15,6 +16,7 @@ internal sealed partial class GridDistributedCache(
 {
     private readonly IKeyspace _entries = grid.GetKeyspace(settings.Value.Keyspace, settings.Value.KeyspaceOptions);
     private readonly TimeProvider _time = time ?? TimeProvider.System;
+    private readonly RepeatedEvents _failures = new(time ?? TimeProvider.System);
 
     public byte[]? Get(string key) => GetAsync(key).GetAwaiter().GetResult();
 
@@ -100,7 +102,8 @@ internal sealed partial class GridDistributedCache(
             }
             catch (GridException failure) when (!mustExtend)
             {
-                LogNotProlonged(failure);
+                LogLevel level = _failures.LevelOf(0, failure);
+                LogNotProlonged(level, failure);
             }
         }
 
@@ -113,7 +116,7 @@ internal sealed partial class GridDistributedCache(
         return StoredNames.KeyOf(key);
     }
 
-    [LoggerMessage(EventId = 1101, Level = LogLevel.Warning,
+    [LoggerMessage(EventId = 1101,
         Message = "Failed to extend the sliding expiration of a cache entry; it keeps its previous expiry")]
-    private partial void LogNotProlonged(Exception failure);
+    private partial void LogNotProlonged(LogLevel level, Exception failure);
 }

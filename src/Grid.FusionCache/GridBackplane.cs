@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Client;
+using Grid.Client.Keyspaces;
 using Microsoft.Extensions.Logging;
 using ZiggyCreatures.Caching.Fusion;
 using ZiggyCreatures.Caching.Fusion.Backplane;
@@ -69,7 +70,14 @@ internal sealed partial class GridBackplane(IKeyspace messages, ILogger<GridBack
     {
         MessageDispatcher dispatcher = new(subscription.Options.CacheInstanceId, message => DeliverAsync(subscription, message), ending);
         bool hasLoggedFailure = false;
-        for (bool isFirst = true; !ending.IsCancellationRequested; isFirst = false)
+
+        // Creating the cache is no reason to start a silo. The backplane then connects later, as after an outage.
+        Task allowed = Keyspace.WhenHousekeepingIsAllowed(messages);
+        bool isDeferred = !allowed.IsCompleted;
+        if (isDeferred)
+            subscription.FirstAttempt.TrySetResult();
+        await allowed.WaitAsync(ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        for (bool isFirst = !isDeferred; !ending.IsCancellationRequested; isFirst = false)
         {
             try
             {

@@ -187,6 +187,8 @@ public static class GridSiloExtensions
         PrimaryServices.AddTo(services);
         services.AddSingleton<FrontCalls>();
         services.AddSingleton<SiloFront>();
+        services.AddSingleton<StoppedCalls>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<StoppedCalls>());
         services.AddSingleton<SiloTransport>();
         services.AddSingleton<IGridTransport>(static sp => sp.GetRequiredService<SiloTransport>());
         services.AddLoop<PrimaryMap>();

@@ -67,6 +67,25 @@ public sealed class ApplicationTests
     }
 
     [Fact]
+    public async Task Web_applications_with_one_data_directory_start_after_each_other_and_leave_nothing()
+    {
+        DirectoryInfo data = Directory.CreateTempSubdirectory();
+        await using WebApplicationFactory<Program> shop = new();
+        for (int run = 0; run < 2; run++)
+        {
+            await using WebApplicationFactory<Program> own =
+                shop.WithWebHostBuilder(web => web.UseSetting("Grid:DataDirectory", data.FullName));
+            using HttpClient http = own.CreateClient();
+            Assert.NotEqual("5", await http.GetStringAsync("/prices/tea"));
+            await http.PutAsync("/prices/tea/5", null);
+            Assert.NotEmpty(data.GetDirectories("silo-*", SearchOption.AllDirectories));
+        }
+
+        Assert.Empty(data.GetFileSystemInfos());
+        data.Delete();
+    }
+
+    [Fact]
     public async Task The_silos_of_a_test_cluster_share_one_grid()
     {
         #region test-cluster

@@ -39,7 +39,7 @@ public sealed class Caching
     {
         #region caching
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-        builder.AddGrid();                                                  // Call this first: startup reads the key ring.
+        builder.AddGrid();
         builder.Services.AddGridDistributedCache();                         // For sessions and any library that uses IDistributedCache.
         builder.Services.AddGridOutputCache();
         builder.Services.AddDataProtection().PersistKeysToGrid();

@@ -70,7 +70,10 @@ internal sealed partial class GridHybridCache
         catch (GridException unreachable)
         {
             if (!OutageTracker.IsRejection(unreachable))
-                LogNoTurn(unreachable, key);
+            {
+                LogLevel level = LevelOf(unreachable);
+                LogNoTurn(level, unreachable, key);
+            }
         }
 
         try
@@ -112,7 +115,11 @@ internal sealed partial class GridHybridCache
 
             // The client logs a known outage once.
             if (!OutageTracker.IsRejection(unreachable))
-                LogWithoutGrid(unreachable, key);
+            {
+                LogLevel level = LevelOf(unreachable);
+                LogWithoutGrid(level, unreachable, key);
+            }
+
             CachedEntry local = await create(_unknownTags, token).ConfigureAwait(false);
             TimeSpan lifetime = policy.LocalLifetime(policy.Expiration < MaxSilence ? policy.Expiration : MaxSilence);
             _entries.PutUnwatched(key, before, local, 0, SizeOf(local), lifetime);
@@ -175,21 +182,25 @@ internal sealed partial class GridHybridCache
         }
         catch (GridException notStored)
         {
-            LogWithoutGrid(notStored, key);
+            LogLevel level = LevelOf(notStored);
+            LogWithoutGrid(level, notStored, key);
         }
     }
 
-    [LoggerMessage(EventId = 1102, Level = LogLevel.Warning,
+    /// <summary>An outage fails every kind of call, and is still one event.</summary>
+    private LogLevel LevelOf(Exception failure) => _failures.LevelOf(0, failure is GridException { IsOutage: true } ? null : failure);
+
+    [LoggerMessage(EventId = 1102,
         Message = "Failed to read or write cache entry '{Key}' in the grid; the factory's result is not shared")]
-    private partial void LogWithoutGrid(Exception failure, string key);
+    private partial void LogWithoutGrid(LogLevel level, Exception failure, string key);
 
     [LoggerMessage(EventId = 1103, Level = LogLevel.Warning,
         Message = "Cache entry '{Key}' is too large for the grid ({Bytes} bytes); each node creates its own")]
     private partial void LogTooLarge(string key, int bytes);
 
-    [LoggerMessage(EventId = 1104, Level = LogLevel.Warning,
+    [LoggerMessage(EventId = 1104,
         Message = "Failed to lock cache entry '{Key}'; this node runs the factory without the lock")]
-    private partial void LogNoTurn(Exception failure, string key);
+    private partial void LogNoTurn(LogLevel level, Exception failure, string key);
 
     [LoggerMessage(
         EventId = 1105,

@@ -36,6 +36,9 @@ internal sealed partial class GridHybridCache
     {
         CancellationToken closing = _closing.Token;
 
+        // Creating the cache is no reason to start a silo.
+        await Keyspace.WhenHousekeepingIsAllowed(_grid.All).WaitAsync(closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
         // The watch needs all shards. One unavailable shard must not block the whole cache for long.
         using ITimer startTimeout = _time.CreateTimer(_ => _started.TrySetResult(), null, MaxSilence, Timeout.InfiniteTimeSpan);
         while (!closing.IsCancellationRequested)
@@ -62,7 +65,10 @@ internal sealed partial class GridHybridCache
             catch (Exception failure) when (failure is not OutOfMemoryException)
             {
                 if (!OutageTracker.IsRejection(failure))
-                    LogNotifyFailed(failure);
+                {
+                    LogLevel level = LevelOf(failure);
+                    LogNotifyFailed(level, failure);
+                }
             }
             finally
             {
@@ -75,9 +81,10 @@ internal sealed partial class GridHybridCache
 
     /// <summary>Waits for the first attempt to start the watch. A value that was loaded before it could not be cached locally.</summary>
     private Task WaitForWatchAsync(CancellationToken token) =>
-        _started.Task.IsCompleted || Keyspace.OutagesOf(_grid.All) is not { RejectsAll: true }
-            ? _started.Task.WaitAsync(token)
-            : Task.CompletedTask;
+        _started.Task.IsCompleted || CanStartWatch ? _started.Task.WaitAsync(token) : Task.CompletedTask;
+
+    private bool CanStartWatch =>
+        Keyspace.WhenHousekeepingIsAllowed(_grid.All).IsCompleted && Keyspace.OutagesOf(_grid.All) is not { RejectsAll: true };
 
     private void SetWatching(bool isWatching)
     {
@@ -131,7 +138,7 @@ internal sealed partial class GridHybridCache
         _loads.Clear();
     }
 
-    [LoggerMessage(EventId = 1106, Level = LogLevel.Warning,
+    [LoggerMessage(EventId = 1106,
         Message = "Failed to watch the cache's keyspace; the local cache is disabled until a retry succeeds")]
-    private partial void LogNotifyFailed(Exception failure);
+    private partial void LogNotifyFailed(LogLevel level, Exception failure);
 }

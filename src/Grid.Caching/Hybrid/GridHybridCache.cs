@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Grid.Client;
 using Grid.Client.Keyspaces;
+using Grid.Client.Telemetry;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -37,6 +38,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
     private readonly PendingLoads _loads = new();
     private readonly ConcurrentDictionary<Type, bool> _unreadableTypes = new();
     private readonly ILogger<GridHybridCache> _logger;
+    private readonly RepeatedEvents _failures;
     private readonly TimeProvider _time;
 
     /// <summary>
@@ -51,6 +53,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         _options = options.Value;
         _logger = logger;
         _time = time ?? TimeProvider.System;
+        _failures = new RepeatedEvents(_time);
         _defaults = EntryPolicy.CreateDefault(_options, services);
         _grid = new CacheKeyspace(grid, _options);
         _forms = new CacheSerializers(services, Keyspace.GuardOf(_grid.All));

@@ -11,6 +11,7 @@ internal sealed class ChangeFeeds
 
     private readonly Lock _lock = new();
     private readonly ulong _client = BitConverter.ToUInt64(Guid.NewGuid().ToByteArray()) | 1;
+    private readonly FeedRetries _retries = new();
     private readonly OperationDispatcher _dispatcher;
     private readonly int _pauseMs;
     private ShardPipeline[]? _shards;
@@ -54,7 +55,7 @@ internal sealed class ChangeFeeds
             {
                 // A shard holds one batch of polls for each client ID, and the IDs stay odd so that none is 0.
                 while (feeds.Count <= i)
-                    feeds.Add(new ShardFeed(_dispatcher, shard, shards.Length, _client + (2 * (ulong)feeds.Count), _pauseMs));
+                    feeds.Add(new ShardFeed(_dispatcher, shard, shards.Length, _client + (2 * (ulong)feeds.Count), _pauseMs, _retries));
                 if (feeds[i].Count < ReadersPerFeed)
                     return feeds[i];
             }

@@ -12,7 +12,8 @@ namespace Grid.Client.Feeds;
 /// Thread-safe. The reply to a superseded or timed-out poll is ignored. The next poll uses the same positions, so no change is delivered
 /// twice.
 /// </remarks>
-internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int shardCount, ulong client, int pauseMs) : IThreadPoolWorkItem
+internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int shardCount, ulong client, int pauseMs, FeedRetries retries)
+    : IThreadPoolWorkItem
 {
     /// <summary>How long a shard holds a poll that finds no changes.</summary>
     public const int WaitMs = 2000;
@@ -119,9 +120,20 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
             failures = isWell ? 0 : failures + 1;
             if (isWell)
                 continue;
-            ReportSilence(asking);
-            await Task.Delay(PauseAfter(failures), dispatcher.Clock.Time).ConfigureAwait(false);
+            do
+            {
+                ReportSilence(asking);
+                await Task.Delay(PauseAfter(failures), dispatcher.Clock.Time).ConfigureAwait(false);
+            }
+            while (MustWaitForTurn());
         }
+    }
+
+    private bool MustWaitForTurn()
+    {
+        long nowMs = dispatcher.Clock.NowMs;
+        return nowMs - Volatile.Read(ref _receivedAtMs) >= FeedRetries.MaxSilenceMs
+            && Count > 0 && !dispatcher.IsClosed && !retries.TryTakeTurn(nowMs);
     }
 
     /// <summary>Gets the readers that have buffer space. Returns false if the feed has no readers.</summary>
@@ -165,6 +177,7 @@ internal sealed class ShardFeed(OperationDispatcher dispatcher, int shard, int s
         }
 
         PooledBuffer reply = await call.ConfigureAwait(false);
+        retries.OnResponse(dispatcher.Clock.NowMs);
         try
         {
             if (!Read(reply.Span, asking))

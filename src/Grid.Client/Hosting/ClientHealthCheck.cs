@@ -10,12 +10,17 @@ internal sealed class ClientHealthCheck(IGrid grid, TimeSpan timeout) : IHealthC
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        OutageTracker? outages = Keyspace.OutagesOf(grid.GetKeyspace(OutageTracker.ProbeKeyspace));
+        IKeyspace probed = grid.GetKeyspace(OutageTracker.ProbeKeyspace);
+        OutageTracker? outages = Keyspace.OutagesOf(probed);
         HealthStatus status = context.Registration.FailureStatus;
         if (outages is { IsOptional: true } && status == HealthStatus.Unhealthy)
             status = HealthStatus.Degraded;
         if (outages is { IsOptional: true, HasOutage: true })
             return new HealthCheckResult(status, outages.CreateRejection().Message);
+
+        // A publisher runs the checks by itself, also while the host starts.
+        if (!Keyspace.WhenHousekeepingIsAllowed(probed).IsCompleted)
+            return new HealthCheckResult(status, "the silo of this application has not started yet");
         try
         {
             await grid.WaitUntilReadyAsync(timeout, cancellationToken).ConfigureAwait(false);

@@ -78,6 +78,10 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     /// <summary>Returns the guard of a keyspace's client. It reports nothing if the keyspace is not backed by one of Grid's own.</summary>
     public static TypeGuard GuardOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.TypeGuard ?? TypeGuard.Off;
 
+    /// <summary>Completes when a call can no longer start this process's silo prematurely. Await it before background work.</summary>
+    public static Task WhenHousekeepingIsAllowed(IKeyspace keyspace) =>
+        TryOf(keyspace)?.Calls.Dispatcher.Cluster.SiloStart?.AllowsHousekeeping ?? Task.CompletedTask;
+
     /// <summary>Like <see cref="Of"/>, but returns null if the keyspace is not backed by one of Grid's own.</summary>
     public static Keyspace? TryOf(IKeyspace? keyspace)
     {

@@ -14,11 +14,22 @@ internal sealed partial class LocalSiloStart(Func<Task> start, TimeSpan limit, I
     private readonly object _monitor = new();
     private readonly TaskCompletionSource _canSend = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly StartupSteps _steps = new();
     private bool _isHeld;
+    private bool _isReleased;
+    private bool _hasCalls;
+    private bool _hasThread;
+    private bool _hasWarned;
 
-    /// <summary>The tick count at which a call starts the silo, or <see cref="Never"/> before the first call.</summary>
+    /// <summary>The tick count at which a call starts the silo, or <see cref="Never"/> if no call will.</summary>
     private long _startAtMs = Never;
     private volatile bool _isOver;
+
+    public SiloStartMode Mode { get; init; }
+
+    /// <summary>Completes when Grid may make calls of its own, which must not be the reason why the silo starts.</summary>
+    public Task AllowsHousekeeping => Mode == SiloStartMode.FirstCall ? Task.CompletedTask : _begun.Task;
 
     /// <summary>Whether the silo has started, and the host no longer waits for Grid.</summary>
     public bool IsOver => _isOver;
@@ -37,37 +48,53 @@ internal sealed partial class LocalSiloStart(Func<Task> start, TimeSpan limit, I
         OnCanSend();
     }
 
-    /// <summary>Makes calls wait for <see cref="Release"/> before they start the silo, until the timeout of one of them expires.</summary>
+    /// <summary>Makes calls wait for <see cref="Release"/>, unless they keep the host from getting there for their whole timeout.</summary>
     public void Hold()
     {
         lock (_monitor)
             _isHeld = true;
     }
 
+    /// <summary>Records that the host begins its next service. Earlier calls have not blocked it, and never start the silo.</summary>
+    public void BeginStep()
+    {
+        lock (_monitor)
+        {
+            _steps.BeginNext();
+            if (_startAtMs > Environment.TickCount64)
+                _startAtMs = Never;
+        }
+    }
+
+    /// <summary>Records that the host starts the silo.</summary>
     public void Release()
     {
         lock (_monitor)
         {
-            _isHeld = false;
-            if (_startAtMs != Never)
+            _isReleased = true;
+            _begun.TrySetResult();
+            if (_hasCalls)
                 StartBy(Environment.TickCount64);
         }
     }
 
-    /// <summary>Starts the silo if necessary, and returns how long a call with the given timeout can wait.</summary>
+    /// <summary>Starts the silo if the call may do that, and returns how long a call with the given timeout can wait.</summary>
     public int BeginCall(int timeoutMs)
     {
         double leftMs;
         lock (_monitor)
         {
-            // The silo outlives the caller, so it must not inherit the caller's activity, scope or transaction. The thread pool may be
-            // blocked by callers that wait for the silo.
-            if (_startAtMs == Never)
-                new Thread(() => _ = StartAsync()) { IsBackground = true, Name = "Grid startup" }.UnsafeStart();
-
+            _hasCalls = true;
             long now = Environment.TickCount64;
-            StartBy(_isHeld ? now + timeoutMs : now);
-            leftMs = _startAtMs - now + limit.TotalMilliseconds;
+            StartBy(_isReleased ? now : Mode switch
+            {
+                SiloStartMode.Host => Never,
+                SiloStartMode.Default when _isHeld => _steps.IsCallerCurrent ? now + timeoutMs : Never,
+                _ => now,
+            });
+            leftMs = _startAtMs != Never ? _startAtMs - now + limit.TotalMilliseconds
+                : Mode == SiloStartMode.Host ? 0
+                : timeoutMs + limit.TotalMilliseconds;
         }
 
         return Failed.IsCompleted ? 0 : Math.Max(timeoutMs, (int)leftMs);
@@ -76,6 +103,9 @@ internal sealed partial class LocalSiloStart(Func<Task> start, TimeSpan limit, I
     /// <summary>Creates the error for a call that has not reached the cluster during the startup.</summary>
     public GridUnavailableException CreateError() => Failed.IsCompleted
         ? new($"The silo of this application has not started, so nothing was sent. {_failure.Task.Result.Message}", _failure.Task.Result)
+        : !_begun.Task.IsCompleted
+        ? new("The host has not started the silo of this application yet, so nothing was sent. Make the call in a service that is " +
+            "registered after AddGrid(). If the silo needs none of the earlier services, set Silo:StartMode to FirstCall.")
         : new($"The cluster of this application's silo was not ready within {limit.TotalSeconds:0.#} s, so nothing was sent. Start " +
             "the other instances, or raise Silo:StartWaitSeconds.");
 
@@ -83,18 +113,22 @@ internal sealed partial class LocalSiloStart(Func<Task> start, TimeSpan limit, I
     {
         _startAtMs = Math.Min(_startAtMs, tickCount);
         Monitor.Pulse(_monitor);
+        if (_hasThread || (_startAtMs == Never && _hasWarned))
+            return;
+
+        // The silo outlives the caller, so it must not inherit the caller's activity, scope or transaction. The thread pool may be
+        // blocked by callers that wait for the silo.
+        _hasThread = true;
+        new Thread(() => _ = StartAsync()) { IsBackground = true, Name = "Grid startup" }.UnsafeStart();
     }
 
     private async Task StartAsync()
     {
         try
         {
-            if (!WaitUntilDue(Environment.TickCount64 + WarningDelayMs))
-            {
-                LogWaiting();
-                WaitUntilDue(Never);
-            }
-
+            if (!WaitUntilDue())
+                return;
+            _begun.TrySetResult();
             await start().ConfigureAwait(false);
         }
         catch (Exception failure)
@@ -103,19 +137,32 @@ internal sealed partial class LocalSiloStart(Func<Task> start, TimeSpan limit, I
         }
     }
 
-    /// <summary>Blocks until the silo must start, or until the deadline. Returns whether it must start.</summary>
-    private bool WaitUntilDue(long deadlineMs)
+    /// <summary>Blocks until the silo must start. Returns false, and gives up the thread, if no waiting call can start it.</summary>
+    private bool WaitUntilDue()
     {
         lock (_monitor)
         {
-            while (Math.Min(_startAtMs, deadlineMs) - Environment.TickCount64 is > 0 and long leftMs)
-                Monitor.Wait(_monitor, (int)leftMs);
-            return _startAtMs <= deadlineMs;
+            long warnAtMs = Environment.TickCount64 + WarningDelayMs;
+            for (long now = Environment.TickCount64; now < _startAtMs; now = Environment.TickCount64)
+            {
+                if (!_hasWarned && now >= warnAtMs)
+                {
+                    _hasWarned = true;
+                    LogWaiting();
+                }
+
+                long wakeAtMs = Math.Min(_startAtMs, _hasWarned ? Never : warnAtMs);
+                if (wakeAtMs == Never)
+                    return _hasThread = false;
+                Monitor.Wait(_monitor, (int)(wakeAtMs - now));
+            }
+
+            return true;
         }
     }
 
     [LoggerMessage(EventId = 1290, Level = LogLevel.Warning,
-        Message = "A Grid call is waiting for the silo, which starts after other hosted services, or when the call's timeout expires. " +
-            "To avoid that delay, await the call in StartAsync of a service that is registered after UseOrleans() and AddGrid()")]
+        Message = "A Grid call is waiting for the silo, which starts after other hosted services. To avoid that delay, make the call in " +
+            "a service that is registered after UseOrleans() and AddGrid(), or set Silo:StartMode to FirstCall")]
     private partial void LogWaiting();
 }

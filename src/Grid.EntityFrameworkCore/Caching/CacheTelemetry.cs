@@ -44,6 +44,16 @@ internal sealed partial class CacheTelemetry(ILoggerFactory? loggers, IMeterFact
         "Failed to invalidate cached rows; retrying. Until then, other instances can read old rows. {Error}")]
     public partial void LogPostponed(string error);
 
+    [LoggerMessage(EventId = 6620, Level = LogLevel.Information, Message =
+        "The cached rows of the migrated tables are invalidated when the silo starts. If this process exits first, clear keyspace "
+        + "'{Keyspace}'.")]
+    public partial void LogAwaitingSilo(string keyspace);
+
+    [LoggerMessage(EventId = 6621, Level = LogLevel.Warning, Message =
+        "The silo has never started, so running instances can read old rows of the migrated tables. Clear keyspace '{Keyspace}', or "
+        + "run the migration with AddGridClient() or with Silo:StartMode set to FirstCall.")]
+    public partial void LogNeverInvalidated(string keyspace);
+
     [LoggerMessage(EventId = 6606, Level = LogLevel.Warning, Message =
         "Failed to evict committed changes from keyspace '{Keyspace}'; retrying. Until then, it can serve old rows. {Error}")]
     public partial void LogNotEvicted(string keyspace, string error);

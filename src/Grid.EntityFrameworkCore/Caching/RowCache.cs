@@ -26,7 +26,7 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
     /// <summary>The expiry of a table's token invalidates all of its rows at once, so it is rare.</summary>
     private static readonly TimeSpan TableTimeToLive = TimeSpan.FromDays(7);
 
-    /// <summary>A migration often runs before the host starts, when a call can wait for the startup of a silo.</summary>
+    /// <summary>A migration can run while a silo starts, when a call can wait for longer than its timeout.</summary>
     private static readonly TimeSpan MaxMigrationWait = TimeSpan.FromSeconds(10);
 
     private readonly CallOptions _lookup = new() { Timeout = options.LookupTimeout };
@@ -34,6 +34,9 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
 
     /// <summary>The tokens of the tables that were changed during an outage, or null if all have been deleted since.</summary>
     private volatile HashSet<string>? _postponed;
+
+    /// <summary>The start of this process's silo, if the postponed tokens wait for that.</summary>
+    private volatile Task _siloStart = Task.CompletedTask;
     private volatile bool _isDisposed;
     private volatile bool _expectsRows;
     private long _bypassUntil = long.MinValue;
@@ -119,6 +122,8 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
             return;
         try
         {
+            if (isMigration && TryPostponeUntilSiloStarts(tables))
+                return;
             await DeleteAsync(tokens).WaitAsync(isMigration ? MaxMigrationWait : Timeout.InfiniteTimeSpan).ConfigureAwait(false);
         }
         catch (Exception failure) when (isMigration && failure is not OutOfMemoryException)
@@ -135,7 +140,11 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
         }
     }
 
-    public void Dispose() => _isDisposed = true;
+    public void Dispose()
+    {
+        if (!Interlocked.Exchange(ref _isDisposed, true) && !_siloStart.IsCompleted)
+            telemetry.LogNeverInvalidated(options.Keyspace);
+    }
 
     /// <summary>A client whose host is not running can also throw an <see cref="InvalidOperationException"/>.</summary>
     public static bool IsOutage(Exception failure) => failure is GridException or InvalidOperationException;
@@ -212,8 +221,30 @@ internal sealed class RowCache(Lazy<IGrid> grid, EntityCacheOptions options, Cac
         }
     }
 
+    /// <summary>The silo may need the tables of a migration, and a process that only migrates must not join the cluster.</summary>
+    private bool TryPostponeUntilSiloStarts(IEnumerable<string> tables)
+    {
+        Task allowed = Keyspace.WhenHousekeepingIsAllowed(Entries.Bytes);
+        if (allowed.IsCompleted)
+            return false;
+        lock (_lock)
+        {
+            if (_postponed is null)
+            {
+                _postponed = [];
+                _siloStart = allowed;
+                telemetry.LogAwaitingSilo(options.Keyspace);
+                _ = Task.Run(RetryAsync);
+            }
+
+            _postponed.UnionWith(tables);
+            return true;
+        }
+    }
+
     private async Task RetryAsync()
     {
+        await _siloStart.ConfigureAwait(false);
         while (!_isDisposed && TakePostponed() is { } tables)
         {
             try

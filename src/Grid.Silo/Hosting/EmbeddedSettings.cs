@@ -54,6 +54,7 @@ internal sealed class EmbeddedSettings(IConfiguration configuration, SectionRead
             HasAnyPort = hasAnyPort,
             PrefersFreePorts = prefersFreePorts,
             StartWait = TimeSpan.FromSeconds(silo.StartWaitSeconds),
+            StartMode = silo.StartMode,
         };
     }
 

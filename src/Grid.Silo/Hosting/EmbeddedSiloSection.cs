@@ -1,3 +1,5 @@
+using Grid.Client.Pipelines;
+
 namespace Grid.Silo.Hosting;
 
 /// <summary>The <c>Silo</c> section of an application that calls <c>AddGrid()</c>.</summary>
@@ -28,4 +30,7 @@ internal sealed class EmbeddedSiloSection : SiloSection
     /// </summary>
     [Setting(Least = 1, Most = 3600, OrZero = true)]
     public int StartWaitSeconds { get; set; } = (int)HostSettings.DefaultStartWait.TotalSeconds;
+
+    /// <summary>Whether a call can start the silo before the host does.</summary>
+    public SiloStartMode StartMode { get; set; }
 }

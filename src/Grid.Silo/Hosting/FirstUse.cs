@@ -18,7 +18,7 @@ internal sealed class FirstUse : IDisposable
     {
         _services = services;
         TimeSpan limit = settings.StartWait > TimeSpan.Zero ? settings.StartWait : HostSettings.DefaultStartWait;
-        Calls = new LocalSiloStart(StartAsync, limit, logger);
+        Calls = new LocalSiloStart(StartAsync, limit, logger) { Mode = settings.StartMode };
     }
 
     private enum Owner { None, FirstUse, Host }

@@ -1,6 +1,7 @@
 using System.Net;
 using Grid.Client;
 using Grid.Client.Hosting;
+using Grid.Client.Pipelines;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -48,6 +49,9 @@ internal sealed class HostSettings(IConfiguration configuration, SectionReader r
 
     /// <summary>How long an application's startup waits for Grid to be ready.</summary>
     public TimeSpan StartWait { get; init; }
+
+    /// <summary>Whether a call can start an application's silo.</summary>
+    public SiloStartMode StartMode { get; init; }
 
     /// <summary>The configuration that the settings come from.</summary>
     public IConfiguration Configuration => configuration;

@@ -49,6 +49,11 @@ internal static class HostedSilo
             services.AddSingleton<FirstUse>().AddSingleton(static provider => provider.GetRequiredService<FirstUse>().Calls);
             services.AddHostedService<HostedSettings>();
             services.AddHostedService<PersistenceHint>();
+            KeyRingPreload.MoveBehind(services, typeof(SiloService));
+            services.AddSingleton<IPostConfigureOptions<GridOptions>>(static provider => provider.GetRequiredService<TestDataDirectory>());
+            services.AddSingleton<TestDataDirectory>();
+            services.AddSingleton<DevelopmentRestart>();
+            StartupLog.AddTo(services, setup);
             services.AddSingleton<IConfigurationValidator, SafeguardValidator>();
             services.AddSingleton<SetupWarnings>();
             services.AddSingleton<OptionalStart>();

@@ -1,6 +1,7 @@
 using Grid.Client.Hosting;
 using Grid.Consensus;
 using Grid.Silo.Membership;
+using Grid.Silo.Metadata;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
@@ -16,6 +17,7 @@ internal sealed class SetupWarnings(
     IOptions<ClusterOptions> cluster,
     IOptions<EndpointOptions> endpoints,
     IOptions<ClusterMembershipOptions> orleans,
+    DevelopmentRestart restart,
     RegisterSettings? embeddedStore = null)
 {
     private const int MinSilosForFailover = 3;
@@ -43,6 +45,8 @@ internal sealed class SetupWarnings(
             yield return ignored;
         if (embeddedStore is { Silos.Count: > 0 } && grid.Value is { Profile: GridProfile.Cache, DataDirectory.Length: 0 })
             yield return TokensCanDecrease;
+        if (restart.Warning is { } needsOperator)
+            yield return needsOperator;
         if (setup.UsesEmbeddedStore || setup.UsesDevelopmentClustering)
             yield break;
 

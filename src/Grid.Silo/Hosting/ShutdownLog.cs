@@ -24,15 +24,7 @@ internal sealed class ShutdownLog : ILifecycleParticipant<ISiloLifecycle>
         observer.Subscribe(nameof(ShutdownLog), ServiceLifecycleStage.Last, static _ => Task.CompletedTask, _ => OnStopAsync());
 
     /// <summary>Adds a rule that differs from the application's own rule for the category only during shutdown.</summary>
-    internal void AddRule(LoggerFilterOptions log)
-    {
-        LoggerFilterRule? own = log.Rules
-            .Where(static rule => rule.ProviderName is null && Source.StartsWith(rule.CategoryName ?? "", StringComparison.OrdinalIgnoreCase))
-            .OrderBy(static rule => rule.CategoryName?.Length ?? 0)
-            .LastOrDefault();
-        log.Rules.Add(new LoggerFilterRule(null, Source, own is null ? log.MinLevel : own.LogLevel, (provider, category, level) =>
-            !(_isStopping && level == LogLevel.Warning) && (own?.Filter?.Invoke(provider, category, level) ?? true)));
-    }
+    internal void AddRule(LoggerFilterOptions log) => HiddenWarnings.AddRule(log, Source, () => _isStopping);
 
     internal Task OnStopAsync()
     {

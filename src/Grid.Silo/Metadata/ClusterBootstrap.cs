@@ -272,7 +272,8 @@ internal sealed partial class ClusterBootstrap(
     {
         int shardCount = settings.Current.ShardCount;
         bool isAlone = settings.Current.BootstrapSilos <= 1 && membership.Current.Alive.All(silo => silo == membership.Local);
-        if (!settings.Current.ResumesWithoutMetadata || !isAlone || RecordsFromCopies.Plan(host, shardCount) is not { } planned)
+        bool mayResume = settings.Current.ResumesWithoutMetadata || services.GetService<DevelopmentRestart>() is { MayResume: true };
+        if (!mayResume || !isAlone || RecordsFromCopies.Plan(host, shardCount) is not { } planned)
             return false;
         foreach (ShardRecord record in planned)
             await records.CreateAsync(record);

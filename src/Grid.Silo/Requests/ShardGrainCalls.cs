@@ -1,12 +1,13 @@
 using System.Collections.Concurrent;
 using Grid.Client.Contracts;
+using Grid.Client.Routes;
 using Grid.Formats.Buffers;
 using Grid.Transport;
 
 namespace Grid.Silo.Requests;
 
 /// <summary>Sends a batch that has no route to its shard's grain, which Orleans locates or activates. Thread-safe.</summary>
-internal sealed class ShardGrainCalls(IGrainFactory grains, SuspensionWatch watch) : IShardTransport
+internal sealed class ShardGrainCalls(IGrainFactory grains, ICallWatch watch) : IShardTransport
 {
     private readonly ConcurrentDictionary<int, IShardGrain> _shards = new();
 

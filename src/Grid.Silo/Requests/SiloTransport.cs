@@ -38,11 +38,14 @@ internal sealed class SiloTransport : IGridTransport
         TimeProvider time,
         Lanes lanes,
         PairSender replication,
-        SocketLoops loops)
+        SocketLoops loops,
+        StoppedCalls? stopped = null)
     {
         _shards = shards;
-        _cluster = new ClusterInfoCalls(grains, new SuspensionWatch(membership));
-        _grains = new BoundedCalls(new ShardGrainCalls(grains, new SuspensionWatch(membership)), BoundedCalls.MaxBytes);
+        ICallWatch watch = new SuspensionWatch(membership);
+        watch = stopped?.Guard(watch) ?? watch;
+        _cluster = new ClusterInfoCalls(grains, watch);
+        _grains = new BoundedCalls(new ShardGrainCalls(grains, watch), BoundedCalls.MaxBytes);
         int maxBundles = options.Value.BundlesInFlightMax;
         _own = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, maxBundles));
         _relayed = new SiloRoutes(maxBundles == 0 ? null : silo => CreateRoute(silo, MaxRelayedBundles));

@@ -32,6 +32,7 @@ internal sealed class SeparateSiloSetup(IServiceCollection application)
         services.AddOptions().AddMetrics().AddSingleton(setup);
         services.AddSingleton(provider => new SeparateSilo(provider, setup));
         services.AddHostedService<SeparateSiloService>();
+        KeyRingPreload.MoveBehind(services, typeof(SeparateSiloService));
         DrainingHost.AddTo(services, static application => application.GetRequiredService<SeparateSilo>().Services);
         services.Insert(0, ServiceDescriptor.Transient(CreateShutdownTimeout));
         Expose<IGrid>();

@@ -5,7 +5,6 @@ using Grid.Client.Security;
 using Grid.Consensus;
 using Grid.Server.Configuration;
 using Grid.Server.Terminals;
-using Grid.Silo;
 using Grid.Silo.Hosting;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -42,7 +41,7 @@ internal sealed class DefaultClustering(ServerSettings settings)
         if (!settings.IsFirst)
             await FollowFirstSiloAsync();
         else if (HasCopiesWithoutMetadata())
-            settings.ResumesWithoutMetadata = !SharesClusterWithAnotherFolder();
+            settings.ResumesWithoutMetadata = !UnusedSiloFolder.SharesCluster(settings.Grid, _own);
         else if (DefaultSeed() is { } seed)
             await JoinIfRunningAsync(seed);
     }
@@ -107,23 +106,4 @@ internal sealed class DefaultClustering(ServerSettings settings)
 
     private bool HasCopiesWithoutMetadata() =>
         Directory.Exists(settings.Grid.FolderOf(_own, "copies")) && !Directory.Exists(settings.Grid.FolderOf(_own, "records"));
-
-    /// <summary>Returns whether the data directory shows that the cluster had other silos, whose copies may be newer.</summary>
-    private bool SharesClusterWithAnotherFolder()
-    {
-        try
-        {
-            string own = BootstrappingAt(_own.Port);
-            return Directory.EnumerateDirectories(settings.Grid.DataDirectory, GridOptions.SiloFolderPrefix + "*")
-                .Select(UnusedSiloFolder.PortOf)
-                .Any(port => port > 0 && port != _own.Port && BootstrappingAt(port) == own);
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or OrleansConfigurationException)
-        {
-            // Leave the decision to the operator.
-            return true;
-        }
-
-        string BootstrappingAt(int port) => new ClusterMark(settings.Grid, SiloAddress.New(_own.Address, port, 0)).Founding;
-    }
 }

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Client.Keyspaces;
 
 namespace Grid.EntityFrameworkCore.Caching.Invalidation;
 
@@ -47,6 +48,10 @@ internal sealed class WriterLeases(Lazy<IGrid> grid, IStoreKeyspace store, Entit
     /// <summary>Runs one round. Calls must not overlap, and the next one repeats whatever has failed.</summary>
     public async Task RunRoundAsync(CancellationToken cancellation)
     {
+        // A round is no reason to start a silo, which may need a migration that is still running.
+        if (!Keyspace.WhenHousekeepingIsAllowed(grid.Value.GetKeyspace(options.Keyspace)).IsCompleted)
+            return;
+
         // A full keyspace refuses the renewal, which must not prevent evictions.
         if (_isWriter)
             await RenewAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
