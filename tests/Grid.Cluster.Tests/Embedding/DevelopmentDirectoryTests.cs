@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Grid.Client;
 using Grid.Cluster.Tests.Server;
 using Grid.Silo;
 using Grid.Silo.Metadata;
-using Grid.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

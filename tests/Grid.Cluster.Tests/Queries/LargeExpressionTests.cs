@@ -82,7 +82,7 @@ public sealed class LargeExpressionTests : IDisposable
 
     private static T Repeat<T>(int count, T first, Func<T, T> next) => Enumerable.Range(0, count).Aggregate(first, (last, _) => next(last));
 
-    private static Expression Alternatives(int count) => Enumerable.Range(0, count)
+    private static BinaryExpression Alternatives(int count) => Enumerable.Range(0, count)
         .Select(static value => Expression.Equal(Number, Expression.Constant(value)))
         .Aggregate(Expression.OrElse);
 

@@ -101,6 +101,29 @@ internal sealed class PreviousRelease
         return files;
     }
 
+    /// <summary>Extracts the sources of this or an earlier release into a folder.</summary>
+    public static async Task ExportAsync(string root, string commit, string source)
+    {
+        using TemporaryDirectory home = new();
+        string git = await FindGitAsync(root);
+        string archive = Path.Combine(home.Sub("archive"), "release.zip");
+        string[] paths = ["src", "deploy", "silo.json", ".editorconfig"];
+        (await RunAsync(root, git, ["archive", "-0", "--output", archive, commit, .. paths])).Expect(0);
+        await ZipFile.ExtractToDirectoryAsync(archive, source, TestContext.Current.CancellationToken);
+    }
+
+    /// <summary>Builds the project in a folder of such sources.</summary>
+    public static async Task BuildAsync(string project)
+    {
+        // Lower the priority, because the silos of other tests need the CPUs. A second MSBuild process would only add its startup.
+        string[] build =
+        [
+            "dotnet", "build", "-m:1", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false",
+            "-p:ProduceReferenceAssembly=false", "-p:Features=run-nullable-analysis=never",
+        ];
+        (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
+    }
+
     private static async Task<PreviousRelease> FindOrBuildAsync()
     {
         string root = ConfigurationPagesTests.Root();
@@ -111,19 +134,13 @@ internal sealed class PreviousRelease
             return new PreviousRelease(folder);
 
         using TemporaryDirectory home = new();
-        string source = await ExportAsync(root, home);
+        string source = home.Sub("source");
+        await ExportAsync(root, Commit, source);
         string project = Directory.CreateDirectory(Path.Combine(source, "src", "Load")).FullName;
         File.WriteAllText(Path.Combine(project, "load.csproj"), ClientProject);
         File.WriteAllText(Path.Combine(project, "Program.cs"), ClientProgram);
         File.WriteAllText(Path.Combine(project, "UpgradeLoad.cs"), load);
-
-        // Lower the priority, because the silos of other tests need the CPUs. A second MSBuild process would only add its startup.
-        string[] build =
-        [
-            "dotnet", "build", "-m:1", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false",
-            "-p:ProduceReferenceAssembly=false", "-p:Features=run-nullable-analysis=never",
-        ];
-        (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
+        await BuildAsync(project);
 
         // The folder appears in one step, so that an interrupted run leaves no incomplete release.
         string incomplete = $"{folder}.{Environment.ProcessId}.tmp";
@@ -144,18 +161,6 @@ internal sealed class PreviousRelease
             lookup.ExitCode != 0,
             $"{need}, which is missing here. Use a full clone, or run 'git fetch --unshallow'. Git reported: {lookup.Errors.Trim()}");
         return git;
-    }
-
-    /// <summary>Extracts the release's sources, and returns their folder.</summary>
-    private static async Task<string> ExportAsync(string root, TemporaryDirectory home)
-    {
-        string git = await FindGitAsync(root);
-        string archive = Path.Combine(home.Sub("archive"), "release.zip");
-        string[] paths = ["src", "deploy", "silo.json", ".editorconfig"];
-        (await RunAsync(root, git, ["archive", "-0", "--output", archive, Commit, .. paths])).Expect(0);
-        string source = home.Sub("source");
-        await ZipFile.ExtractToDirectoryAsync(archive, source, TestContext.Current.CancellationToken);
-        return source;
     }
 
     private static void CopyOutput(string project, string target)
