@@ -99,8 +99,11 @@ public sealed class FirstUseTests
     {
         using TcpListener other = new(IPAddress.Loopback, 0);
         other.Start();
-        using IHost host = Build(static _ => { }, $"Silo:GatewayPort={((IPEndPoint)other.LocalEndpoint).Port}");
-        await AssertFailsAsync(host, "is in use");
+        using IHost host = Build(static _ => { }, $"Silo:GatewayPort={((IPEndPoint)other.LocalEndpoint).Port}", "Silo:StartWaitSeconds=1");
+
+        // The first call can reach the startup limit while the silo still waits for the port.
+        await Until.AnswersAsync("a call reports the port", async () =>
+            (await Assert.ThrowsAsync<GridUnavailableException>(() => WriteAsync(host.Services))).Message.Contains("is in use", StringComparison.Ordinal));
         await AssertFailsAsync(host, "is in use");
         Assert.Contains("is in use", (await Assert.ThrowsAsync<GridException>(() => host.StartAsync(Token))).Message);
     }
