@@ -52,7 +52,7 @@ internal static class HostedSilo
             KeyRingPreload.MoveBehind(services, typeof(SiloService));
             services.AddSingleton<IPostConfigureOptions<GridOptions>>(static provider => provider.GetRequiredService<TestDataDirectory>());
             services.AddSingleton<TestDataDirectory>();
-            services.AddSingleton<DevelopmentRestart>();
+            services.AddLoop<DevelopmentRestart>();
             StartupLog.AddTo(services, setup);
             services.AddSingleton<IConfigurationValidator, SafeguardValidator>();
             services.AddSingleton<SetupWarnings>();

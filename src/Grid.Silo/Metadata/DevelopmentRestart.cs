@@ -1,5 +1,8 @@
 using System.Net;
+using Grid.Silo.Membership;
+using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Storage;
@@ -7,15 +10,20 @@ using Orleans.Storage;
 namespace Grid.Silo.Metadata;
 
 /// <summary>Decides whether an application's silo with <c>UseLocalhostClustering()</c> can resume from its data directory.</summary>
-/// <remarks>Such a cluster keeps its metadata in the memory of its first silo, so every restart of that silo loses the metadata.</remarks>
+/// <remarks>
+/// Such a cluster keeps its metadata in the memory of its first silo, so every restart of that silo loses the metadata. A file in the
+/// silo's folder states that no other silo has ever joined, whose copies could be newer.
+/// </remarks>
 internal sealed class DevelopmentRestart(
     IServiceProvider services,
     IOptions<GridOptions> grid,
     IOptions<EndpointOptions> endpoints,
-    IOptions<DevelopmentClusterMembershipOptions> development)
+    IOptions<DevelopmentClusterMembershipOptions> development,
+    SiloMembership membership,
+    ILogger<DevelopmentRestart> logger) : SiloLoop
 {
-    /// <summary>Whether the copies on this silo's disk are the only ones that the data directory shows.</summary>
-    public bool MayResume => Applies && IsFirstSilo && !UnusedSiloFolder.SharesCluster(grid.Value, Own);
+    /// <summary>Whether the copies on this silo's disk are the only ones.</summary>
+    public bool MayResume => Applies && IsFirstSilo && File.Exists(AloneFile);
 
     /// <summary>The warning for a silo that cannot be the only one of its cluster, or null.</summary>
     public string? Warning => Applies && (!IsFirstSilo || grid.Value.BootstrapSilos > 1)
@@ -24,6 +32,14 @@ internal sealed class DevelopmentRestart(
             "ConnectionStrings:grid."
         : null;
 
+    /// <inheritdoc/>
+    protected override ILogger Logger => logger;
+
+    /// <summary>Precedes the bootstrap, which marks the folder.</summary>
+    protected override int Stage => ServiceLifecycleStage.RuntimeServices;
+
+    private string AloneFile => grid.Value.FolderOf(Own, "alone")!;
+
     private IPEndPoint Own => new(endpoints.Value.AdvertisedIPAddress, endpoints.Value.SiloPort);
 
     private bool IsFirstSilo => Own.Equals(development.Value.PrimarySiloEndpoint);
@@ -31,4 +47,21 @@ internal sealed class DevelopmentRestart(
     private bool Applies => grid.Value.DataDirectory.Length > 0
         && development.Value.PrimarySiloEndpoint is not null
         && services.GetKeyedService<IGrainStorage>(grid.Value.RecordStorage) is DevelopmentGrainStorage;
+
+    protected override Task PrepareAsync(CancellationToken cancellation)
+    {
+        if (!Applies || !IsFirstSilo || new ClusterMark(grid.Value, SiloAddress.New(Own, 0)).Founding.Length > 0)
+            return Task.CompletedTask;
+        Directory.CreateDirectory(Path.GetDirectoryName(AloneFile)!);
+        return File.WriteAllTextAsync(AloneFile, "", cancellation);
+    }
+
+    /// <summary>Also runs with another clustering provider, because the application may return to this one.</summary>
+    protected override async Task RunAsync(CancellationToken stopping)
+    {
+        if (grid.Value.DataDirectory.Length == 0 || !File.Exists(AloneFile))
+            return;
+        if (await membership.Updates.AnyAsync(_ => membership.Current.Alive.Any(silo => silo != membership.Local), stopping))
+            File.Delete(AloneFile);
+    }
 }

@@ -45,7 +45,7 @@ public sealed class DevelopmentDirectoryTests : IDisposable
         using IHost second = await StartAsync(2);
 
         Assert.Single(_log, static line => line.Contains("Remove UseLocalhostClustering()"));
-        await Until.TrueAsync("the second silo has marked its folder", () => !restart.MayResume);
+        await Until.TrueAsync("the first silo has noticed the second", () => !restart.MayResume);
         await second.StopAsync(Token);
         await first.StopAsync(Token);
     }
@@ -62,7 +62,7 @@ public sealed class DevelopmentDirectoryTests : IDisposable
                     .UseLocalhostClustering(_ports[port], _ports[port + 1], first)
                     .AddGrid(static grid => grid.ShardCount = 2))
                 .Logging.AddProvider(new LineLog(_log)),
-            $"Grid:DataDirectory={_home.Sub("data")}", EmbeddedHost.LongTimeout);
+            $"Grid:DataDirectory={_home.Sub($"data-{port}")}", EmbeddedHost.LongTimeout);
         await host.StartAsync(Token);
         return host;
     }
