@@ -31,6 +31,9 @@ internal sealed partial class LocalSiloStart(Func<Task> start, TimeSpan limit, I
     /// <summary>Completes when Grid may make calls of its own, which must not be the reason why the silo starts.</summary>
     public Task AllowsHousekeeping => Mode == SiloStartMode.FirstCall ? Task.CompletedTask : _begun.Task;
 
+    /// <summary>Whether the host is starting the services that precede the silo, whose own work must not start it.</summary>
+    public bool IsHeld => Volatile.Read(ref _isHeld) && !AllowsHousekeeping.IsCompleted;
+
     /// <summary>Whether the silo has started, and the host no longer waits for Grid.</summary>
     public bool IsOver => _isOver;
 

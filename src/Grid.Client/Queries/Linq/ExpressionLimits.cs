@@ -10,7 +10,7 @@ namespace Grid.Client.Queries.Linq;
 /// </remarks>
 internal sealed class ExpressionLimits : ExpressionVisitor
 {
-    public const int MaxDepth = 1000;
+    public const int MaxDepth = 2000;
 
     /// <summary>A node that occurs several times counts each time.</summary>
     private const int MaxNodes = 1_000_000;
@@ -27,7 +27,8 @@ internal sealed class ExpressionLimits : ExpressionVisitor
 
     /// <summary>The message has no part of the expression, because formatting it needs the same recursion.</summary>
     public static NotSupportedException TooLarge() => new(
-        $"A query can have at most {Formats.Queries.Term.MaxNodes} parts, nested at most {Formats.Queries.Term.MaxDepth} deep. " +
+        $"A query can have at most {Formats.Queries.Term.MaxNodes} parts, nested at most {Formats.Queries.Term.MaxDepth} deep, " +
+        $"and its expression can be nested at most {MaxDepth} deep, or as far as the thread's stack allows. " +
         "Replace many alternatives with Contains, or run several queries.");
 
     public override Expression? Visit(Expression? node)
