@@ -57,6 +57,9 @@ internal sealed class GatewayConnections(TimeProvider time)
             connection.Abort();
     }
 
+    /// <summary>Calls <see cref="Reset"/> for all established connections.</summary>
+    public void ResetAll() => Array.ForEach(GetEstablished(), Reset);
+
     private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp) < QuarantineTime;
 
     private bool Remove(GatewayConnection connection)

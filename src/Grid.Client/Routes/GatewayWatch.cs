@@ -50,12 +50,18 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
             builder.Use(next => context => connections.RunAsync(context, next));
         });
 
+        // A silo has the manifest itself, and its calls should not pay for a filter.
+        if (!services.Any(static service => service.ServiceType == typeof(ILocalSiloDetails)))
+        {
+            services.AddSingleton<IOutgoingGrainCallFilter>(static provider => new FirstManifestFilter(
+                provider, IsOff(provider) ? null : provider.GetRequiredService<GatewayConnections>().ResetAll, TimeOf(provider)));
+        }
+
         static TimeProvider TimeOf(IServiceProvider provider) => provider.GetService<TimeProvider>() ?? TimeProvider.System;
     }
 
     /// <summary>Returns the watch of an Orleans client, or null if it has none or the application has turned it off.</summary>
-    public static GatewayWatch? Find(IServiceProvider services) =>
-        services.GetRequiredService<IOptions<GridTransportOptions>>().Value.KeepOrleansTransport ? null : services.GetService<GatewayWatch>();
+    public static GatewayWatch? Find(IServiceProvider services) => IsOff(services) ? null : services.GetService<GatewayWatch>();
 
     ValueTask<T> ICallWatch.CallAsync<T>(Func<ValueTask<T>> call, TimeSpan holdTime) => new(call().AsTask().WatchedBy(this, holdTime));
 
@@ -88,6 +94,9 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
 
         await call.ConfigureAwait(false);
     }
+
+    private static bool IsOff(IServiceProvider services) =>
+        services.GetRequiredService<IOptions<GridTransportOptions>>().Value.KeepOrleansTransport;
 
     /// <summary>Joins the probe in progress, or starts one.</summary>
     private Task<ProbeResult> ProbeAsync()

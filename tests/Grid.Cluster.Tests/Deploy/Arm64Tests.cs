@@ -1,9 +1,6 @@
 using Grid.Client;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Orleans.Configuration;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Deploy;
@@ -50,9 +47,8 @@ public sealed class Arm64Tests : IDisposable
         ChildProcess silo = cluster.Silo(cluster.StartSilo(sameAs: 0));
         await Until.OverAsync("the emulated silo starts", WaitForBannerAsync(silo), EmulationTime);
 
-        using IHost client = CreatePatientClient(cluster.GatewayPort(0));
-        await Until.OverAsync("the client connects", client.StartAsync(Token), EmulationTime);
-        IKeyspace<int, string> entries = client.Services.GetRequiredService<IGrid>().GetKeyspace<int, string>(Keyspace);
+        await cluster.ConnectAsync(0);
+        IKeyspace<int, string> entries = cluster.Grid.GetKeyspace<int, string>(Keyspace);
         try
         {
             for (int key = 0; key < Entries; key++)
@@ -62,19 +58,6 @@ public sealed class Arm64Tests : IDisposable
         {
             Assert.Fail($"{failure}\n{cluster.DescribeSilos()}");
         }
-
-        await client.StopAsync(Token);
-    }
-
-    /// <summary>The emulated silo's first handshake can exceed the default connection timeout of 2 s.</summary>
-    private static IHost CreatePatientClient(int gatewayPort)
-    {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.UseOrleansClient(client => client
-            .UseLocalhostClustering(gatewayPort, serviceId: "grid", clusterId: "grid")
-            .Configure<ConnectionOptions>(static connections => connections.OpenConnectionTimeout = EmulationTime)
-            .AddGridClient(static grid => grid.Timeout = TimeSpan.FromMinutes(1)));
-        return builder.Build();
     }
 
     private Task<GridProcesses> StartWithDataAsync() =>
