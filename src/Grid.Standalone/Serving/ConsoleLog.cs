@@ -11,6 +11,11 @@ internal static class ConsoleLog
     /// <summary>The log category for messages that the console omits because the banner or an error shows the same information.</summary>
     public const string BannerCategory = "Grid.Server.Started";
 
+    /// <summary>
+    /// The number of lines that wait for a slow reader of the output. Further ones are dropped, and the log then states how many.
+    /// </summary>
+    private const int MaxQueuedLines = 16_384;
+
     /// <summary>Returns whether the log is JSON. The standard output then has no banner, because a collector parses every line.</summary>
     public static bool IsJson(ServerSettings settings) => string.Equals(
         settings.Configuration.Root["Logging:Console:FormatterName"], ConsoleFormatterNames.Json, StringComparison.OrdinalIgnoreCase);
@@ -24,6 +29,11 @@ internal static class ConsoleLog
             console.SingleLine = true;
             console.TimestampFormat = "HH:mm:ss.fff ";
             console.ColorBehavior = Console.IsOutputRedirected ? LoggerColorBehavior.Disabled : LoggerColorBehavior.Default;
+        });
+        logging.Services.Configure<ConsoleLoggerOptions>(static console =>
+        {
+            console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite;
+            console.MaxQueueLength = MaxQueuedLines;
         });
         logging.Services.Configure<JsonConsoleFormatterOptions>(static console => console.TimestampFormat = "O");
         string formatter = SystemdJournal.HasStandardOutput ? ConsoleFormatterNames.Systemd : ConsoleFormatterNames.Simple;
