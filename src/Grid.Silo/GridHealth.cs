@@ -1,5 +1,6 @@
 using Grid.Node.Copies;
 using Grid.Node.Disks;
+using Grid.Silo.Disks;
 using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
@@ -95,7 +96,7 @@ public sealed class GridHealth
             problems.Add(missing);
         if (HasJoined && !_role.Leaves)
             problems.AddRange(_resources.GetPortObstacles());
-        if (_voters?.Obstacle() is { } voters)
+        if (_voters?.Obstacle() is { } voters && !SharedDiskFault.IsPossible(_voters.Last))
             problems.Add(voters);
         if (_role.DrainsByHand)
             problems.Add("the silo is draining at an operator's request");

@@ -17,6 +17,7 @@ internal sealed class CopyDisk(string? folder, INodeSettings settings, IDiskEven
     private volatile string? _failure;
     private volatile string? _restoring;
     private volatile Room? _room;
+    private volatile bool _hasFailed;
     private long _polledAt;
     private long _safeAt;
 
@@ -30,6 +31,9 @@ internal sealed class CopyDisk(string? folder, INodeSettings settings, IDiskEven
     /// The reason why writes are failing, or null. A disk that has stalled for too long counts as failing even without an error.
     /// </summary>
     public string? Trouble => _failure ?? (Lag is var lag && lag.TotalMilliseconds >= settings.Current.MaxDiskLagMs ? $"no disk write has completed for {lag.TotalSeconds:0} s" : null);
+
+    /// <summary>Whether the last write ended with an error of the disk. A stall or a lack of memory does not count.</summary>
+    public bool HasFailed => _hasFailed;
 
     /// <summary>The progress of the restore at startup, or null before and after it.</summary>
     public string? Restoring
@@ -94,9 +98,12 @@ internal sealed class CopyDisk(string? folder, INodeSettings settings, IDiskEven
     public void NoteIdle() => Volatile.Write(ref _safeAt, 0);
 
     /// <summary>Reports a failed write.</summary>
+    /// <param name="reason">The error.</param>
+    /// <param name="isStarved">Whether the process lacked memory or file handles.</param>
     /// <returns>True if the disk was healthy before.</returns>
-    public bool Failed(string reason)
+    public bool Failed(string reason, bool isStarved = false)
     {
+        _hasFailed = !isStarved;
         bool isNew = _failure is null;
         _failure = reason;
         events.OnFailed(reason);
@@ -109,6 +116,7 @@ internal sealed class CopyDisk(string? folder, INodeSettings settings, IDiskEven
     {
         bool wasBroken = _failure is not null;
         _failure = null;
+        _hasFailed = false;
         events.OnWritten();
         return wasBroken;
     }

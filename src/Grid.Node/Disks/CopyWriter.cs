@@ -235,7 +235,7 @@ internal sealed partial class CopyWriter(CopyHost host, CopyDisk disk, CopyBases
             bool isStarved = ResourceShortage.Is(failure);
             foreach (HostedCopy hosted in _reported)
                 hosted.Use(copy => MarkFailed(copy, isStarved));
-            if (disk.Failed(failure.Message))
+            if (disk.Failed(failure.Message, isStarved))
                 LogFailed(failure);
             return false;
         }

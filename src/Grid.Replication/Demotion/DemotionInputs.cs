@@ -24,6 +24,9 @@ internal readonly record struct DemotionInputs
     /// <summary>The result of <see cref="FlushMeter.EndWindow"/>.</summary>
     public required DelayWindow? Disk { get; init; }
 
+    /// <summary>Whether writes to this silo's disk end with errors, while most silos have no such fault.</summary>
+    public bool HasFailedDisk { get; init; }
+
     /// <summary>The silence after which this silo was suspended in the window, or null if no suspension began.</summary>
     public required long? SuspendedAfterMs { get; init; }
 }

@@ -29,6 +29,11 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
     private const int SuspensionsToDemote = 3;
     private const int SuspensionHorizonMs = 300_000;
 
+    /// <summary>
+    /// Disks of one size fill up together. The other silos report theirs within this many windows, which excuses this one.
+    /// </summary>
+    private const int FailedWindowsToDemote = 3;
+
     private readonly DelayHistory _disk = new();
     private readonly Probation _probation = new();
     private readonly Queue<long> _suspendedAtMs = new();
@@ -38,6 +43,7 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
     private long _syncGraceEndsMs = long.MinValue;
     private long _flushedAtMs;
     private long _diskPeakEndsMs;
+    private int _failedDiskWindows;
 
     /// <summary>The silos that were recently reported as slow. This silo must send heartbeats to them.</summary>
     public IReadOnlyCollection<string> Watched => _watchedUntilMs.Keys;
@@ -74,6 +80,7 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
             .Min(StringComparer.Ordinal);
         ReportSlowPeer(demotedPeer);
         UpdateWatched(inputs.Peers.Values, nowMs);
+        _failedDiskWindows = inputs.HasFailedDisk ? Math.Min(_failedDiskWindows + 1, FailedWindowsToDemote) : 0;
         JudgeDisk(inputs, nowMs);
         ReportDisk(inputs, nowMs);
 
@@ -96,8 +103,9 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
 
         if (!Report.IsDemoted)
         {
-            // A suspension can cause a sync, which must not excuse the next suspension.
-            if (nowMs < _settlesAtMs || (nowMs < _syncGraceEndsMs && cause != DemotionCause.Suspensions))
+            // A suspension can cause a sync, which must not excuse the next suspension. Nothing excuses a disk's errors.
+            bool isExcused = nowMs < _settlesAtMs || (nowMs < _syncGraceEndsMs && cause != DemotionCause.Suspensions);
+            if (isExcused && _failedDiskWindows < FailedWindowsToDemote)
                 return;
             _probation.OnDemoted(nowMs);
         }
@@ -110,6 +118,8 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
 
     private (DemotionCause Cause, long DelayMs) FindCause(in DemotionInputs inputs)
     {
+        if (_failedDiskWindows == FailedWindowsToDemote)
+            return (DemotionCause.Disk, 0);
         if (inputs.SuspendedAfterMs is { } silenceMs && (Report.IsDemoted || _suspendedAtMs.Count >= SuspensionsToDemote))
             return (DemotionCause.Suspensions, silenceMs);
         SlownessReport[] witnesses = [.. inputs.Peers.Values.Where(report => report.SlowPeer == own)];

@@ -8,7 +8,9 @@ internal enum DemotionCause
     /// <summary>A quorum of the silo's peers receives its responses late.</summary>
     Responses = 1,
 
-    /// <summary>Persisted writes wait much longer for its disk than for those of its peers.</summary>
+    /// <summary>
+    /// Persisted writes wait much longer for its disk than for those of its peers. A delay of 0 means that it has failed.
+    /// </summary>
     Disk = 2,
 
     /// <summary>It has been suspended repeatedly. Version 0.5.0 treats this like <see cref="Responses"/>.</summary>

@@ -54,6 +54,12 @@ internal readonly record struct SiloFacts(
     /// <summary>The silo's report on slow peers and on its own demotion; null before version 0.5.0.</summary>
     [Id(18)] public SlownessFacts? Slowness { get; init; }
 
+    /// <summary>Whether the silo cannot write to its data directory; false before version 0.8.0.</summary>
+    [Id(60)] public bool IsDiskFailing { get; init; }
+
+    /// <summary>Whether the silo has a data directory that works; false before version 0.8.0.</summary>
+    [Id(61)] public bool IsOnDisk { get; init; }
+
     /// <summary>Whether nothing has read the silo's replicas recently.</summary>
     [Id(19)] public bool AreReplicasUnread { get; init; }
 
@@ -77,6 +83,7 @@ internal readonly record struct SiloFacts(
         ToLayout() == other.ToLayout()
         && Primaries == other.Primaries
         && StallMs == other.StallMs
+        && IsDiskFailing == other.IsDiskFailing
         && Offered == other.Offered
         && IsDebugged == other.IsDebugged
         && AreReplicasUnread == other.AreReplicasUnread
@@ -105,6 +112,9 @@ internal sealed record SiloPlaces([property: Id(0)] IReadOnlyList<PrimaryPlace> 
 
     /// <summary>The shards of which the silo has a spare copy.</summary>
     [Id(2)] public int[]? Spares { get; init; }
+
+    /// <inheritdoc cref="LayoutSilo.CapacityBytes"/>
+    [Id(60)] public long CapacityBytes { get; init; }
 }
 
 /// <summary>A shard's placement, as reported by its primary.</summary>
@@ -118,5 +128,12 @@ internal sealed record PrimaryPlace(
     [property: Id(5)] long DataBytes,
     [property: Id(6)] bool Pinned)
 {
-    public ShardPresent ToPresent(string silo) => new(Shard, silo, InSync, Linked, Wanted, DataBytes, Pinned);
+    /// <inheritdoc cref="CopySize.Bytes"/>
+    [Id(60)] public long CopyBytes { get; init; }
+
+    /// <inheritdoc cref="CopySize.NonEvictableBytes"/>
+    [Id(61)] public long NonEvictableBytes { get; init; }
+
+    public ShardPresent ToPresent(string silo) =>
+        new(Shard, silo, InSync, Linked, Wanted, DataBytes, Pinned) { Size = new CopySize(CopyBytes, NonEvictableBytes) };
 }

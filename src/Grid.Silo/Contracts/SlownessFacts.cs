@@ -26,6 +26,7 @@ internal sealed record SlownessFacts(
     {
         DemotionCause.None => null,
         DemotionCause.Memory => $"its application uses {CauseMs} MiB of the heap, which leaves no room for its data",
+        DemotionCause.Disk when CauseMs == 0 => "it cannot write to its disk",
         DemotionCause.Disk => $"persisted writes waited {CauseMs} ms for its disk",
         DemotionCause.Suspensions => $"it was suspended repeatedly, each time after at least {CauseMs} ms without a response",
         _ => $"its responses to other silos took up to {CauseMs} ms",

@@ -104,6 +104,7 @@ internal sealed partial class SiloDemoter(
         GridOptions options = settings.Current;
         bool isAllowed = options is { DemoteSlowSilos: true, Replicas: > 0 };
         List<string> zones = [];
+        int failingDisks = 1;
         _peers.Clear();
         foreach (string silo in membership.Current.Active)
         {
@@ -112,6 +113,7 @@ internal sealed partial class SiloDemoter(
             SiloFacts facts = siloFacts.Of(silo);
             isAllowed &= facts is { Slowness: not null, Draining: false };
             zones.Add(facts.Zone);
+            failingDisks += facts.IsDiskFailing ? 1 : 0;
             _peers[silo] = facts.Slowness?.ToReport() ?? default;
         }
 
@@ -124,6 +126,7 @@ internal sealed partial class SiloDemoter(
             Peers = _peers,
             IsSyncing = syncs.Held > 0 || host.All.Any(static copy => copy.Replica is { Phase: ReplicaPhase.Loading }),
             Disk = disk.Flushes.EndWindow(),
+            HasFailedDisk = disk.HasFailed && 2 * failingDisks <= _peers.Count,
             SuspendedAfterMs = Interlocked.Exchange(ref _wasSuspended, false) ? limits.SuspendMs : null,
         };
     }

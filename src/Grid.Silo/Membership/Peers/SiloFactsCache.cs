@@ -83,6 +83,8 @@ internal sealed partial class SiloFactsCache(
                 SupportedFormatLevel = FormatLevels.Supported,
                 Slowness = role.Demotion,
                 Tenure = (int)role.Tenure,
+                IsDiskFailing = disk.Trouble is not null,
+                IsOnDisk = IsOnDisk,
                 UsesApplicationDirectory = role.UsesApplicationDirectory,
                 AreReplicasUnread = !host.Reads.Any(time.NowMs),
             };
@@ -90,7 +92,7 @@ internal sealed partial class SiloFactsCache(
     }
 
     /// <summary>The placement of this silo's shards.</summary>
-    public LocalPlacement Placement { get; } = new(host);
+    public LocalPlacement Placement { get; } = new(host, new DataMemory(host, settings));
 
     /// <inheritdoc/>
     public long Changes => Volatile.Read(ref _changes);
