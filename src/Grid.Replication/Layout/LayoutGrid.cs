@@ -17,9 +17,11 @@ internal sealed class LayoutGrid : ILayoutLoad
     private readonly bool[] _isZoneClosed;
     private readonly Dictionary<string, int> _indexOf;
 
-    public LayoutGrid(int shards, LayoutSilo[] silos)
+    public LayoutGrid(IReadOnlyList<ShardPlaces> present, LayoutSilo[] silos)
     {
+        int shards = present.Count;
         Silos = silos;
+        Memory = new LayoutMemory(silos, present);
         _holders = CreateLists(shards);
         _formerHolders = CreateLists(shards);
         _shardsOf = CreateLists(silos.Length);
@@ -35,6 +37,8 @@ internal sealed class LayoutGrid : ILayoutLoad
     public int Shards => _holders.Length;
 
     public LayoutSilo[] Silos { get; }
+
+    public LayoutMemory Memory { get; }
 
     /// <summary>Creates an array of empty lists.</summary>
     public static List<int>[] CreateLists(int count) => [.. Enumerable.Range(0, count).Select(static _ => new List<int>())];
@@ -71,7 +75,20 @@ internal sealed class LayoutGrid : ILayoutLoad
     /// <summary>Returns the silos that have a shard, in ascending order. The caller must not change the list.</summary>
     public List<int> HoldersOf(int shard) => _holders[shard];
 
-    public void Note(int silo, int shard) => _formerHolders[shard].Add(silo);
+    /// <summary>Returns the shards that a silo has. The caller must not change the list.</summary>
+    public List<int> ShardsOf(int silo) => _shardsOf[silo];
+
+    /// <summary>Returns whether a silo lacks a shard, and has the memory for it.</summary>
+    public bool CanTake(int silo, int shard) => !Has(silo, shard) && (Had(silo, shard) || Memory.Fits(silo, shard));
+
+    /// <summary>Returns whether the pins, the zones and the target's memory allow a move.</summary>
+    public bool CanMove(int shard, int from, int to) => CanMoveToZoneOf(shard, from, to) && CanTake(to, shard);
+
+    public void Note(int silo, int shard)
+    {
+        _formerHolders[shard].Add(silo);
+        Memory.OnHeld(silo, shard);
+    }
 
     /// <summary>Pins the shard's primary and its copy to the silo.</summary>
     public void Pin(int silo, int shard) => _pinned[shard] = silo;
@@ -82,12 +99,14 @@ internal sealed class LayoutGrid : ILayoutLoad
     {
         _holders[shard].Insert(~_holders[shard].BinarySearch(silo), silo);
         _shardsOf[silo].Add(shard);
+        Memory.OnAssigned(silo, shard, Had(silo, shard), sign: 1);
     }
 
     public void Remove(int silo, int shard)
     {
         _holders[shard].Remove(silo);
         _shardsOf[silo].Remove(shard);
+        Memory.OnAssigned(silo, shard, Had(silo, shard), sign: -1);
     }
 
     /// <summary>Returns the cost of adding one copy to a silo.</summary>
@@ -124,7 +143,7 @@ internal sealed class LayoutGrid : ILayoutLoad
             bool isCheap = Had(to, shard) || HasSpare(to, shard);
             (int, ulong) worth = ((Had(from, shard) ? 0 : 2) + (isCheap ? 1 : 0), TieBreak(to, shard));
             bool isBetter = best < 0 || worth.CompareTo(bestWorth) > 0;
-            if (isBetter && CanMoveToZoneOf(shard, from, to) && !Has(to, shard))
+            if (isBetter && CanMove(shard, from, to) && Memory.AllowsBalancing(shard, from, to))
             {
                 best = shard;
                 bestWorth = worth;
@@ -146,7 +165,7 @@ internal sealed class LayoutGrid : ILayoutLoad
             if (!CanMoveToZoneOf(shard, from, to))
                 continue;
             isZoneOpen = true;
-            if (!Has(to, shard))
+            if (CanTake(to, shard) && Memory.AllowsBalancing(shard, from, to))
                 return true;
         }
 

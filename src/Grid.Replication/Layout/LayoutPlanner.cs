@@ -12,6 +12,10 @@ namespace Grid.Replication.Layout;
 /// A direct move from the fullest silo to the emptiest is often impossible, because the target already has the shard or shares a zone with
 /// another copy. The planner then looks for a path on which each silo passes one copy to the next (<see cref="LayoutBalance"/>).
 /// </para>
+/// <para>
+/// Memory limits all of these goals (<see cref="LayoutMemory"/>). A vacancy stays open if no silo can hold the copy, unless it is the only
+/// one.
+/// </para>
 /// <para>Primaries that an operator has pinned or a silo attracts stay in place, and the rest is balanced around them.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -28,7 +32,7 @@ public static class LayoutPlanner
         LayoutSilo[] targets = [.. LayoutSilo.Staying(silos).OrderBy(silo => silo.Silo, StringComparer.Ordinal)];
         if (targets.Length == 0)
             return [.. present];
-        LayoutGrid copies = new(present.Count, targets);
+        LayoutGrid copies = new(present, targets);
         int wanted = Math.Min(replicas + 1, targets.Length);
         for (int shard = 0; shard < present.Count; shard++)
             Keep(copies, shard, present[shard], wanted);
@@ -38,6 +42,7 @@ public static class LayoutPlanner
         {
             Spread(copies);
             LayoutBalance.Even(targets, copies);
+            copies.Memory.Relieve(copies);
         }
 
         LayoutPrimaries primaries = new(copies, present);
@@ -79,21 +84,25 @@ public static class LayoutPlanner
 
     private static void Fill(LayoutGrid copies, int shard, int wanted)
     {
-        while (copies.CountOf(shard) < wanted)
-            copies.Add(ChooseHolder(copies, shard), shard);
+        while (copies.CountOf(shard) < wanted && ChooseHolder(copies, shard, mustFit: true) is >= 0 and int silo)
+            copies.Add(silo, shard);
+        if (copies.CountOf(shard) == 0)
+            copies.Add(ChooseHolder(copies, shard, mustFit: false), shard);
     }
 
-    /// <summary>Chooses the silo for a new copy: by zone spread, then by a spare copy, load and the default placement.</summary>
-    private static int ChooseHolder(LayoutGrid copies, int shard)
+    /// <summary>Chooses the silo for a new copy: by zone spread, then by memory, a spare copy, load and the default placement.</summary>
+    /// <returns>The silo, or -1 if none can take the copy.</returns>
+    private static int ChooseHolder(LayoutGrid copies, int shard, bool mustFit)
     {
         int best = -1;
-        (int, bool, double) bestRank = default;
+        (int, double, bool, double) bestRank = default;
         for (int silo = 0; silo < copies.Silos.Length; silo++)
         {
-            (int, bool, double) rank = (copies.InZoneOf(shard, silo), !copies.HasSpare(silo, shard), copies.Cost(silo));
+            (int, double, bool, double) rank =
+                (copies.InZoneOf(shard, silo), copies.Memory.PressureWith(silo, shard), !copies.HasSpare(silo, shard), copies.Cost(silo));
             int order = best < 0 ? -1 : rank.CompareTo(bestRank);
             bool isBetter = order < 0 || (order == 0 && copies.TieBreak(silo, shard) > copies.TieBreak(best, shard));
-            if (isBetter && !copies.Has(silo, shard))
+            if (isBetter && (!mustFit || copies.CanTake(silo, shard)))
             {
                 best = silo;
                 bestRank = rank;
@@ -124,7 +133,7 @@ public static class LayoutPlanner
         int from = movable.MaxBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo)));
         int maxInZone = copies.InZoneOf(shard, from) - 2;
         int[] targets = [.. Enumerable.Range(0, copies.Silos.Length)
-            .Where(silo => copies.InZoneOf(shard, silo) <= maxInZone && !copies.Has(silo, shard))];
+            .Where(silo => copies.InZoneOf(shard, silo) <= maxInZone && copies.CanTake(silo, shard))];
         return targets.Length == 0 ? null : (from, targets.MinBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo))));
     }
 }

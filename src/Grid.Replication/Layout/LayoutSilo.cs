@@ -28,6 +28,9 @@ public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, b
     /// <summary>How far the silo's process has proven itself; see <see cref="TrialLayout"/>.</summary>
     internal SiloTenure Tenure { get; init; }
 
+    /// <summary>The memory that the silo has for entries and indexes, in bytes, or 0 if it is unknown.</summary>
+    internal long CapacityBytes { get; init; }
+
     /// <summary>
     /// Returns the silos that can receive copies, which are those that are neither draining nor leaving. If there are none and some silo is
     /// leaving, returns the drained silos, because a misplaced copy is better than a lost one.
@@ -48,6 +51,9 @@ public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, b
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ShardPlaces(string Primary, IReadOnlyList<string> Copies, bool Pinned = false)
 {
+    /// <summary>The size of one copy. It is an input of the planner only.</summary>
+    internal CopySize Size { get; init; }
+
     /// <summary>The silos of the replicas.</summary>
     public IEnumerable<string> Replicas
     {

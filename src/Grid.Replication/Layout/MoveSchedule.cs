@@ -95,7 +95,8 @@ public sealed class MoveSchedule
         string? attracting = silos.Where(static silo => silo.AttractsPrimaries).Select(static silo => silo.Silo).FirstOrDefault();
         int copies = replicas + 1;
         arrived = Settle(present, staying, returning, copies);
-        ShardPlaces[] input = [.. present.Select(shard => _moving.TryGetValue(shard.Shard, out ShardMove? move) ? move.Target : PlacesOf(shard, staying, draining, copies))];
+        ShardPlaces[] input = [.. present.Select(shard =>
+            (_moving.GetValueOrDefault(shard.Shard)?.Target ?? PlacesOf(shard, staying, draining, copies)) with { Size = shard.Size })];
         ShardPlaces[] plan = LayoutPlanner.Plan(input, replicas, silos, balance);
         Waiting = [.. present
             .Where(shard => shard.Primary.Length > 0 && !_moving.ContainsKey(shard.Shard))

@@ -12,6 +12,9 @@ namespace Grid.Replication.Layout;
 public sealed record ShardPresent(
     int Shard, string Primary, IReadOnlyCollection<string> InSync, IReadOnlyCollection<string> Linked, IReadOnlyCollection<string>? Wanted, long DataBytes, bool Pinned = false)
 {
+    /// <summary>The memory that a copy needs.</summary>
+    internal CopySize Size { get; init; }
+
     /// <summary>The planner's view: every silo that has or is receiving a copy.</summary>
     public ShardPlaces Places => new(Primary, [.. InSync.Union(Linked)], Pinned);
 

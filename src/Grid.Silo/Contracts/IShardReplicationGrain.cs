@@ -80,11 +80,12 @@ internal interface IReplicaGrain : IGrainWithStringKey
 {
     /// <summary>
     /// Asks the replica to attach to the primary of <paramref name="epoch"/>, even if it considers the link <paramref name="endedAttach"/>
-    /// to be open. <paramref name="primarySilo"/> is null from callers other than the primary.
+    /// to be open. <paramref name="primarySilo"/> is null from callers other than the primary. The silo ignores the request if it lacks the
+    /// memory for <paramref name="need"/>, and the primary repeats it.
     /// </summary>
     [Alias("Follow")]
     [AlwaysInterleave]
-    Task FollowAsync(long epoch, long endedAttach, string? primarySilo = null);
+    Task FollowAsync(long epoch, long endedAttach, string? primarySilo = null, SyncNeed? need = null);
 
     /// <summary>Reports that the rebalancer has no use for the silo's spare copy, which is deleted once its primary confirms that.</summary>
     [Alias("ReleaseSpare")]

@@ -116,6 +116,12 @@ internal sealed record SiloCopies
 
     /// <summary>The time from which peers reject the silo's certificate, or null.</summary>
     [Id(11)] public DateTimeOffset? CertificateExpiresAt { get; init; }
+
+    /// <summary>The memory for entries and indexes; 0 from versions before 0.8.0.</summary>
+    [Id(60)] public long CapacityBytes { get; init; }
+
+    /// <summary>The heap's limit; 0 from versions before 0.8.0.</summary>
+    [Id(61)] public long HeapLimitBytes { get; init; }
 }
 
 /// <summary>A primary's view of its shard, for the cluster status.</summary>
@@ -131,4 +137,11 @@ internal sealed record PrimaryView(
     [property: Id(7)] IReadOnlyList<string> Laggards,
     [property: Id(8)] IReadOnlyList<string>? Wanted,
     [property: Id(9)] bool Pinned,
-    [property: Id(10)] SyncWindowStatus? Window);
+    [property: Id(10)] SyncWindowStatus? Window)
+{
+    /// <inheritdoc cref="ShardStatus.CopyBytes"/>
+    [Id(60)] public long CopyBytes { get; init; }
+
+    /// <inheritdoc cref="ShardStatus.NonEvictableBytes"/>
+    [Id(61)] public long NonEvictableBytes { get; init; }
+}

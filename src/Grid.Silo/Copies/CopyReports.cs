@@ -1,5 +1,6 @@
 using Grid.Node.Copies;
 using Grid.Replication.Copies;
+using Grid.Replication.Layout;
 using Grid.Replication.Primary;
 using Grid.Silo.Contracts;
 
@@ -36,18 +37,21 @@ internal static class CopyReports
     }
 
     /// <summary>Returns the placement of the shards whose primaries are on this silo.</summary>
-    public static SiloPlaces Places(CopyHost host)
+    /// <param name="host">The copies.</param>
+    /// <param name="memory">Measures the copies, or null to leave out their sizes.</param>
+    public static SiloPlaces Places(CopyHost host, DataMemory? memory = null)
     {
         List<PrimaryPlace> places = [];
         foreach (HostedCopy hosted in host.All)
         {
             if (hosted.Primary is { IsDown: false } primary)
-                places.Add(hosted.Use(copy => PlaceOf(copy, primary, hosted.IsPinned)));
+                places.Add(hosted.Use(copy => PlaceOf(copy, primary, hosted.IsPinned, memory?.SizeOf(copy) ?? default)));
         }
 
         return new SiloPlaces(places)
         {
             Restored = CountRestored(host),
+            CapacityBytes = memory?.GetCapacityBytes() ?? 0,
             Spares = [.. host.All.Where(static hosted => hosted.IsSpare).Select(static hosted => hosted.Shard)],
         };
     }
@@ -55,12 +59,16 @@ internal static class CopyReports
     /// <summary>Counts the copies restored from disk.</summary>
     public static int CountRestored(CopyHost host) => host.All.Count(static hosted => hosted.Copy.RestoredFrom is not null);
 
-    private static PrimaryPlace PlaceOf(ShardCopy copy, ShardPrimary primary, bool isPinned) => new(
+    private static PrimaryPlace PlaceOf(ShardCopy copy, ShardPrimary primary, bool isPinned, CopySize size) => new(
         copy.Shard,
         primary.Epoch,
         [.. primary.Record.InSync.Select(member => member.Silo)],
         [.. primary.ViewLinks().Select(link => link.Silo)],
         primary.Wanted is { } wanted ? [.. wanted] : null,
         copy.Store.MemoryBytes,
-        isPinned);
+        isPinned)
+    {
+        CopyBytes = size.Bytes,
+        NonEvictableBytes = size.NonEvictableBytes,
+    };
 }

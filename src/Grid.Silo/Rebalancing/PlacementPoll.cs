@@ -16,6 +16,9 @@ internal sealed class PlacementPoll
     /// <summary>The spare copies of each silo that responded.</summary>
     public Dictionary<string, int[]> Spares { get; } = [];
 
+    /// <summary>The <see cref="LayoutSilo.CapacityBytes"/> of each silo that responded.</summary>
+    public Dictionary<string, long> Capacities { get; } = [];
+
     /// <summary>Whether all active silos responded. A silo that is shutting down has no primaries and may not respond.</summary>
     public bool IsComplete { get; private set; } = true;
 
@@ -41,6 +44,7 @@ internal sealed class PlacementPoll
     private void Add(string silo, SiloPlaces places)
     {
         Spares[silo] = places.Spares ?? [];
+        Capacities[silo] = places.CapacityBytes;
         foreach (PrimaryPlace place in places.Primaries.Where(place => place.Epoch > EpochOf(place.Shard)))
         {
             _epochs[place.Shard] = place.Epoch;

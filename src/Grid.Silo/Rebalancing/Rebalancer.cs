@@ -58,6 +58,7 @@ internal sealed partial class Rebalancer(
     private RebalanceStatus? _status;
     private Inputs? _settledOn;
     private string? _demoted;
+    private Dictionary<string, long> _capacities = [];
     private (string Leader, long Revision) _notified = ("", 0);
 
     /// <inheritdoc/>
@@ -158,6 +159,7 @@ internal sealed partial class Rebalancer(
         bool isQuiet = isComplete && !awaited.IsAny(nowMs) && nowMs - _changedAtMs >= options.RebalanceDelayMs && !siloFacts.Active.Any(static silo => silo.Leaving);
         LayoutSilo[] layout = [.. siloFacts.Active.Select(facts =>
             facts.ToLayout() with { Spares = spares.GetValueOrDefault(facts.Silo), AttractsPrimaries = facts.Silo == affinity })];
+        layout = [.. layout.Select(silo => silo with { CapacityBytes = _capacities.GetValueOrDefault(silo.Silo) })];
         _plan.EnoughCopies = options.MinInSync + 1;
         TrialLayout trial = TrialLayout.Select(layout, present, options.Replicas);
         bool balances = options.Rebalance && isQuiet && _demoted is null && trial.MayBalance;
@@ -233,6 +235,7 @@ internal sealed partial class Rebalancer(
     private async Task<(ShardPresent[] Shards, bool IsWhole, Dictionary<string, int[]> Spares)> PresentAsync(SiloMembership.View view)
     {
         PlacementPoll poll = await PlacementPoll.RunAsync(view, siloFacts);
+        _capacities = poll.Capacities;
         ShardPresent[] present = new ShardPresent[settings.Current.ShardCount];
         for (int shard = 0; shard < present.Length; shard++)
         {

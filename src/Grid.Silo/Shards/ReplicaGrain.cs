@@ -13,6 +13,7 @@ using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
+using Grid.Silo.Resources;
 using Grid.Silo.Shards;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -39,6 +40,8 @@ internal sealed partial class ReplicaGrain(
     ShardSupervisor supervisor,
     PrimaryHints hints,
     StartupCollection startupCollection,
+    SyncAdmission admission,
+    SiloConditions conditions,
     IOptions<GridZoneOptions> zone,
     ILogger<ReplicaGrain> logger) : Grain, IReplicaGrain, IReplicaOwner, IStreamSubscriptionObserver
 {
@@ -47,6 +50,7 @@ internal sealed partial class ReplicaGrain(
     private CopyWaker? _wakes;
     private IShardReplicationGrain? _primary;
     private ReplicaSync? _sync;
+    private SyncConditions? _conditions;
     private long _loadSince;
 
     /// <inheritdoc/>
@@ -56,6 +60,7 @@ internal sealed partial class ReplicaGrain(
         _shard = SiloBoundKey.ShardOf(this.GetPrimaryKeyString());
         _primary = GrainFactory.GetGrain<IShardReplicationGrain>(_shard);
         _sync = new ReplicaSync(_shard, node.Copies.Silo, syncs);
+        _conditions = new SyncConditions(_shard, conditions);
         _host = node.CreateReplica(_shard, this, TaskScheduler.Current);
         settings.Changed += OnSettingsChanged;
         _host.Resume();
@@ -79,11 +84,12 @@ internal sealed partial class ReplicaGrain(
     }
 
     /// <inheritdoc/>
-    public Task FollowAsync(long epoch, long endedAttach, string? primarySilo)
+    public Task FollowAsync(long epoch, long endedAttach, string? primarySilo, SyncNeed? need)
     {
         if (primarySilo is not null)
             hints.Note(_shard, primarySilo);
-        _host!.Follow(epoch, endedAttach);
+        if (need is null || admission.TryAdmit(_shard, need))
+            _host!.Follow(epoch, endedAttach);
         return Task.CompletedTask;
     }
 
@@ -115,6 +121,7 @@ internal sealed partial class ReplicaGrain(
     {
         instruments.Count(what);
         _sync!.On(what);
+        _conditions!.On(what);
         if (FailureLevelOf(what) is { } level)
             LogSyncFailed(level, _shard, what, details);
         else
@@ -123,17 +130,26 @@ internal sealed partial class ReplicaGrain(
             _loadSince = Stopwatch.GetTimestamp();
         if (what == ReplicaEvent.LoadBegan)
             startupCollection.OnLoadBegan();
+        if (what == ReplicaEvent.LoadEnded)
+            admission.OnLoaded(_shard);
         events.Note(what, _shard, details, _loadSince);
     }
 
     void IReplicaOwner.SetIdle(bool isIdle) => _wakes?.Rests = isIdle;
 
-    void IReplicaOwner.OnInternalError(Exception internalError) => LogInternalError(internalError, _shard);
+    void IReplicaOwner.OnInternalError(Exception internalError)
+    {
+        if (internalError is OutOfMemoryException && _conditions!.IsSyncing)
+            admission.OnOutOfMemory(_shard);
+        else
+            LogInternalError(internalError, _shard);
+    }
 
     void IReplicaOwner.OnReleased() => _sync!.Drop();
 
     void IReplicaOwner.OnDismissed()
     {
+        _conditions!.End();
         _wakes?.Dispose();
         DeactivateOnIdle();
     }

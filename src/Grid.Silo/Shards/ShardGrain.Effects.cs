@@ -125,7 +125,8 @@ internal sealed partial class ShardGrain : IShardOwner
     {
         try
         {
-            await GrainFactory.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(_shard, silo)).FollowAsync(epoch, endedAttach, takeover.Silo);
+            IReplicaGrain replica = GrainFactory.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(_shard, silo));
+            await replica.FollowAsync(epoch, endedAttach, takeover.Silo, admission.GetNeed(_hosted!));
         }
         catch (Exception failure)
         {

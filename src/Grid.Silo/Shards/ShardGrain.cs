@@ -41,6 +41,7 @@ internal sealed partial class ShardGrain(
     CopyWriter disk,
     OperationMeter operations,
     PrimaryReports reports,
+    SyncAdmission admission,
     SiloCommands commands,
     SiloFormat format,
     UsageExchange usage,
