@@ -54,10 +54,12 @@ async function askLosses(redraw) {
 function describe(lost) {
   const kept = lost.filter(plan => !plan.isEmpty), empty = lost.length - kept.length;
   const entries = kept.reduce((all, plan) => all + plan.entries, 0);
+  const restorable = lost.filter(plan => plan.stoppedDisks?.length).length;
   return [
-    empty ? `${plural(empty, "shard")} would restart empty because no complete copy survived. All their data is lost.` : "",
+    empty ? `${plural(empty, "shard")} would restart empty and lose all data, because no running silo has a complete copy.` : "",
     kept.length ? `${plural(kept.length, "shard")} would resume from the best surviving copy, ${count(entries)} entries in total.` : "",
     kept.length ? "All later writes, acknowledged or not, are lost." : "",
+    restorable ? `${plural(restorable, "shard")} can still be restored by starting the stopped silos, unless their disks are gone.` : "",
     "Transactions across shards can lose their part on these shards, and keep the others.",
   ].filter(Boolean).join(" ");
 }

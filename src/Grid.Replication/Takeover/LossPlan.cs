@@ -25,6 +25,9 @@ public sealed record LossPlan(string? Obstacle, IReadOnlyList<CopyName> Lost, Po
     /// <summary>After a loss, the remaining disks do not show how far the shard had advanced, so they are treated as very old.</summary>
     private static readonly TimeSpan AssumedDiskAge = TimeSpan.FromDays(365);
 
+    /// <summary>The copies that the record lists as on disk, and that no silo has restored.</summary>
+    internal IReadOnlyList<CopyName> StoppedDisks { get; private init; } = [];
+
     /// <summary>
     /// Returns a substitute for a record that the store lost along with the primary that could have restored it. The in-sync set is
     /// unknown, so the best complete copy is used.
@@ -43,7 +46,7 @@ public sealed record LossPlan(string? Obstacle, IReadOnlyList<CopyName> Lost, Po
         bool isForgotten = record.Version == 0;
         long epoch = Math.Max(record.Epoch, polled.Select(copy => copy.EpochSeen).DefaultIfEmpty().Max()) + (isForgotten ? EpochsUnseen : 1);
         long version = Math.Max(record.Version, polled.Select(copy => copy.RecordVersionSeen).DefaultIfEmpty().Max()) + (isForgotten ? VersionsUnseen : 0);
-        return new LossPlan(problem, [.. record.InSync], best, epoch, version);
+        return new LossPlan(problem, [.. record.InSync], best, epoch, version) { StoppedDisks = DiskRecovery.FindMissing(record, polled) };
     }
 
     /// <summary>Returns the new shard record, with a new lineage and <paramref name="copy"/> as the only in-sync copy.</summary>

@@ -26,6 +26,8 @@ internal sealed partial class CopyRestart(
     CopyWriter writer,
     CopyBases bases,
     BacklogArchiver archiver,
+    LastRun lastRun,
+    IJournalEnd end,
     PagePool pages,
     GridSettings settings,
     EventRing events,
@@ -100,6 +102,7 @@ internal sealed partial class CopyRestart(
         bases.Start(_folder!);
         archiver.Start(Path.Combine(Path.GetDirectoryName(folder)!, "backlog"));
         writer.RoundEnded += archiver.OnJournaled;
+        writer.RoundEnded += lastRun.OnRoundEnded;
         writer.Start(_journal!);
     }
 
@@ -118,6 +121,7 @@ internal sealed partial class CopyRestart(
             PrivateFiles.Restrict(Path.GetDirectoryName(folder)!);
             _heldSinceMs = time.NowMs;
             disk.CheckHistory();
+            lastRun.Load();
             _journal = CopyJournal.Open(_folder, new JournalOptions
             {
                 Cluster = cluster.Value.ClusterId,
@@ -157,7 +161,7 @@ internal sealed partial class CopyRestart(
     {
         // Do not delay the last writes for an unneeded checkpoint. The next start deletes its partial file.
         Task making = bases.StopAsync();
-        await Task.Run(() => writer.End(), CancellationToken.None);
+        await end.OnEndedAsync(isFlushed: await Task.Run(writer.End, CancellationToken.None));
         await making.WaitAsync(BaseEndTime, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

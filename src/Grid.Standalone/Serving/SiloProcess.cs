@@ -4,6 +4,7 @@ using Grid.Server.Stores;
 using Grid.Silo;
 using Grid.Silo.Hosting;
 using Grid.Silo.Metadata;
+using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -35,11 +36,12 @@ internal static partial class SiloProcess
         using ServiceSignals attached = signals;
         ClusterBootstrap bootstrap = host.Services.GetRequiredService<ClusterBootstrap>();
         SupersededSilo superseded = host.Services.GetRequiredService<SupersededSilo>();
+        UnsavedWrites unsaved = host.Services.GetRequiredService<UnsavedWrites>();
         Task reported = new ReadyReport(host, settings, Console.Out).RunAsync();
         await host.WaitForShutdownAsync();
         await reported;
         LogStopped(logger, settings.Name);
-        if (superseded.Reason is { } reason)
+        if ((superseded.Reason ?? unsaved.Loss) is { } reason)
             throw new CommandException(ExitCode.Failed, reason);
         return bootstrap.Dismissal is { } dismissal ? throw ServerSettings.Wrong([dismissal]) : ExitCode.Done;
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Grid.Client;
 using Grid.Cluster.Tests.Server;
@@ -153,7 +152,6 @@ public sealed class DiskTests
     [Trait(Suite.Name, Suite.Extended)]
     public async Task A_full_disk_rejects_only_persisted_writes_until_there_is_space()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess, "This test mounts a small disk of its own, which takes root.");
         using TemporaryDirectory home = new();
         using SmallDisk disk = new(home.Sub("small"), megabytes: 16);
         await using GridProcesses cluster = await DiskCluster.StartAsync(home, 1, "--Grid:Replicas=0", "--Grid:ReplicaTimeoutMs=20000", $"--Grid:DataDirectory={disk.Folder}");
@@ -179,49 +177,5 @@ public sealed class DiskTests
 
         async Task SetAsync(Durability durability) =>
             await keyspace.SetAsync(Encoding.UTF8.GetBytes($"{durability}"), new byte[8000], options: new CallOptions { Durability = durability }, cancellationToken: TestContext.Current.CancellationToken);
-    }
-
-    /// <summary>A private in-memory file system.</summary>
-    private sealed class SmallDisk : IDisposable
-    {
-        private readonly string _filler;
-
-        public SmallDisk(string folder, int megabytes)
-        {
-            Folder = folder;
-            _filler = Path.Combine(folder, "filler");
-            Run("mount", "-t", "tmpfs", "-o", $"size={megabytes}m", "tmpfs", folder);
-        }
-
-        public string Folder { get; }
-
-        public void Fill()
-        {
-            using FileStream file = File.Create(_filler);
-            byte[] some = new byte[4096];
-            try
-            {
-                while (true)
-                {
-                    file.Write(some);
-                    file.Flush();
-                }
-            }
-            catch (IOException)
-            {
-                // The disk is now full, as intended.
-            }
-        }
-
-        public void Empty() => File.Delete(_filler);
-
-        public void Dispose() => Run("umount", "-l", Folder);
-
-        private static void Run(string program, params string[] arguments)
-        {
-            using Process process = Process.Start(program, arguments);
-            process.WaitForExit();
-            Assert.Equal(0, process.ExitCode);
-        }
     }
 }

@@ -31,6 +31,26 @@ public sealed class AcceptLossTests
         Assert.Equal("0, 2, 4, 6, 8, 10, 12, 14, 16, 18, 20, 22 and 20 more", ShardNumbers.Text(Enumerable.Range(0, 32).Select(static number => number * 2)));
 
     [Fact]
+    public void The_prompt_says_what_the_disks_of_stopped_silos_can_restore()
+    {
+        DiskStatus disk = new() { Folder = "/data" };
+        ClusterStatus status = new()
+        {
+            Silos = [new() { Address = "10.0.0.1:11111@9", Name = "a", State = "Active", Disk = disk }],
+            Shards = [],
+            Replicas = 1,
+            Warnings = [],
+        };
+        LossReport lost = new() { Shard = 4, Empty = true, LostSilos = ["10.0.0.1:11111@5", "10.0.0.2:11111@6"] };
+
+        Assert.StartsWith(
+            "1 shard (4) can still be restored from the disks of 10.0.0.2:11111.",
+            AcceptLossCommand.DescribeDisks(status, [lost with { StoppedDisks = ["10.0.0.2:11111@6"] }]));
+        Assert.StartsWith("The disks of 10.0.0.2:11111 may have better copies.", AcceptLossCommand.DescribeDisks(status, [lost]));
+        Assert.Empty(AcceptLossCommand.DescribeDisks(status, [lost with { LostSilos = ["10.0.0.1:11111@5"] }]));
+    }
+
+    [Fact]
     public void The_prompt_states_how_many_shards_lose_what()
     {
         string text = AcceptLossCommand.DescribeAll(
@@ -42,7 +62,7 @@ public sealed class AcceptLossTests
         Assert.Equal(
             """
             3 shards lost every in-sync copy; the copies were on 10.0.0.1:11111, 10.0.0.2:11111.
-            2 shards would restart empty because no complete copy survived (0-1). All their data is lost; the number of entries is unknown.
+            2 shards would restart empty because no running silo has a complete copy (0-1). All their data would be lost; the number of entries is unknown.
             1 shard would resume from the best surviving copy, 1,200 entries in total (2). An unknown number of later writes, acknowledged or not, are lost.
             """,
             text,

@@ -47,4 +47,9 @@ public sealed record LossReport
 
     /// <summary>The unfinished transactions that involve the shard, without their keys. Null if the cluster cannot run transactions.</summary>
     [Id(10)] public TransactionReport? Transactions { get; init; }
+
+    /// <summary>
+    /// The stopped silos that have an in-sync copy on disk. If they start with their data directories, the shard recovers.
+    /// </summary>
+    [Id(11)] public IReadOnlyList<string>? StoppedDisks { get; init; }
 }

@@ -53,7 +53,7 @@ internal static class AcceptLossCommand
         LossReport plan = await grid.PlanLossAsync(shard);
         Refuse(status, plan);
         await Console.Out.WriteLineAsync(Describe(status, plan));
-        await Console.Out.WriteAsync(DescribeTransactions([plan]));
+        await Console.Out.WriteAsync(DescribeDisks(status, [plan]) + DescribeTransactions([plan]));
         if (!yes && !Confirms($"Accept the loss? Type the shard's number, {shard}, to continue: ", shard))
             throw new CommandException(ExitCode.No, "nothing was done.");
         LossReport done = await grid.AcceptLossAsync(shard);
@@ -72,7 +72,7 @@ internal static class AcceptLossCommand
         if (lost.Length == 0)
             throw new CommandException(ExitCode.Failed, "no loss can be accepted now; nothing was done.");
         await Console.Out.WriteLineAsync(DescribeAll(lost));
-        await Console.Out.WriteAsync(DescribeTransactions(lost));
+        await Console.Out.WriteAsync(DescribeDisks(status, lost) + DescribeTransactions(lost));
         if (!yes && !Confirms(string.Create(CultureInfo.InvariantCulture,
             $"Accept the loss of {Shards(lost.Length)}? Type the number of shards, {lost.Length}, to continue: "), lost.Length))
             throw new CommandException(ExitCode.No, "nothing was done.");
@@ -91,17 +91,38 @@ internal static class AcceptLossCommand
     {
         LossReport[] empty = [.. lost.Where(static plan => plan.Empty)];
         LossReport[] kept = [.. lost.Where(static plan => !plan.Empty)];
-        string silos = string.Join(", ", lost.SelectMany(static plan => plan.LostSilos).Select(SiloNames.Endpoint).Distinct().Order(StringComparer.Ordinal));
+        string silos = Endpoints(lost.SelectMany(static plan => plan.LostSilos));
         List<string> lines = [$"{Shards(lost.Count)} lost every in-sync copy{(silos.Length > 0 ? $"; the copies were on {silos}" : "")}."];
         if (empty.Length > 0)
-            lines.Add($"{Shards(empty.Length)} would restart empty because no complete copy survived " +
-                $"({ShardNumbers.Text(empty.Select(static plan => plan.Shard))}). All their data is lost; the number of entries is unknown.");
+            lines.Add($"{Shards(empty.Length)} would restart empty because no running silo has a complete copy " +
+                $"({ShardNumbers.Text(empty.Select(static plan => plan.Shard))}). All their data would be lost; " +
+                "the number of entries is unknown.");
+        long unapplied = kept.Sum(static plan => plan.Unapplied);
         if (kept.Length > 0)
             lines.Add(string.Create(CultureInfo.InvariantCulture,
-                $"{Shards(kept.Length)} would resume from the best surviving copy, {kept.Sum(static plan => plan.Entries):N0} entries in " +
-                $"total ({ShardNumbers.Text(kept.Select(static plan => plan.Shard))}). An unknown number of later writes, acknowledged or " +
+                $"{Shards(kept.Length)} would resume from the best surviving copy, {kept.Sum(static plan => plan.Entries):N0} entries" +
+                $"{(unapplied > 0 ? $" and {Amounts.Count(unapplied)} unapplied mutations" : "")} in total (" +
+                $"{ShardNumbers.Text(kept.Select(static plan => plan.Shard))}). An unknown number of later writes, acknowledged or " +
                 $"not, are lost."));
         return string.Join(Environment.NewLine, lines);
+    }
+
+    /// <summary>Says what the disks of stopped silos can still restore. Returns nothing if no silo has a data directory.</summary>
+    internal static string DescribeDisks(ClusterStatus status, IReadOnlyCollection<LossReport> lost)
+    {
+        LossReport[] restorable = [.. lost.Where(static plan => plan.StoppedDisks is { Count: > 0 })];
+        if (restorable.Length > 0)
+        {
+            return $"{Shards(restorable.Length)} ({ShardNumbers.Text(restorable.Select(static plan => plan.Shard))}) can still be " +
+                $"restored from the disks of {Endpoints(restorable.SelectMany(static plan => plan.StoppedDisks!))}. " +
+                $"Start those silos with their data directories instead, unless the disks are gone.{Environment.NewLine}";
+        }
+
+        HashSet<string> running = [.. status.Silos.Select(static silo => SiloNames.Endpoint(silo.Address))];
+        string[] stopped = [.. lost.SelectMany(static plan => plan.LostSilos).Where(silo => !running.Contains(SiloNames.Endpoint(silo)))];
+        return stopped.Length > 0 && status.Silos.Any(static silo => silo.Disk is not null)
+            ? $"The disks of {Endpoints(stopped)} may have better copies. Start those silos first, if you can.{Environment.NewLine}"
+            : "";
     }
 
     /// <summary>Names the unfinished transactions that involve the lost shards. Returns nothing if the cluster cannot run transactions.</summary>
@@ -125,6 +146,9 @@ internal static class AcceptLossCommand
             text.AppendLine("The list is incomplete, because it is too long or a silo did not respond.");
         return text.ToString();
     }
+
+    private static string Endpoints(IEnumerable<string> silos) =>
+        string.Join(", ", silos.Select(SiloNames.Endpoint).Distinct().Order(StringComparer.Ordinal));
 
     private static string Shards(int count) => count == 1 ? "1 shard" : string.Create(CultureInfo.InvariantCulture, $"{count} shards");
 
@@ -161,7 +185,7 @@ internal static class AcceptLossCommand
             ? $"The record of shard {plan.Shard} is lost, so the location of its last in-sync copies is unknown. "
             : $"The last in-sync copies of shard {plan.Shard} were on {lost}; none of them is available. ";
         return plan.Empty
-            ? went + "No complete copy survived, so the shard would restart empty. All its data is lost."
+            ? went + "No running silo has a complete copy, so the shard would restart empty and lose all its data."
             : went + string.Create(
                 CultureInfo.InvariantCulture,
                 $"The best surviving copy is on {SiloNames.Of(status, plan.Silo)}: {plan.Entries:N0} " +
