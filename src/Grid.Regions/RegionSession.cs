@@ -103,7 +103,7 @@ internal sealed class RegionSession(IFollowTarget target, RegionConnector connec
         {
             if (own.Count < IndexDefinition.MaxPerKeyspace && !own.Exists(other => other.Name == index.Name))
             {
-                await grain.SetIndexAsync(ours.Name, index.Name, index.Encode());
+                await grain.SetIndexAsync(ours.Name, index.Name, index.Encode(), force: true);
                 own.Add(index);
             }
 

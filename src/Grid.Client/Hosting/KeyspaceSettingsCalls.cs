@@ -83,6 +83,9 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
     public ValueTask<bool> SetIndexAsync(string keyspace, string name, IndexDefinition? definition, CancellationToken cancellation) =>
         ChangeIndexAsync(keyspace, grain => grain.SetIndexAsync(keyspace, name, definition?.Encode()), cancellation);
 
+    public ValueTask<bool> ForceIndexAsync(string keyspace, IndexDefinition definition, CancellationToken cancellation) =>
+        ChangeIndexAsync(keyspace, grain => grain.SetIndexAsync(keyspace, definition.Name, definition.Encode(), force: true), cancellation);
+
     public ValueTask<long> BeginVerificationAsync(string keyspace, string name, CancellationToken cancellation) =>
         ChangeIndexAsync(keyspace, grain => grain.BeginVerificationAsync(keyspace, name), cancellation);
 

@@ -12,6 +12,10 @@ internal interface IIndexStore
     /// <exception cref="GridException">The change was rejected, or its outcome is unknown.</exception>
     ValueTask<bool> SetIndexAsync(string keyspace, string name, IndexDefinition? definition, CancellationToken cancellation);
 
+    /// <summary>Like <see cref="SetIndexAsync"/>, even if the index is estimated not to fit in memory.</summary>
+    ValueTask<bool> ForceIndexAsync(string keyspace, IndexDefinition definition, CancellationToken cancellation) =>
+        SetIndexAsync(keyspace, definition.Name, definition, cancellation);
+
     /// <summary>Returns the ID of a unique index once every silo checks writes against it.</summary>
     /// <exception cref="GridException">The index cannot be verified now.</exception>
     ValueTask<long> BeginVerificationAsync(string keyspace, string name, CancellationToken cancellation);

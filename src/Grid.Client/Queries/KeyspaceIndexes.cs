@@ -16,6 +16,9 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     /// <summary>How long a new index may make no progress. It exceeds the time in which every silo reloads the definitions.</summary>
     public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long a new index may stay empty before its definition is read again.</summary>
+    private static readonly TimeSpan DropCheckDelay = TimeSpan.FromSeconds(1);
+
     private static readonly ResultReader<List<KeyspaceIndex>?> ReadStatus = static (operation, in result) =>
     {
         if (CommandErrors.Of(result.Value, operation.Keyspace) is { } error)
@@ -32,6 +35,9 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     };
 
     private readonly KeyspaceCalls _calls = ClusterChannel.Of(keyspace).Calls;
+
+    /// <summary>Whether to create an index even if it is estimated not to fit in memory.</summary>
+    public bool IsForced { get; init; }
 
     private IIndexStore Store => Keyspace.Of(keyspace).Indexes ?? throw new NotSupportedException("This client does not support indexes.");
 
@@ -114,7 +120,10 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
         byte[]? awaited = definition.IsExtended ? definition.Encode() : null;
         int level = awaited is null ? 0 : FormatLevels.Extended;
         await ReadShardsAsync(awaited, level, token).ConfigureAwait(false);
-        await Store.SetIndexAsync(_calls.Name, definition.Name, definition, token).ConfigureAwait(false);
+        if (IsForced)
+            await Store.ForceIndexAsync(_calls.Name, definition, token).ConfigureAwait(false);
+        else
+            await Store.SetIndexAsync(_calls.Name, definition.Name, definition, token).ConfigureAwait(false);
         TimeProvider time = TimeProvider.System;
         (KeyspaceIndex? previous, long changedAt) = (null, 0);
         while (true)
@@ -123,16 +132,28 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
             if (index.IsReady)
                 return index;
             (previous, changedAt) = (index, index == previous ? changedAt : time.GetTimestamp());
+            if (index.Items == 0 && time.GetElapsedTime(changedAt) > DropCheckDelay)
+                await ExpectStoredAsync(index.Name, token).ConfigureAwait(false);
             if (time.GetElapsedTime(changedAt) > StallTimeout)
             {
                 throw new GridTimeoutException(
-                    $"Index '{index.Name}' of keyspace '{_calls.Name}' has made no progress for {StallTimeout.TotalSeconds} s. It was dropped, or " +
-                    "a silo has no memory for it. Queries work without it.")
+                    $"Index '{index.Name}' of keyspace '{_calls.Name}' has made no progress for {StallTimeout.TotalSeconds} s. " +
+                    "A silo may have no memory for it; run 'grid doctor'. Queries work without it.")
                 { Keyspace = _calls.Name };
             }
 
             await Task.Delay(PollInterval, time, token).ConfigureAwait(false);
         }
+    }
+
+    private async Task ExpectStoredAsync(string name, CancellationToken token)
+    {
+        if (Array.Exists(await Store.GetIndexesAsync(_calls.Name, token).ConfigureAwait(false), stored => stored.Name == name))
+            return;
+        throw new GridException(
+            $"Index '{name}' of keyspace '{_calls.Name}' was dropped while it was being built, by a silo that has no memory for it or by " +
+            "another caller. 'grid doctor' names such a silo. Queries work without the index.")
+        { Keyspace = _calls.Name };
     }
 
     public ValueTask<bool> DropAsync(string name, CancellationToken token) => Store.SetIndexAsync(_calls.Name, name, definition: null, token);

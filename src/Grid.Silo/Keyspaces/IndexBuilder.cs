@@ -1,7 +1,9 @@
 using Grid.Formats.Queries;
 using Grid.Node.Copies;
 using Grid.Replication.Copies;
+using Grid.Silo.Resources;
 using Grid.Silo.Time;
+using Grid.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Keyspaces;
@@ -10,7 +12,13 @@ namespace Grid.Silo.Keyspaces;
 /// Builds the defined indexes in every complete copy on this silo, including replicas, so that they are ready after a failover. It holds a
 /// copy's lock for one short slice at a time, and sleeps while no index is defined.
 /// </summary>
-internal sealed class IndexBuilder(ClusterKeyspaces keyspaces, CopyHost host, TimeProvider time, ILogger<IndexBuilder> logger) : SiloLoop
+internal sealed class IndexBuilder(
+    ClusterKeyspaces keyspaces,
+    CopyHost host,
+    IndexTrials trials,
+    SiloConditions conditions,
+    TimeProvider time,
+    ILogger<IndexBuilder> logger) : SiloLoop
 {
     private const int SliceEntries = 64;
 
@@ -19,6 +27,8 @@ internal sealed class IndexBuilder(ClusterKeyspaces keyspaces, CopyHost host, Ti
 
     /// <summary>How often it checks for new copies and keyspaces.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private static readonly TimeSpan StallReportTime = 8 * PollInterval;
 
     private Dictionary<string, IndexDefinition[]> _definitions = [];
 
@@ -33,9 +43,35 @@ internal sealed class IndexBuilder(ClusterKeyspaces keyspaces, CopyHost host, Ti
                 _definitions = await keyspaces.IndexChanges.ReadAsync(stopping);
             else if (keyspaces.IndexChanges.TryRead(out Dictionary<string, IndexDefinition[]>? changed))
                 _definitions = changed;
-            await Task.Delay(BuildForAWhile() ? WorkTime : PollInterval, time, stopping);
+            if (await trials.DropOversizedAsync(_definitions))
+            {
+                await Task.Delay(PollInterval, time, stopping);
+                continue;
+            }
+
+            bool hasMore = BuildForAWhile();
+            if (!hasMore && !ReportStall() && !await trials.DropOversizedAsync(_definitions))
+                trials.OnBuilt(_definitions);
+            await Task.Delay(hasMore ? WorkTime : PollInterval, time, stopping);
         }
     }
+
+    /// <summary>Returns whether an index is incomplete because the memory is full, and reports it.</summary>
+    private bool ReportStall()
+    {
+        bool isFull = host.Pages.Memory.Pressure == MemoryPressure.Full;
+        if (!isFull || host.All.Select(FindIncomplete).OfType<string>().FirstOrDefault() is not { } index)
+            return false;
+        string problem = $"Silo {conditions.SiloName} cannot finish the index {index}, because its memory is full.";
+        conditions.Raise(Condition.IndexStalled, subject: "", problem, StallReportTime);
+        return true;
+    }
+
+    private static string? FindIncomplete(HostedCopy hosted) => hosted.Use(copy => hosted.IsFreed ? null : (
+        from keyspace in copy.Store.Keyspaces
+        from index in keyspace.Indexes
+        where !index.IsReady
+        select $"'{index.Definition.Name}' of keyspace '{keyspace.Name}'").FirstOrDefault());
 
     /// <returns>Whether there is more to build.</returns>
     private bool BuildForAWhile()

@@ -6,7 +6,9 @@ using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Security;
 using Grid.Security.Users;
+using Grid.Silo.Contracts;
 using Grid.Silo.Keyspaces;
+using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
 using Orleans.Concurrency;
 using Orleans.Serialization.Invocation;
@@ -15,9 +17,16 @@ namespace Grid.Silo.Operators;
 
 /// <summary>Reads and changes index definitions.</summary>
 [StatelessWorker(maxLocalWorkers: -1, removeIdleWorkers: false), Reentrant, GrainType("grid-indexes")]
-internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate, ClusterFormat format, IRoutingParticipants cluster)
-    : Grain, IIndexGrain, IIncomingGrainCallFilter
+internal sealed class IndexGrain(
+    ClusterKeyspaces keyspaces,
+    CallGate gate,
+    ClusterFormat format,
+    IRoutingParticipants cluster,
+    SiloMembership membership,
+    IGridSiloServiceClient silos) : Grain, IIndexGrain, IIncomingGrainCallFilter
 {
+    private static readonly TimeSpan EstimateTime = TimeSpan.FromSeconds(2);
+
     public async Task Invoke(IIncomingGrainCallContext context)
     {
         // A redeclaration is answered without running it, because it would create an index that is dropped in the meantime.
@@ -35,12 +44,20 @@ internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate, Clus
         return [.. indexes.Select(index => withUniqueness ? index.Encode() : index.EncodeForListing())];
     }
 
-    public async Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition)
+    public async Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition, bool force)
     {
         Checks.KeyspaceName(keyspace);
         IndexDefinition? index = definition is null ? null : IndexDefinition.Decode(definition);
         if (index?.Unique is not null && await format.RaiseAsync(FormatLevels.Fourth) is { } refusal)
             throw new GridException($"A unique index of keyspace '{keyspace}' needs format level 4, but {refusal.Reason}.");
+        if (index is not null && IsNew(keyspace, name, index) && await BeginTrialAsync(keyspace, definition!, force) is { } shortage)
+        {
+            throw new GridException(
+                $"Index '{name}' of keyspace '{keyspace}' was not created, because it would stop the writes: {shortage}. " +
+                "Add silos, raise Grid:MemoryMax, or delete entries. 'grid index create --force' tries it anyway.")
+            { Keyspace = keyspace };
+        }
+
         return await keyspaces.ChangeIndexesAsync(state => IndexRules.Change(state, keyspace, name, index));
     }
 
@@ -58,6 +75,21 @@ internal sealed class IndexGrain(ClusterKeyspaces keyspaces, CallGate gate, Clus
 
     public Task<bool> EndVerificationAsync(string keyspace, string name, long id, bool isVerified) =>
         keyspaces.ChangeIndexesAsync(state => IndexRules.Conclude(state, keyspace, name, id, isVerified));
+
+    /// <exception cref="GridException">The definition is rejected for another reason.</exception>
+    private bool IsNew(string keyspace, string name, IndexDefinition index) =>
+        !IndexRules.Decode(keyspaces.State).GetValueOrDefault(keyspace, []).Any(existing => existing.Name == name)
+        && IndexRules.Change(keyspaces.State, keyspace, name, index) is not null;
+
+    /// <summary>
+    /// Returns the first reason why an index does not fit. A silo that is silent or has an earlier version does not object.
+    /// </summary>
+    private async Task<string?> BeginTrialAsync(string keyspace, byte[] definition, bool force)
+    {
+        string?[] objections = await Task.WhenAll(membership.Current.Active.Select(silo =>
+            silos.AskAsync(silo, there => there.BeginIndexTrialAsync(keyspace, definition, force), EstimateTime, static _ => null)));
+        return objections.OfType<string>().FirstOrDefault();
+    }
 
     /// <summary>Returns whether a user of a keyspace declares an index that exists, as applications do when they start.</summary>
     private async Task<bool> IsRedeclarationAsync(IIncomingGrainCallContext call) =>

@@ -13,9 +13,10 @@ internal interface IIndexGrain : IGrainWithIntegerKey
     Task<byte[][]> GetIndexesAsync(string keyspace, bool withUniqueness = false);
 
     /// <summary>Creates or replaces an index, or drops it if <paramref name="definition"/> is null. Returns whether anything changed.</summary>
+    /// <remarks>A new index that is estimated not to fit in a silo's memory is rejected, unless <paramref name="force"/> is true.</remarks>
     /// <exception cref="GridException">The change was rejected.</exception>
     [Alias("SetIndex")]
-    Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition);
+    Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition, bool force = false);
 
     /// <summary>Returns the ID of a unique index once every silo checks writes against it. It requires format level 4.</summary>
     /// <exception cref="GridException">The index cannot be verified now.</exception>

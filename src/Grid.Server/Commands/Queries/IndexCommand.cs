@@ -32,8 +32,10 @@ internal static class IndexCommand
             CustomParser = Parse,
         };
         Option<bool> unique = new("--unique") { Description = "Reject writes that would give two entries the same value." };
+        Option<bool> force =
+            new("--force") { Description = "Try it although it is estimated not to fit. It is dropped if memory runs out." };
         return WithAction(
-            new("create", "Create an index unless it exists, and wait until it is built.") { members, unique },
+            new("create", "Create an index unless it exists, and wait until it is built.") { members, unique, force },
             async (keyspace, parsed, json, cancellation) =>
             {
                 if (await Members.ResolveAsync(new QuerySource(keyspace, default), parsed.GetValue(members)!, cancellation) is not { } columns)
@@ -45,7 +47,8 @@ internal static class IndexCommand
                     return ExitCode.Usage;
                 }
 
-                Print(await new KeyspaceIndexes(keyspace).CreateAsync(definition, cancellation), json);
+                KeyspaceIndexes indexes = new(keyspace) { IsForced = parsed.GetValue(force) };
+                Print(await indexes.CreateAsync(definition, cancellation), json);
                 return ExitCode.Done;
             });
     }
