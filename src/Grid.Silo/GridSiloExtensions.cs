@@ -232,6 +232,7 @@ public static class GridSiloExtensions
         OptionalFeatures.AddTo(services);
         services.AddSingleton<SiloCommands>();
         services.AddLoop<IndexBuilder>();
+        ConditionServices.AddTo(services);
         StoreServices.AddTo(services);
         EncryptedListeners.AddTo(services);
         services.AddLoop<RecordsMover>();

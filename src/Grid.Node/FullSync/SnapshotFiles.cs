@@ -37,6 +37,18 @@ internal sealed partial class SnapshotFiles : IDisposable
         _logger = logger;
     }
 
+    /// <summary>The free space in bytes, or null if it is unknown. The directory may not exist yet.</summary>
+    public long? FreeBytes
+    {
+        get
+        {
+            string? existing = _root;
+            while (existing is not null && !Directory.Exists(existing))
+                existing = Path.GetDirectoryName(existing);
+            return existing is null ? null : DiskSpace.FreeBytes(existing);
+        }
+    }
+
     /// <summary>Returns the path for a snapshot file.</summary>
     /// <exception cref="IOException">The directory cannot be created.</exception>
     public string PathOf(int shard, long snapshotId, bool compressed)

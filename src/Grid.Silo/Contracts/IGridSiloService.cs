@@ -49,6 +49,13 @@ internal interface IGridSiloService : IGrainService
     [Alias("Replicate")]
     ValueTask<PairAnswer> ReplicateAsync(BatchBundle items);
 
+    /// <summary>Announces an index before it is stored. Returns the reason why it does not fit, or null. Requires version 0.8.0.</summary>
+    /// <param name="keyspace">The keyspace.</param>
+    /// <param name="definition">The encoded definition.</param>
+    /// <param name="isForced">Whether to accept it without an estimate.</param>
+    [Alias("BeginIndexTrial")]
+    ValueTask<string?> BeginIndexTrialAsync(string keyspace, byte[] definition, bool isForced);
+
     /// <summary>Returns whether another silo's port refuses connections from this silo.</summary>
     [Alias("IsGone")]
     ValueTask<bool> IsGoneAsync(SiloAddress silo);

@@ -46,6 +46,7 @@ internal static class KeyspaceCensus
     private static KeyspaceReport Sum(KeyspaceReport one, KeyspaceReport other) => new()
     {
         Name = one.Name,
+        Eviction = one.Eviction ?? other.Eviction,
         Entries = one.Entries + other.Entries,
         WithExpiry = one.WithExpiry + other.WithExpiry,
         DataBytes = one.DataBytes + other.DataBytes,

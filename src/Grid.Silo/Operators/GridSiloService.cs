@@ -1,6 +1,8 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
+using Grid.Formats.Queries;
 using Grid.Formats.Vcs;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
@@ -10,6 +12,7 @@ using Grid.Node.Primaries;
 using Grid.Node.Telemetry;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
+using Grid.Replication.Layout;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 using Grid.Replication.Sessions;
@@ -58,6 +61,9 @@ internal sealed class GridSiloService(
     Rebalancer rebalancer,
     SiloExaminer examiner,
     SiloResources resources,
+    ConditionReport conditions,
+    DataMemory memory,
+    IndexTrials indexTrials,
     TimeProvider time,
     DevelopmentTable development,
     EventRing events,
@@ -131,7 +137,7 @@ internal sealed class GridSiloService(
         {
             copies.Add(hosted.Use(copy => StatusOf(hosted, copy)));
             if (hosted.Primary is { IsDown: false } primary)
-                primaries.Add(hosted.Use(_ => ViewOf(hosted.Shard, primary, hosted.IsPinned)));
+                primaries.Add(hosted.Use(copy => ViewOf(hosted.Shard, primary, hosted.IsPinned, memory.SizeOf(copy))));
         }
 
         DiskStatus? diskStatus = disk.ToStatus();
@@ -147,7 +153,9 @@ internal sealed class GridSiloService(
             MemoryBytesMax = pages.Memory.LimitBytes,
             Limited = LimitCensus.Of(host, operations, settings.Current),
             BackingStores = stores.Read() is { Length: > 0 } backing ? backing : null,
-            ResourceWarnings = resources.GetWarnings(diskStatus),
+            ResourceWarnings = [.. resources.GetWarnings(diskStatus), .. conditions.Read()],
+            CapacityBytes = memory.GetCapacityBytes(),
+            HeapLimitBytes = Heap.LimitBytes,
             CertificateExpiresAt = resources.CertificateExpiresAt,
         };
     });
@@ -161,8 +169,11 @@ internal sealed class GridSiloService(
     public ValueTask<SiloSamples> GetSamplesAsync(DateTimeOffset? after) =>
         OffTurn(() => sampler.Get(after) with { Activity = KeyActivityCensus.Of(host, time.Now) });
 
-    public ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name) =>
-        OffTurn<IReadOnlyList<KeyspaceReport>>(() => KeyspaceCensus.Of(host, operations, name));
+    public ValueTask<IReadOnlyList<KeyspaceReport>> GetKeyspacesAsync(string? name) => OffTurn<IReadOnlyList<KeyspaceReport>>(() =>
+        [.. KeyspaceCensus.Of(host, operations, name).Select(one => one with { Eviction = $"{settings.Current.EvictionOf(one.Name)}" })]);
+
+    public ValueTask<string?> BeginIndexTrialAsync(string keyspace, byte[] definition, bool isForced) =>
+        OffTurn(() => indexTrials.Begin(keyspace, IndexDefinition.Decode(definition), isForced));
 
     public ValueTask<TransactionReport> GetTransactionsAsync(TransactionQuery query) =>
         OffTurn(() => TransactionCensus.WithoutRuled(TransactionCensus.Of(host, query, time.Now), settings.Current.Routing));
@@ -267,7 +278,7 @@ internal sealed class GridSiloService(
     /// <summary>Builds a report on the thread pool. A script can hold a copy's lock for seconds, and heartbeats and grants need this service.</summary>
     private static ValueTask<T> OffTurn<T>(Func<T> report) => new(Task.Run(report));
 
-    private static PrimaryView ViewOf(int shard, ShardPrimary primary, bool isPinned) => new(
+    private static PrimaryView ViewOf(int shard, ShardPrimary primary, bool isPinned, CopySize size) => new(
         shard,
         primary.Epoch,
         primary.LogEnd,
@@ -278,7 +289,11 @@ internal sealed class GridSiloService(
         [.. primary.Laggards],
         primary.Wanted,
         isPinned,
-        StatusOf(primary.LastWindow));
+        StatusOf(primary.LastWindow))
+    {
+        CopyBytes = size.Bytes,
+        NonEvictableBytes = size.NonEvictableBytes,
+    };
 
     private static SyncWindowStatus? StatusOf(WindowDecision? decided) => decided is null ? null : new()
     {

@@ -56,8 +56,18 @@ internal static class StatusReport
     {
         List<string> warnings = [.. answers.Select(static answer => answer.Copies?.RecordsProblem).OfType<string>().Distinct().Take(NamedMax).Select(static problem => $"The cluster metadata has a problem: {problem.TrimEnd('.')}.")];
         int lost = shards.Count(shard => shard.Lost);
-        if (lost > 0)
-            warnings.Add($"The data of {lost} of {shards.Count} shards is lost: every silo with an in-sync copy has stopped, and starting silos does not recover it. Run 'grid shard accept-loss all' to continue with the remaining copies, or with empty shards.");
+        if (lost > 0 && answers.Any(static answer => answer.Copies?.Disk is not null))
+        {
+            warnings.Add($"The latest writes of {lost} of {shards.Count} shards are lost, because no disk has an intact, in-sync copy. " +
+                "Start all silos, and then run 'grid shard accept-loss all' to continue with the best copies on their disks.");
+        }
+        else if (lost > 0)
+        {
+            warnings.Add($"The data of {lost} of {shards.Count} shards is lost: every silo with an in-sync copy has stopped, " +
+                "and starting silos does not recover it. " +
+                "Run 'grid shard accept-loss all' to continue with the remaining copies, or with empty shards.");
+        }
+
         foreach (ShardStatus shard in shards.Where(shard => shard.Primary is null).Take(NamedMax))
             warnings.Add($"Shard {shard.Shard} has no primary: {shard.Problem?.TrimEnd('.')}.");
         int without = shards.Count(shard => shard.Primary is null);
@@ -70,7 +80,10 @@ internal static class StatusReport
         foreach (SiloAnswer full in answers.Where(static answer => answer.Copies is { MemoryBytesMax: > 0 } copies && MemoryBudget.IsFull(copies.MemoryBytes, copies.MemoryBytesMax)).Take(NamedMax))
             warnings.Add($"The data of silo {full.Silo} uses {full.Copies!.MemoryBytes >> 20} MiB of the {full.Copies.MemoryBytesMax >> 20} MiB that are allowed (Grid:MemoryMax) or available. If there is nothing to evict, writes that need memory are rejected. Add silos, give them more memory, or delete entries.");
         warnings.AddRange(answers.Select(DemotionWarning).OfType<string>());
-        warnings.AddRange(ResourceWarnings(answers).Take(NamedMax).Select(static warning => $"{warning.Problem} {warning.Remedy}"));
+        warnings.AddRange(ResourceWarnings(answers)
+            .GroupBy(static warning => warning.Check)
+            .SelectMany(static same => same.Take(NamedMax))
+            .Select(static warning => $"{warning.Problem} {warning.Remedy}"));
         warnings.AddRange((BackingStoreReport.Merge(answers) ?? []).SelectMany(BackingStoreReport.Warnings).Take(NamedMax));
         Name(warnings, shards.Where(shard => shard.Copies.Any(copy => copy.Faulted)), "a replica that received three corrupt payloads in a row and now requests uncompressed ones; check that silo's log, memory and network");
         Name(warnings, shards.Where(shard => shard.Laggards.Count > 0), "a replica that cannot keep up with the writes and exceeded Grid:SyncPinBytesMax; raise that setting, or give its silo more bandwidth and CPU");
@@ -146,6 +159,8 @@ internal static class StatusReport
             Laggards = view.Laggards,
             Wanted = view.Wanted,
             Pinned = view.Pinned,
+            CopyBytes = view.CopyBytes,
+            NonEvictableBytes = view.NonEvictableBytes,
         };
     }
 
@@ -165,6 +180,8 @@ internal static class StatusReport
         CertificateExpiresAt = copies?.CertificateExpiresAt,
         MemoryBytes = copies?.MemoryBytes ?? 0,
         MemoryBytesMax = copies?.MemoryBytesMax ?? 0,
+        CapacityBytes = copies?.CapacityBytes ?? 0,
+        HeapLimitBytes = copies?.HeapLimitBytes ?? 0,
         UnsavedEntries = copies?.BackingStores?.Sum(static store => store.UnsavedEntries),
     };
 

@@ -4,6 +4,7 @@ using Grid.Node.Telemetry;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Takeover;
+using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Grains;
 using Grid.Silo.Membership;
@@ -20,8 +21,13 @@ internal sealed partial class PrimaryReports(
     EventRing events,
     GridSettings settings,
     ILogger<ShardGrain> logger,
-    SiloMembership? membership = null)
+    SiloMembership? membership = null,
+    SiloConditions? conditions = null,
+    LastRun? lastRun = null)
 {
+    /// <summary>A replica that still needs its snapshot makes it fail again within this time.</summary>
+    private static readonly TimeSpan SnapshotFailureTime = TimeSpan.FromMinutes(1);
+
     /// <summary>Reports a primary's event. The primary is null before its term starts.</summary>
     public void Note(PrimaryEvent what, int shard, ShardPrimary? primary, string silo, string details)
     {
@@ -64,6 +70,11 @@ internal sealed partial class PrimaryReports(
     {
         LogSnapshotFailed(failure, shard, snapshot);
         events.Add(EventKind.SyncFailed, EventSeverity.Error, shard, epoch, $"a snapshot failed: {failure.Message}");
+        bool isFileError = failure is IOException or UnauthorizedAccessException;
+        if (conditions is null || !isFileError || settings.Current.SyncTransport != SyncTransport.Disk)
+            return;
+        string problem = $"Silo {conditions.SiloName} cannot write a snapshot, so its syncs fail: {failure.Message.TrimEnd('.')}.";
+        conditions.Raise(Condition.SnapshotFailing, subject: "", problem, SnapshotFailureTime);
     }
 
     /// <summary>Reports a completed takeover.</summary>
@@ -78,6 +89,8 @@ internal sealed partial class PrimaryReports(
             return;
         }
 
+        if (plan is { IsFromDisk: true, Survivor: null })
+            lastRun?.OnRecoveredFromDisk();
         takeovers.OnTermBegan(plan, startedAt);
         events.NoteTakeover(plan, shard, startedAt);
     }

@@ -12,6 +12,7 @@ public sealed class SeriesLimitsTests
     [
         "error.type", "grid.codec", "grid.codec.reason", "grid.limit", "grid.outcome", "grid.stream.provider", "grid.sync.kind",
         "grid.sync.outcome", "grid.takeover.kind", "grid.certificate.role", "grid.resource", "grid.demotion.cause", "grid.retained.kind",
+        "grid.check",
     ];
 
     /// <summary>The attributes that have a value for each of at most 65 keyspace names.</summary>

@@ -100,7 +100,7 @@ groups:
           severity: critical
         annotations:
           summary: "Silo {{ $labels.instance }} cannot write to its disk"
-          description: "The disk of {{ $labels.instance }} has been full, read-only, faulty or stalled for 1 minute. Its copies are in memory only, and their shards reject persisted writes. See /healthz/ready for the reason."
+          description: "The disk of {{ $labels.instance }} has been full, read-only, faulty or stalled for 1 minute. Its copies are in memory only. Unless it is demoted, their shards reject persisted writes. See /healthz/ready for the reason."
           runbook_url: deploy/README.md#griddiskfailing
 
       - alert: GridCertificateExpiring
@@ -182,10 +182,28 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Silo {{ $labels.instance }} is slow"
-          description: "{{ $labels.instance }} has been demoted for 2 minutes because of its slow {{ $labels.grid_demotion_cause }}. Its primaries have moved, and writes can have one copy fewer."
+          summary: "Silo {{ $labels.instance }} is demoted"
+          description: "{{ $labels.instance }} has been demoted for 2 minutes because of its {{ $labels.grid_demotion_cause }}. Its primaries have moved, and writes can have one copy fewer."
           runbook_url: deploy/README.md#gridsilodemoted
 
+      - alert: GridWritesLost
+        expr: max by (grid_cluster, cluster, namespace, job) (grid_silo_condition{grid_check="writes.lost"}) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "Acknowledged writes are lost"
+          description: "The silos stopped while no disk had their latest writes, and the shards have continued without them. Run 'grid doctor'."
+          runbook_url: deploy/README.md#gridwriteslost
+      - alert: GridSiloCondition
+        # The excluded checks have alerts of their own, or need no action.
+        expr: grid_silo_condition{grid_check!~"writes.lost|writes.unconfirmed|memory.nearly_full|payload.corrupt"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Silo {{ $labels.instance }} reports {{ $labels.grid_check }}"
+          description: "'grid status' and 'grid doctor' describe this condition and its fix."
+          runbook_url: deploy/README.md#gridsilocondition
       - alert: GridShardUnderReplicated
         expr: cluster_shard:grid_shard_missing:max > 0
         for: 10m

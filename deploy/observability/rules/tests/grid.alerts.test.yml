@@ -53,7 +53,7 @@ tests:
               instance: "a:8080"
             exp_annotations:
               summary: "Silo a:8080 cannot write to its disk"
-              description: "The disk of a:8080 has been full, read-only, faulty or stalled for 1 minute. Its copies are in memory only, and their shards reject persisted writes. See /healthz/ready for the reason."
+              description: "The disk of a:8080 has been full, read-only, faulty or stalled for 1 minute. Its copies are in memory only. Unless it is demoted, their shards reject persisted writes. See /healthz/ready for the reason."
               runbook_url: "deploy/README.md#griddiskfailing"
 
   - name: GridDiskFailing is silent
@@ -456,8 +456,8 @@ tests:
               instance: "a:8080"
               grid_demotion_cause: "disk"
             exp_annotations:
-              summary: "Silo a:8080 is slow"
-              description: "a:8080 has been demoted for 2 minutes because of its slow disk. Its primaries have moved, and writes can have one copy fewer."
+              summary: "Silo a:8080 is demoted"
+              description: "a:8080 has been demoted for 2 minutes because of its disk. Its primaries have moved, and writes can have one copy fewer."
               runbook_url: "deploy/README.md#gridsilodemoted"
 
   - name: GridSiloDemoted is silent
@@ -468,6 +468,68 @@ tests:
     alert_rule_test:
       - eval_time: 4m
         alertname: GridSiloDemoted
+        exp_alerts: []
+
+  - name: GridWritesLost fires
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_condition{job="grid", instance="a:8080", grid_check="writes.lost"}'
+        values: '1x5'
+      - series: 'grid_silo_condition{job="grid", instance="b:8080", grid_check="writes.lost"}'
+        values: '0x5'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: GridWritesLost
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              job: "grid"
+            exp_annotations:
+              summary: "Acknowledged writes are lost"
+              description: "The silos stopped while no disk had their latest writes, and the shards have continued without them. Run 'grid doctor'."
+              runbook_url: "deploy/README.md#gridwriteslost"
+
+  - name: GridWritesLost is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_condition{job="grid", instance="a:8080", grid_check="writes.lost"}'
+        values: '0x5'
+      - series: 'grid_silo_condition{job="grid", instance="a:8080", grid_check="writes.unconfirmed"}'
+        values: '1x5'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: GridWritesLost
+        exp_alerts: []
+
+  - name: GridSiloCondition fires
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_condition{job="grid", instance="a:8080", grid_check="silo.crashes"}'
+        values: '0 1x5'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: GridSiloCondition
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              job: "grid"
+              instance: "a:8080"
+              grid_check: "silo.crashes"
+            exp_annotations:
+              summary: "Silo a:8080 reports silo.crashes"
+              description: "'grid status' and 'grid doctor' describe this condition and its fix."
+              runbook_url: "deploy/README.md#gridsilocondition"
+
+  - name: GridSiloCondition is silent
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_condition{job="grid", instance="a:8080", grid_check="sync.memory"}'
+        values: '0x5'
+      - series: 'grid_silo_condition{job="grid", instance="a:8080", grid_check="memory.nearly_full"}'
+        values: '1x5'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: GridSiloCondition
         exp_alerts: []
 
   - name: GridShardUnderReplicated fires

@@ -48,6 +48,9 @@ public sealed record KeyspaceReport
 
     /// <summary>The number of entries that have an expiry. A silo of version 0.3.0 reports none.</summary>
     [Id(13)] internal long WithExpiry { get; init; }
+
+    /// <summary>The eviction policy that is in force, which a profile can set. Null from silos before version 0.8.0.</summary>
+    [Id(14)] internal string? Eviction { get; init; }
 }
 
 /// <summary>The size of a keyspace at one shard's primary.</summary>

@@ -6,7 +6,7 @@ using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
 
 namespace Grid.Server.Commands.Doctor;
 
-/// <summary>Reports the certificates that expire and the resources that fill up in a running cluster.</summary>
+/// <summary>Reports the certificates that expire, the resources that fill up, and the other conditions of running silos.</summary>
 internal static class ResourceChecks
 {
     public static void Check(ClusterStatus status, Findings findings)
@@ -14,7 +14,11 @@ internal static class ResourceChecks
         // SiloChecks covers the file descriptors, also of silos before version 0.5.0.
         string descriptors = $"{Resource.Descriptors.Name}.full";
         foreach (ResourceWarning warning in (status.ResourceWarnings ?? []).Where(warning => warning.Check != descriptors))
-            findings.Add(warning.IsError ? Severity.Error : Severity.Warning, warning.Check, warning.Problem, warning.Remedy);
+        {
+            Severity severity = warning.IsError ? Severity.Error : warning.IsNote ? Severity.Note : Severity.Warning;
+            findings.Add(severity, warning.Check, warning.Problem, warning.Remedy);
+        }
+
         foreach (SiloStatus silo in status.Silos.Where(IsMemoryFull))
         {
             findings.Warn("memory.max",

@@ -142,8 +142,14 @@ internal static class KeyspaceCommand
     internal static List<LimitedKeyspace> Merge(IEnumerable<LimitedKeyspace> withSettings, IEnumerable<KeyspaceReport> stored) =>
     [
         .. withSettings
-            .Concat(stored.Where(static one => one.Entries > 0).Select(static one =>
-                new LimitedKeyspace { Name = one.Name, Entries = one.Entries, Bytes = one.MemoryBytes, Evicted = one.Evicted }))
+            .Concat(stored.Where(static one => one.Entries > 0).Select(static one => new LimitedKeyspace
+            {
+                Name = one.Name,
+                Entries = one.Entries,
+                Bytes = one.MemoryBytes,
+                Evicted = one.Evicted,
+                Eviction = one.Eviction ?? nameof(KeyspaceEviction.None),
+            }))
             .DistinctBy(static one => one.Name)
             .OrderBy(static one => one.Name, StringComparer.Ordinal),
     ];
