@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Contracts.Operator;
+using Grid.Silo.Operators;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
@@ -29,7 +30,7 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger, AdminAu
             context,
             AdminJson.Default.DrainRequest,
             static request => string.IsNullOrEmpty(request.Silo) ? "silo is missing" : null,
-            static async (grid, request) => new ActionAnswer(await grid.SetDrainingAsync(request.Silo, request.Draining)),
+            DrainAsync,
             AdminJson.Default.ActionAnswer));
         Post(routes, "/plan-loss", context => ActAsync(
             context, AdminJson.Default.LossRequest, static request => Missing(request.Shard), static (grid, request) => grid.PlanLossAsync(request.Shard!.Value), AdminJson.Default.LossReport));
@@ -42,6 +43,11 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger, AdminAu
 
     /// <summary>Maps the action as a route handler. A request delegate would discard the result.</summary>
     private static void Post(IEndpointRouteBuilder routes, string path, Func<HttpContext, Task<IResult>> act) => routes.MapPost(path, (Delegate)act);
+
+    private static async Task<ActionAnswer> DrainAsync(IGridOperatorGrain grid, DrainRequest request) =>
+        request is { Draining: true, Force: false } && Preflight.CheckDrain(await grid.GetStatusAsync(), [request.Silo]) is { } harm
+            ? new ActionAnswer($"refused: {harm}") { CanForce = true }
+            : new ActionAnswer(await grid.SetDrainingAsync(request.Silo, request.Draining));
 
     private static string? Missing(int? shard) => shard is null ? "shard is missing" : null;
 

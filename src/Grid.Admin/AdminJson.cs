@@ -55,6 +55,10 @@ internal sealed record ActionAnswer(string? Problem)
     /// <summary>The part of the expected effect that a successful action does not have.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
+
+    /// <summary>Whether the action was refused because of its consequences, which a forced request accepts.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool CanForce { get; init; }
 }
 
 /// <summary>A request to advance the move of a shard's primary to a silo by one step.</summary>
@@ -62,7 +66,7 @@ internal sealed record ActionAnswer(string? Problem)
 internal sealed record MoveRequest(int? Shard, string Silo);
 
 /// <summary>A request to start or cancel draining a silo.</summary>
-internal sealed record DrainRequest(string Silo, bool Draining = false);
+internal sealed record DrainRequest(string Silo, bool Draining = false, bool Force = false);
 
 /// <summary>A request to plan or accept the data loss of a shard.</summary>
 internal sealed record LossRequest(int? Shard);

@@ -18,6 +18,8 @@ image:
 
 # The number of silos. Ignored if autoscaling is enabled.
 replicas: 3
+# Lowers replicas even if the remaining silos cannot take the data, or a disk is failing.
+forceScaleIn: false
 # The memory request and limit of each silo, in Mi, Gi or Ti. At least 512Mi. For three silos, allow 1.5 times the data; see
 # "Sizing" in deploy/README.md.
 memory: 4Gi

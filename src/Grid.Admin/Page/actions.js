@@ -30,7 +30,17 @@ export function askDrain(silo, redraw) {
   show({ title: draining ? `Drain ${silo.name}?` : `Cancel the drain of ${silo.name}?`, confirm: draining ? "Drain" : "Resume silo",
     text: draining ? `Its ${silo.primaries} primaries are handed over and its ${silo.replicas} replicas are moved to other silos where possible. Clients see no errors. The silo stays in the cluster, empty and not ready, until you resume or stop it.`
       : "The silo accepts primaries and replicas again, and rebalancing moves its share of shards back to it.",
-    run: async () => { const answer = await act("drain", { silo: silo.address, draining }); if (answer.problem) throw new Error(answer.problem); } }, redraw);
+    run: () => drain(silo, draining, false, redraw) }, redraw);
+}
+
+async function drain(silo, draining, force, redraw) {
+  const answer = await act("drain", { silo: silo.address, draining, force });
+  if (answer.canForce) {
+    show({ title: `Drain ${silo.name} anyway?`, confirm: "Drain anyway", danger: true, text: `The drain was ${answer.problem}.`,
+      run: () => drain(silo, draining, true, redraw) }, redraw);
+  } else if (answer.problem) {
+    throw new Error(answer.problem);
+  }
 }
 
 export function askMove(shard, redraw) {
@@ -60,10 +70,16 @@ export async function askLoss(shard, redraw) {
   }
   show({ title: `Accept the loss of shard ${shard}?`, confirm: "Accept the loss", danger: true,
     text: `The last in-sync copies were on ${plan.lostSilos.map(address).join(", ")}; none of them is available. ${plan.empty
-      ? "No complete copy survived, so the shard would restart empty. All its data is lost."
-      : `The best surviving copy is on ${address(plan.silo)}: ${count(plan.entries)} entries${plan.unapplied ? ` and ${count(plan.unapplied)} unapplied mutations` : ""}, up to mutation ${count(plan.offset)} of epoch ${plan.epoch}. All later writes, acknowledged or not, are lost.`}${affected(plan.transactions)}`,
+      ? "No running silo has a complete copy, so the shard would restart empty and lose all its data."
+      : `The best surviving copy is on ${address(plan.silo)}: ${count(plan.entries)} entries${plan.unapplied ? ` and ${count(plan.unapplied)} unapplied mutations` : ""}, up to mutation ${count(plan.offset)} of epoch ${plan.epoch}. All later writes, acknowledged or not, are lost.`}${restorable(plan)}${affected(plan.transactions)}`,
     field: { label: `Type the shard's number, ${shard}, to continue`, type: "text", must: String(shard) },
     run: async () => { const report = await act("accept-loss", { shard }); if (report.obstacle) throw new Error(report.obstacle); } }, redraw);
+}
+
+function restorable(plan) {
+  if (!plan.stoppedDisks?.length) return "";
+  const silos = plan.stoppedDisks.map(address).join(", ");
+  return ` The shard can still be restored from the disks of ${silos}. Start those silos instead, unless the disks are gone.`;
 }
 
 function affected(report) {

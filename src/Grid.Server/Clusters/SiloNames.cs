@@ -13,11 +13,14 @@ internal static partial class SiloNames
     /// <exception cref="CommandException">No silo or more than one silo matches.</exception>
     public static string Find(ClusterStatus status, string silo)
     {
-        SiloStatus[] found = [.. status.Silos.Where(known => known.Name == silo || known.Address == silo || Endpoint(known.Address) == silo || known.Address.Split('@')[0] == silo)];
+        SiloStatus[] found = [.. status.Silos.Where(known => Matches(known, silo))];
         return found.Length == 1 ? found[0].Address : throw new CommandException(
             ExitCode.Usage,
             $"there is {(found.Length == 0 ? "no silo" : "more than one silo")} '{silo}'. The silos are: {string.Join(", ", status.Silos.Select(known => $"{known.Name} ({Endpoint(known.Address)})"))}.");
     }
+
+    /// <summary>Returns whether a name or address belongs to any silo of the cluster.</summary>
+    public static bool IsKnown(ClusterStatus status, string silo) => status.Silos.Any(known => Matches(known, silo));
 
     /// <summary>Returns the name of a silo, or its endpoint if it is no longer in the cluster.</summary>
     public static string Of(ClusterStatus status, string address) => status.Silos.FirstOrDefault(silo => silo.Address == address)?.Name ?? Endpoint(address);
@@ -34,6 +37,9 @@ internal static partial class SiloNames
         int.TryParse(shard, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number < status.Shards.Count
             ? number
             : throw new CommandException(ExitCode.Usage, $"'{shard}' is not a shard; expected 0 to {status.Shards.Count - 1}.");
+
+    private static bool Matches(SiloStatus known, string silo) =>
+        known.Name == silo || known.Address == silo || Endpoint(known.Address) == silo || known.Address.Split('@')[0] == silo;
 
     [GeneratedRegex(@"([^\s,;\[\]()]+:[0-9]+@[0-9]+)(/[0-9a-f]{8})?")]
     private static partial Regex Addresses();

@@ -30,6 +30,9 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     /// <summary>The write of the latest piece of a collection, including its retries.</summary>
     private Task _lastPiece = Task.CompletedTask;
 
+    /// <summary>The memory that was written since the guard's last check.</summary>
+    private long _uncheckedBytes;
+
     private enum WriteKind
     {
         Set,
@@ -67,6 +70,7 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
         };
         _lastPiece = LoadAsync(write, piece.IsFirst ? Task.CompletedTask : _lastPiece);
         Window.Add(write with { Task = new ValueTask(_lastPiece) }, bytes.Length);
+        _uncheckedBytes += bytes.Length + ImportGuard.EntryOverheadBytes;
     }
 
     /// <summary>
@@ -113,7 +117,10 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     }
 
     /// <summary>Waits until the writes in flight are within the configured limits.</summary>
-    public ValueTask DrainAsync() => Window.DrainAsync(settings.BytesOutstandingMax, settings.Concurrency);
+    /// <exception cref="ClusterFullException">Further writes would fill a silo.</exception>
+    public ValueTask DrainAsync() => settings.Guard is { } guard && _uncheckedBytes >= guard.StepBytes
+        ? CheckAsync(guard)
+        : Window.DrainAsync(settings.BytesOutstandingMax, settings.Concurrency);
 
     /// <summary>Waits for all writes in flight.</summary>
     public ValueTask FlushAsync() => Window.FlushAsync();
@@ -157,12 +164,20 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     private static bool CanRepeat(GridException failure) => failure is GridTimeoutException or GridIndeterminateException
         or GridUnavailableException or GridOverloadedException or GridNotEnoughReplicasException;
 
+    private async ValueTask CheckAsync(ImportGuard guard)
+    {
+        await FlushAsync();
+        _uncheckedBytes = 0;
+        await guard.CheckAsync();
+    }
+
     private void Begin(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, WriteKind kind)
     {
         PooledBuffer bytes = PooledBuffer.Rent(key.Length + value.Length);
         bytes.Write(key);
         bytes.Write(value);
         Pending write = new(keyspace, bytes, key.Length, expiry, kind);
+        _uncheckedBytes += bytes.Length + ImportGuard.EntryOverheadBytes;
 #pragma warning disable CA2012 // The task is awaited exactly once, when it is dequeued.
         Window.Add(write with { Task = Start(write) }, bytes.Length);
 #pragma warning restore CA2012

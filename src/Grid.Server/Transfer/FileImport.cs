@@ -35,6 +35,8 @@ internal sealed class FileImport(IGrid? grid, ImportSettings settings, IReporter
     public async Task<(ImportReport Report, DefinitionRestorer? Definitions, TimeSpan Took)> RunAsync(
         ImportSource source, bool isEntriesOnly, CancellationToken cancellation)
     {
+        if (settings.Guard is { } guard && !source.IsLog && guard.ShouldMeasure(source.TotalBytes))
+            await ExpectRoomAsync(guard, source, cancellation);
         using DryRunTarget nowhere = new();
         DefinitionRestorer? definitions = grid is null || isEntriesOnly ? null : new(grid);
         using ImportRun run = new(
@@ -85,7 +87,7 @@ internal sealed class FileImport(IGrid? grid, ImportSettings settings, IReporter
                 $"a write failed: {failure.Message} When 'grid status' shows the shards online, run the same command again; rewriting the " +
                 $"imported entries is harmless.", failure);
         }
-        catch (Exception invalid) when (invalid is ArgumentException or RowException)
+        catch (Exception invalid) when (invalid is ArgumentException or RowException or ClusterFullException)
         {
             throw Stopped(invalid.Message, invalid);
         }
@@ -104,6 +106,27 @@ internal sealed class FileImport(IGrid? grid, ImportSettings settings, IReporter
             ExitCode.Failed,
             $"the import of {title} {(isDryRun ? "would stop" : "stopped")} after writing {Amounts.Count(report.Written)} entries: {why}",
             failure);
+    }
+
+    /// <summary>Measures a file in a dry run. The import itself reports a file that is corrupt.</summary>
+    private async Task ExpectRoomAsync(ImportGuard guard, ImportSource source, CancellationToken cancellation)
+    {
+        bool evicts = false;
+        using DryRunTarget nowhere = new();
+        using ImportRun run = new(nowhere, settings with { Skipped = null, Guard = null, OnDefinition = Note }, TimeProvider.System);
+        Task measuring = run.RunAsync(source, static _ => { }, cancellation);
+        await measuring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+
+        // Commands after the entries can delete them again.
+        if (measuring.IsCompletedSuccessfully && !evicts && run.Report.Commands == 0)
+            await guard.ExpectRoomAsync(run.Report.Bytes, run.Report.ByKeyspace.Keys);
+
+        Task Note(KeyspaceDefinition definition)
+        {
+            evicts |= definition.Limits is { Eviction: not KeyspaceEviction.None };
+            return Task.CompletedTask;
+        }
     }
 
     /// <summary>Returns advice for a file that cannot be parsed.</summary>

@@ -124,4 +124,7 @@ internal sealed record ImportSettings
 
     /// <summary>Receives each keyspace definition in a file, with the target's name, before the keyspace's entries are written.</summary>
     public Func<KeyspaceDefinition, Task>? OnDefinition { get; init; }
+
+    /// <summary>Watches the memory of the silos, or null to write until a write is rejected.</summary>
+    public ImportGuard? Guard { get; init; }
 }

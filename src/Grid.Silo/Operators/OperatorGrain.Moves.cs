@@ -28,11 +28,14 @@ internal sealed partial class OperatorGrain
         CheckShard(shard);
         if (UnknownSilo(silo) is { } unknown)
             return Stuck(unknown);
-        ShardStatus status = StatusReport.MergeShards(await AskAllAsync(membership.Current), settings.Current.ShardCount)[shard];
+        ClusterStatus cluster = await GetStatusAsync();
+        ShardStatus status = cluster.Shards[shard];
         if (status.Primary is null)
             return new MoveProgress(false, null, "the shard has no primary at the moment");
         if (siloFacts.Of(silo).Draining)
             return Stuck($"silo {silo} is draining");
+        if (Preflight.CheckMove(cluster, shard, silo) is { } harm)
+            return Stuck(harm);
         IShardReplicationGrain grain = GrainFactory.GetGrain<IShardReplicationGrain>(shard);
         string[] others = OthersOf(status, silo);
         try
@@ -176,6 +179,7 @@ internal sealed partial class OperatorGrain
         Shard = shard,
         Obstacle = plan.Obstacle,
         LostSilos = [.. plan.Lost.Select(copy => copy.Silo)],
+        StoppedDisks = [.. plan.StoppedDisks.Select(copy => copy.Silo)],
         Silo = plan.Best?.Name.Silo ?? "",
         Empty = plan.Best is null,
         Epoch = plan.Best?.Position.Epoch ?? 0,

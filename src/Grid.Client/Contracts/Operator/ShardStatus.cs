@@ -53,6 +53,12 @@ public sealed record ShardStatus
 
     /// <summary>Whether every in-sync copy is permanently lost. The shard stays unavailable until an operator accepts the loss.</summary>
     [Id(14)] public bool Lost { get; init; }
+
+    /// <summary>The memory that one copy needs for its entries and indexes, in bytes, or 0 if the primary does not report it.</summary>
+    [Id(60)] public long CopyBytes { get; init; }
+
+    /// <summary>The part of <see cref="CopyBytes"/> that eviction cannot free.</summary>
+    [Id(61)] public long NonEvictableBytes { get; init; }
 }
 
 /// <summary>The decision made when a sync window closed.</summary>

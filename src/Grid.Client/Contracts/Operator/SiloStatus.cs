@@ -49,8 +49,14 @@ public sealed record SiloStatus
     /// <summary>The time at which the silo's certificate or one of its authorities expires, or null if it reports none.</summary>
     [Id(13)] public DateTimeOffset? CertificateExpiresAt { get; init; }
 
-    /// <summary>The reason why the silo is demoted as slow, or null if it is not. A demoted silo's state stays Active.</summary>
+    /// <summary>The reason why the silo is demoted, or null if it is not. A demoted silo's state stays Active.</summary>
     [Id(14)] public string? DemotionReason { get; init; }
+
+    /// <summary>The memory that the silo has for entries and indexes, in bytes, or 0 if it does not report it.</summary>
+    [Id(60)] public long CapacityBytes { get; init; }
+
+    /// <summary>The limit of the silo's heap, to which a percentage in <c>Grid:MemoryMax</c> refers, or 0 if it is not reported.</summary>
+    [Id(61)] public long HeapLimitBytes { get; init; }
 }
 
 /// <summary>The status of a silo's data directory.</summary>

@@ -3,6 +3,7 @@ using System.Globalization;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Terminals;
+using Grid.Silo.Operators;
 
 namespace Grid.Server.Commands.Digests;
 
@@ -17,10 +18,11 @@ internal static class DropCommand
             Description = "The names or addresses of the silos that hold the replicas. Replicas of one shard are dropped together and form a cohort.",
             Arity = ArgumentArity.OneOrMore,
         };
+        Option<bool> force = new("--force") { Description = Refusal.ForceDescription };
         ConnectOptions connect = new();
         Command drop = new("drop",
             "Drop a shard's replicas so that a full sync rebuilds them. Use this to repair a replica or to observe a full sync.")
-        { shard, silos };
+        { shard, silos, force };
         connect.AddTo(drop);
         drop.SetAction(async (parsed, cancellation) =>
         {
@@ -30,6 +32,8 @@ internal static class DropCommand
                 .Select(silo => SiloNames.Find(status, silo))
                 .Distinct()
                 .SelectMany(address => Shards(status, parsed.GetValue(shard)!, address).Select(number => (number, address)))];
+            if (!parsed.GetValue(force))
+                Refusal.ThrowIf(Preflight.CheckMetadata(status));
             int failed = 0;
             foreach (IGrouping<int, (int Shard, string Silo)> cohort in replicas.GroupBy(static replica => replica.Shard))
             {

@@ -1,15 +1,20 @@
 using System.CommandLine;
 using System.Globalization;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.BackingStores;
 using Grid.Server.Terminals;
+using Grid.Silo.Operators;
 
 namespace Grid.Server.Commands.Operations;
 
 /// <summary><c>grid drain</c>: moves all shard copies off a silo.</summary>
 internal static class DrainCommand
 {
+    /// <summary>The rebalancer plans no move while the primaries are handed over, so it must be idle for longer than that.</summary>
+    private const int MinIdleSamples = 20;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
 
     /// <summary>The maximum time to wait for a silo that does not respond but has not been declared dead.</summary>
@@ -17,22 +22,46 @@ internal static class DrainCommand
 
     public static Command Create()
     {
-        Argument<string> silo = new("SILO") { Description = "The silo's name or address." };
+        Argument<string[]> silos = new("SILO")
+        {
+            Description = "The silo's name or address. With --dry-run, several silos that are to leave together.",
+            Arity = ArgumentArity.OneOrMore,
+        };
         Option<bool> cancel = new("--cancel") { Description = "Cancel the drain so that the silo accepts shard copies again." };
         Option<bool> noWait = new("--no-wait") { Description = "Return without waiting for the drain to finish." };
+        Option<bool> force =
+            new("--force") { Description = "Drain it even if the others cannot take all of its copies, or a disk is failing." };
+        Option<bool> dryRun =
+            new("--dry-run") { Description = "Only check the consequences. Exits with code 4 if the drain would be refused." };
+        Option<bool> ifReachable = new("--if-reachable") { Description = "With --dry-run, succeed if the cluster cannot be checked." };
         ConnectOptions connect = new();
         Command drain = new("drain",
             "Hand over a silo's primaries and move its copies to other silos. The silo stays in the cluster, holding no copies, until it " +
             "is stopped or the drain is canceled.")
-        { silo, cancel, noWait };
+        { silos, cancel, noWait, force, dryRun, ifReachable };
         connect.AddTo(drain);
+        drain.Validators.Add(result =>
+        {
+            if (!result.GetValue(dryRun) && (result.GetResult(silos)?.Tokens.Count > 1 || result.GetValue(ifReachable)))
+                result.AddError("Several silos and --if-reachable require --dry-run.");
+            if (result.GetValue(dryRun) && (result.GetValue(cancel) || result.GetValue(force)))
+                result.AddError("--dry-run cannot be combined with --cancel or --force.");
+        });
         drain.SetAction(async (parsed, cancellation) =>
         {
+            if (parsed.GetValue(dryRun))
+            {
+                Task<ClusterConnection> connecting = connect.OpenAsync(parsed, cancellation);
+                return await CheckAsync(connecting, parsed.GetValue(silos)!, parsed.GetValue(ifReachable), cancellation);
+            }
+
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-            string address = SiloNames.Find(status, parsed.GetValue(silo)!);
+            string address = SiloNames.Find(status, parsed.GetValue(silos)![0]);
             string name = SiloNames.Of(status, address);
             bool draining = !parsed.GetValue(cancel);
+            if (draining && !parsed.GetValue(force))
+                Refusal.ThrowIf(Preflight.CheckDrain(status, [address]));
             if (await cluster.Operator.SetDrainingAsync(address, draining) is { } problem)
                 throw new CommandException(ExitCode.Failed, $"{problem}.");
             if (!draining)
@@ -52,12 +81,14 @@ internal static class DrainCommand
         int total = Held(first, address).Length;
         ClusterStatus last = await Terminal.ProgressAsync($"Draining {name}", total, bytes: false, async report =>
         {
-            while (true)
+            for (int idleSamples = 0; ;)
             {
                 ClusterStatus status = await AskAsync(grid, address, name, time, cancellation);
                 ShardStatus[] held = Held(status, address);
                 report(total - held.Length);
-                if (held.Length == 0 || Unmovable(status, held, address))
+                idleSamples = status.Rebalance is { Left: 0 } ? idleSamples + 1 : 0;
+                bool lacksMemory = idleSamples >= MinIdleSamples && FindShortage(status) is not null;
+                if (held.Length == 0 || Unmovable(status, held, address) || lacksMemory)
                     return status;
                 await Task.Delay(Pause, cancellation);
             }
@@ -77,11 +108,42 @@ internal static class DrainCommand
             return ExitCode.Done;
         }
 
+        if (FindShortage(last) is { } shortage)
+        {
+            await Console.Out.WriteLineAsync($"{name} keeps {left.Length} copies: {shortage}.");
+            return ExitCode.No;
+        }
+
         await Console.Out.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
             $"{name} holds {left.Length} copies that cannot be moved: each shard needs {last.Replicas + 1} copies, and only " +
                 $"{Targets(last)} other silo(s) accept copies. Those silos already hold every copy that they can."));
         return ExitCode.No;
+    }
+
+    /// <summary>Checks a drain without starting it. A silo that is not in the cluster has no copies to move.</summary>
+    private static async Task<int> CheckAsync(
+        Task<ClusterConnection> connecting, string[] silos, bool ifReachable, CancellationToken cancellation)
+    {
+        ClusterStatus status;
+        try
+        {
+            await using ClusterConnection cluster = await connecting;
+            status = await cluster.Operator.AskStatusAsync(cancellation);
+        }
+        catch (Exception failure) when (ifReachable && failure is CommandException or GridException)
+        {
+            Terminal.Note($"warning: the cluster was not checked: {failure.Message}");
+            return ExitCode.Done;
+        }
+
+        string[] members = [.. silos.Where(silo => SiloNames.IsKnown(status, silo))];
+        foreach (string absent in silos.Except(members))
+            Terminal.Note($"warning: '{absent}' is not in the cluster.");
+        if (Preflight.CheckDrain(status, [.. members.Select(silo => SiloNames.Find(status, silo))]) is { } harm)
+            throw new CommandException(ExitCode.No, $"the drain would be refused: {harm}.");
+        await Console.Out.WriteLineAsync("No check objects to the drain. Nothing was changed.");
+        return ExitCode.Done;
     }
 
     /// <summary>
@@ -103,6 +165,8 @@ internal static class DrainCommand
             await Task.Delay(Pause, cancellation);
         }
     }
+
+    private static string? FindShortage(ClusterStatus status) => Preflight.CheckCopiesFit(status, status.Replicas, leaving: []);
 
     private static int Targets(ClusterStatus status) => status.Silos.Count(silo => silo is { State: "Active", Draining: false });
 

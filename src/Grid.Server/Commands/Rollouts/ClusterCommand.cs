@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using Grid.Client.Hosting;
 using Grid.Server.Backups.Stores;
+using Grid.Server.Clusters;
 using Grid.Server.Commands.Certificates;
 using Grid.Server.Configuration;
 using Grid.Server.Installation;
@@ -16,6 +17,9 @@ namespace Grid.Server.Commands.Rollouts;
 internal static class ClusterCommand
 {
     private const string Renew = "renew";
+    private const string ForceName = "--force";
+    private const string SkipsHealthChecks =
+        "Skip all health checks, to repair a cluster that is down. Calls can fail, and data can be lost.";
 
     private delegate Task Work(ParseResult parsed, Rollout rollout, Docker docker);
 
@@ -50,7 +54,7 @@ internal static class ClusterCommand
     }
 
     private static Command CreateStop() => Define(
-        new Command("stop", "Stop the backup service and all silos. Their data stays on disk."),
+        new Command("stop", "Stop the backup service and all silos. Their data stays on disk.") { Force(Refusal.ForceDescription) },
         static (_, rollout, _) => new ClusterStart(rollout).StopAsync());
 
     private static Command CreateAdd()
@@ -69,7 +73,10 @@ internal static class ClusterCommand
     {
         Argument<string> host = new("HOST") { Description = "The host, as it was added." };
         Option<bool> lost = new("--lost") { Description = "The host is gone for good, so do not contact it." };
-        Command remove = new("remove", "Move a silo's data to the others, and uninstall it. Its data directory is kept.") { host, lost };
+        Command remove = new("remove", "Move a silo's data to the others, and uninstall it. Its data directory is kept.")
+        {
+            host, lost, Force("Remove it even if the others cannot take all of its copies, or a disk is failing."),
+        };
         return Define(remove, async (parsed, rollout, _) =>
         {
             await new HostRemoval(rollout).RunAsync(ClusterPlan.Normalize(parsed.GetValue(host)!), parsed.GetValue(lost));
@@ -83,17 +90,16 @@ internal static class ClusterCommand
         Option<string[]> unset = new("--unset") { Description = "Return a setting to its default. Can be repeated.", HelpName = "KEY" };
         Option<bool> dryRun = new("--dry-run") { Description = "Validate and list the changes, without applying them." };
         Option<bool> overwrite = new("--overwrite") { Description = "Discard edits that were made on the hosts." };
-        Option<bool> force = new("--force") { Description = "Skip all health checks, to repair a cluster that is down. Calls can fail." };
         Command apply = new("apply", "Apply the settings in the directory's silos/HOST/silo.json. Restarts a silo only if necessary.")
         {
-            set, unset, dryRun, overwrite, force,
+            set, unset, dryRun, overwrite, Force(SkipsHealthChecks),
         };
         return Define(apply, async (parsed, rollout, _) =>
         {
             Dictionary<string, string?> edits = ParseEdits(parsed.GetValue(set) ?? [], parsed.GetValue(unset) ?? []);
             List<SiloChange> changes = await new SettingsRollout(rollout, edits, parsed.GetValue(overwrite)).PlanAsync();
             if (!parsed.GetValue(dryRun))
-                await (parsed.GetValue(force) ? rollout.ForceAsync(changes) : rollout.RunAsync(changes));
+                await rollout.RunAsync(changes);
         });
     }
 
@@ -104,7 +110,7 @@ internal static class ClusterCommand
             Description = "A directory with grid.dll, a release archive, or an image for Compose. Default: this tool's version.",
             HelpName = "PATH",
         };
-        Command upgrade = new("upgrade", "Install this version of Grid on every silo.") { requested };
+        Command upgrade = new("upgrade", "Install this version of Grid on every silo.") { requested, Force(SkipsHealthChecks) };
         return Define(upgrade, async (parsed, rollout, docker) =>
         {
             (string program, string fingerprint) =
@@ -126,7 +132,7 @@ internal static class ClusterCommand
     }
 
     private static Command CreateRestart() => Define(
-        new Command("restart", "Restart every silo, for example after an update of the .NET runtime."),
+        new Command("restart", "Restart every silo, for example after an update of the .NET runtime.") { Force(SkipsHealthChecks) },
         static (_, rollout, _) => rollout.RunAsync([.. rollout.Cluster.Silos.Select(static silo => new SiloChange(silo, Restarts: true))]));
 
     private static Command CreateBackup()
@@ -140,6 +146,8 @@ internal static class ClusterCommand
         Command backup = new("backup", "Run the continuous backup as a service, or change its location.") { url, port };
         return Define(backup, (parsed, rollout, _) => BackupRollout.ChangeAsync(rollout, parsed.GetValue(url), parsed.GetValue(port)));
     }
+
+    private static Option<bool> Force(string description) => new(ForceName) { Description = description };
 
     private static Dictionary<string, string?> ParseEdits(string[] assignments, string[] removals)
     {
@@ -212,6 +220,8 @@ internal static class ClusterCommand
         Rollout rollout = new(cluster, control, hosts.Create, Console.Out)
         {
             MaxWait = maxWait,
+            IsForced = parsed.CommandResult.Command.Options.Any(static option => option.Name == ForceName)
+                && parsed.GetValue<bool>(ForceName),
             Time = TimeProvider.System,
             Pause = () => Task.Delay(TimeSpan.FromSeconds(1), cancellation),
         };

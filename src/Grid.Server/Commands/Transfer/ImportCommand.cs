@@ -47,12 +47,13 @@ internal static class ImportCommand
         RowOptions rows = new();
         WritingOptions writing = new();
         Option<bool> json = new("--json") { Description = "Print the result as JSON." };
+        Option<bool> force = new("--force") { Description = "Import even if that fills the memory of the silos, which stops all writes." };
         ConnectOptions connect = new(timeoutSeconds: 20);
         Command import = new("import",
             "Import the strings, hashes, lists, sets, sorted sets and streams of an RDB file or append-only log. Absolute expiry times " +
             "are preserved. Expired entries, other types and the expiry of set members are skipped and counted. Or import the " +
             "rows of a CSV or JSON Lines file as JSON values, after validating all of them. Safe to repeat.")
-        { file, formats, map, baseOnly, dryRun, listSkipped, json };
+        { file, formats, map, baseOnly, dryRun, listSkipped, json, force };
         Array.ForEach(rows.All, import.Add);
         writing.AddTo(import);
         connect.AddTo(import);
@@ -90,6 +91,7 @@ internal static class ImportCommand
             };
             bool isDryRun = parsed.GetValue(dryRun);
             await using ClusterConnection? cluster = isDryRun ? null : await connect.OpenAsync(parsed, cancellation);
+            settings = settings with { Guard = await GuardAsync(cluster, parsed, cancellation) };
             (ImportReport report, DefinitionRestorer? definitions, TimeSpan took) =
                 await new FileImport(cluster?.Grid, settings, Reporter).RunAsync(source, writing.IsEntriesOnly(parsed), cancellation);
             TextWriter? output = parsed.GetValue(json) ? null : settings.Skipped is null ? Console.Out : Console.Error;
@@ -100,6 +102,9 @@ internal static class ImportCommand
             if (definitions is not null)
                 DefinitionOutput.Print(definitions, output);
         }
+
+        async Task<ImportGuard?> GuardAsync(ClusterConnection? cluster, ParseResult parsed, CancellationToken cancellation) =>
+            cluster is null || parsed.GetValue(force) ? null : await ImportGuard.CreateAsync(cluster, cancellation);
 
         Task ImportRowsAsync(ParseResult parsed, FileFormat format, CancellationToken cancellation)
         {
@@ -117,7 +122,7 @@ internal static class ImportCommand
             async Task WriteAsync(RowFile input, RowImport run)
             {
                 await using ClusterConnection? cluster = isDryRun ? null : await connect.OpenAsync(parsed, cancellation);
-                FileImport writes = new(cluster?.Grid, settings, Reporter);
+                FileImport writes = new(cluster?.Grid, settings with { Guard = await GuardAsync(cluster, parsed, cancellation) }, Reporter);
                 TimeSpan took = await RowFileImport.WriteAsync(writes, input, run, keyspace, cancellation);
                 AnnounceRows(run, took, isDryRun, parsed.GetValue(json));
             }

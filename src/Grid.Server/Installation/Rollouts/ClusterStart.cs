@@ -1,3 +1,8 @@
+using Grid.Client.Contracts.Operator;
+using Grid.Server.Clusters;
+using Grid.Server.Installation.Hosts;
+using Grid.Silo.Operators;
+
 namespace Grid.Server.Installation.Rollouts;
 
 /// <summary><c>grid cluster start</c> and <c>stop</c>. Unlike a rollout, they act on all silos together.</summary>
@@ -29,12 +34,51 @@ internal sealed class ClusterStart(Rollout rollout)
     }
 
     /// <summary>Stops the silos concurrently, so that none hands its shards to a silo that is about to stop.</summary>
+    /// <exception cref="CommandException">The stop would lose writes, or has lost some.</exception>
     public async Task StopAsync()
     {
         await ExpectReachableAsync();
+        ServiceLog?[] before = await ReadLogsAsync();
+        bool isStopped = rollout.Cluster.Runner == SiloRunner.Script && before.All(static log => log is { HasExited: true });
+        if (!rollout.IsForced && !isStopped)
+            await ExpectSavedAsync();
         await Task.WhenAll(Silos.Select(silo => rollout.HostOf(silo).StopAsync()));
         rollout.Report("The cluster has stopped.");
+        ServiceLog?[] after = await ReadLogsAsync();
+        string[] lossy = [.. Silos.Where((_, i) => LossesIn(after[i]).Except(LossesIn(before[i])).Any()).Select(static silo => silo.Host)];
+        if (lossy.Length > 0)
+        {
+            throw new CommandException(ExitCode.No,
+                $"{string.Join(", ", lossy)} stopped with acknowledged writes that are on no disk. After the next start, 'grid doctor' " +
+                "reports the loss.");
+        }
     }
+
+    private static IEnumerable<string> LossesIn(ServiceLog? log) =>
+        (log?.Text.Split('\n') ?? []).Where(static line => line.Contains(UnsavedWrites.LossText, StringComparison.Ordinal));
+
+    /// <summary>A cluster that does not respond must be able to stop.</summary>
+    private async Task ExpectSavedAsync()
+    {
+        (ClusterStatus? status, string? obstacle) = await rollout.SampleAsync(Preflight.CheckStop);
+        if (status is null)
+            rollout.Report($"The disks were not checked: {obstacle}.");
+        else
+            Refusal.ThrowIf(obstacle);
+    }
+
+    /// <summary>Returns the log of each silo, or null for one that has never started.</summary>
+    private Task<ServiceLog?[]> ReadLogsAsync() => Task.WhenAll(Silos.Select(async silo =>
+    {
+        try
+        {
+            return await rollout.HostOf(silo).ReadLogAsync();
+        }
+        catch (Exception missing) when (missing is CommandException or IOException)
+        {
+            return (ServiceLog?)null;
+        }
+    }));
 
     /// <summary>A name can be reassigned to a machine of another cluster, so this also compares the certificate authorities.</summary>
     private async Task ExpectReachableAsync()

@@ -3,6 +3,7 @@ using Grid.Client.Hosting;
 using Grid.Node.Files;
 using Grid.Server.Configuration;
 using Grid.Server.Installation.Hosts;
+using Grid.Silo.Operators;
 
 namespace Grid.Server.Installation.Rollouts;
 
@@ -59,19 +60,23 @@ internal sealed class HostRemoval(Rollout rollout)
             throw Invalid($"the cluster needs {required} silos, but only {others.Length} would remain. Run 'grid cluster add' first.");
         if (!isLost)
             await ExpectOwnHostAsync(silo);
+        await rollout.ExpectSafeAsync(now => Preflight.CheckDrain(now, address is null ? [] : [address]));
         if (address is not null)
         {
-            await rollout.WaitAsync(silo, now => RolloutHealth.CheckSilos(now, others));
+            if (!rollout.IsForced)
+                await rollout.WaitAsync(silo, now => RolloutHealth.CheckSilos(now, others));
             rollout.Report(silo, "draining.");
             await rollout.Control.DrainAsync(address);
         }
 
-        await rollout.WaitAsync(silo, now => RolloutHealth.CheckCanStop(now, silo.Name, others, isPermanent: true));
+        await rollout.WaitAsync(silo, now => rollout.IsForced
+            ? RolloutHealth.CheckMovesEnded(now, address)
+            : RolloutHealth.CheckCanStop(now, silo.Name, others, isPermanent: true));
         if (!isLost || Cluster.Runner != SiloRunner.Systemd)
             await rollout.HostOf(silo).UninstallAsync();
-        await rollout.WaitAsync(silo, now => RolloutHealth.Find(now, silo.Name) is null
-            ? RolloutHealth.CheckSettled(now, others)
-            : $"{silo.Name} is still a member");
+        await rollout.WaitAsync(silo, now => RolloutHealth.Find(now, silo.Name) is not null ? $"{silo.Name} is still a member"
+            : rollout.IsForced ? null
+            : RolloutHealth.CheckSettled(now, others));
     }
 
     /// <summary>A name can be reassigned to a machine of another cluster, whose silo must not be uninstalled.</summary>

@@ -43,8 +43,10 @@ internal static class ProgramRollout
             });
         }
 
-        rollout.Cluster = rollout.Cluster.WithProgram(program);
-        rollout.Cluster.Save();
-        await rollout.RunAsync(changes);
+        await rollout.RunAsync(changes, begin: () =>
+        {
+            rollout.Cluster = rollout.Cluster.WithProgram(program);
+            rollout.Cluster.Save();
+        });
     }
 }

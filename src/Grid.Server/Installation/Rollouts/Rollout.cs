@@ -1,7 +1,9 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Files;
+using Grid.Server.Clusters;
 using Grid.Server.Installation.Hosts;
+using Grid.Silo.Operators;
 
 namespace Grid.Server.Installation.Rollouts;
 
@@ -11,6 +13,9 @@ namespace Grid.Server.Installation.Rollouts;
 internal sealed record SiloChange(PlannedSilo Silo, bool Restarts)
 {
     public bool UsesStagedProgram { get; init; }
+
+    /// <summary>Returns the harm that the change itself would do to a cluster, or null.</summary>
+    public Func<ClusterStatus, string?> Check { get; init; } = static _ => null;
 
     /// <summary>Installs the change, before any restart.</summary>
     public Func<Task> Install { get; init; } = static () => Task.CompletedTask;
@@ -44,6 +49,9 @@ internal sealed class Rollout(
     /// <summary>Waits a second between two samples of the status.</summary>
     public required Func<Task> Pause { get; init; }
 
+    /// <summary>Whether the operator has accepted the loss of data or of writes.</summary>
+    public bool IsForced { get; init; }
+
     /// <summary>Two concurrent rollouts could each stop a silo. The operating system releases the lock of a killed command.</summary>
     public static FileStream LockDirectory(string root)
     {
@@ -65,35 +73,21 @@ internal sealed class Rollout(
 
     public string[] NamesExcept(PlannedSilo silo) => [.. Cluster.Silos.Select(static other => other.Name).Where(name => name != silo.Name)];
 
-    /// <summary>Applies the changes. Silos that are down, demoted or unconfirmed come first, since the change may repair them.</summary>
-    public async Task RunAsync(IReadOnlyList<SiloChange> changes)
+    /// <summary>Refuses an action for which a check of <see cref="Preflight"/> finds a harm, unless it is forced.</summary>
+    public async Task ExpectSafeAsync(Func<ClusterStatus, string?> check)
     {
-        ClusterStatus status = await control.GetStatusAsync();
-        HashSet<string> down = [.. Cluster.Silos.Select(static silo => silo.Name).Where(name => RolloutHealth.Find(status, name) is null)];
-        List<(SiloChange Change, int Rank)> ranked = [];
-        foreach (SiloChange change in changes)
-        {
-            bool isSuspect = RolloutHealth.Find(status, change.Silo.Name)?.DemotionReason is not null
-                || await HostOf(change.Silo).ReadAsync(HostFiles.Pending) is not null;
-            ranked.Add((change, down.Contains(change.Silo.Name) ? 0 : isSuspect ? 1 : 2));
-        }
-
-        foreach ((SiloChange change, _) in ranked.OrderBy(static one => one.Rank))
-        {
-            bool wasDown = down.Remove(change.Silo.Name);
-            string[] expected = [.. Cluster.Silos.Select(static silo => silo.Name).Except(down)];
-            await ApplyAsync(change with { Restarts = change.Restarts || wasDown }, expected);
-        }
+        if (!IsForced)
+            Refusal.ThrowIf(check(await control.GetStatusAsync()));
     }
 
-    /// <summary>Applies the changes without contacting the cluster.</summary>
-    public async Task ForceAsync(IReadOnlyList<SiloChange> changes)
+    /// <summary>Applies the changes. Silos that are down, demoted or unconfirmed come first, since the change may repair them.</summary>
+    /// <param name="changes">The changes. If they are forced, the cluster is not contacted.</param>
+    /// <param name="begin">Called before the first change, once they are not refused.</param>
+    public async Task RunAsync(IReadOnlyList<SiloChange> changes, Action? begin = null)
     {
-        foreach (SiloChange change in changes)
-        {
-            await InstallAsync(change);
-            await ConfirmAsync(change);
-        }
+        await ExpectSafeAsync(now => FindHarm(now, changes));
+        begin?.Invoke();
+        await (IsForced ? ForceAsync(changes) : RollAsync(changes));
     }
 
     /// <summary>Waits until a check has found no obstacle several times in a row, and returns the last status.</summary>
@@ -152,6 +146,43 @@ internal sealed class Rollout(
         catch (Exception unreachable) when (unreachable is CommandException or GridException or OrleansException or TimeoutException)
         {
             return (null, unreachable.Message.TrimEnd('.'));
+        }
+    }
+
+    private static string? FindHarm(ClusterStatus status, IReadOnlyList<SiloChange> changes)
+    {
+        IEnumerable<string?> restarting =
+            changes.Where(static one => one.Restarts).Select(one => RolloutHealth.Find(status, one.Silo.Name)?.Address);
+        return changes.Select(change => change.Check(status)).OfType<string>().FirstOrDefault()
+            ?? Preflight.CheckRestart(status, [.. restarting.OfType<string>()]);
+    }
+
+    private async Task RollAsync(IReadOnlyList<SiloChange> changes)
+    {
+        ClusterStatus status = await control.GetStatusAsync();
+        HashSet<string> down = [.. Cluster.Silos.Select(static silo => silo.Name).Where(name => RolloutHealth.Find(status, name) is null)];
+        List<(SiloChange Change, int Rank)> ranked = [];
+        foreach (SiloChange change in changes)
+        {
+            bool isSuspect = RolloutHealth.Find(status, change.Silo.Name) is { DemotionReason: not null } or { Disk.Trouble: not null }
+                || await HostOf(change.Silo).ReadAsync(HostFiles.Pending) is not null;
+            ranked.Add((change, down.Contains(change.Silo.Name) ? 0 : isSuspect ? 1 : 2));
+        }
+
+        foreach ((SiloChange change, _) in ranked.OrderBy(static one => one.Rank))
+        {
+            bool wasDown = down.Remove(change.Silo.Name);
+            string[] expected = [.. Cluster.Silos.Select(static silo => silo.Name).Except(down)];
+            await ApplyAsync(change with { Restarts = change.Restarts || wasDown }, expected);
+        }
+    }
+
+    private async Task ForceAsync(IReadOnlyList<SiloChange> changes)
+    {
+        foreach (SiloChange change in changes)
+        {
+            await InstallAsync(change);
+            await ConfirmAsync(change);
         }
     }
 

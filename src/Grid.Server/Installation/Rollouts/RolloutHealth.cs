@@ -38,6 +38,10 @@ internal static class RolloutHealth
             ?? CheckVoters(status, others.Count + (address is null ? 0 : 1));
     }
 
+    /// <summary>Checks that every shard has a copy on another silo, and that the copies which fit elsewhere have moved.</summary>
+    public static string? CheckMovesEnded(ClusterStatus status, string? address) =>
+        CheckCopies(status, required: 1, address) ?? (status.Rebalance?.State == "Moving" ? "the shards are being rebalanced" : null);
+
     public static string? CheckSilos(ClusterStatus status, IEnumerable<string> names) => names
         .Select(name => Find(status, name) switch
         {

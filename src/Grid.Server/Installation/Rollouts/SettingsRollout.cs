@@ -107,6 +107,7 @@ internal sealed class SettingsRollout(Rollout rollout, IReadOnlyDictionary<strin
         rollout.Report(silo, $"will apply {subject} {(restarts ? "with" : "without")} a restart.");
         return new SiloChange(silo, restarts)
         {
+            Check = status => SettingsPreflight.Check(status, silo.Name, current, desired),
             Install = () =>
             {
                 NewFiles.Replace(silo.SettingsFile, desired.Text);

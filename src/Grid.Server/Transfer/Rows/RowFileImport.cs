@@ -35,6 +35,12 @@ internal static class RowFileImport
     public static async Task<TimeSpan> WriteAsync(
         FileImport import, RowFile input, RowImport run, string keyspace, CancellationToken cancellation)
     {
+        if (import.Settings.Guard is { } guard && guard.ShouldMeasure(input.Content.Length))
+        {
+            IEnumerable<Row> live = run.Rows.Where(static row => !(row.Expiry <= DateTimeOffset.UtcNow));
+            await guard.ExpectRoomAsync(live.Sum(static row => (long)row.Key.Length + row.Value.Length), [keyspace]);
+        }
+
         using DryRunTarget nowhere = new();
         using EntryWriter writer = new(import.CreateTarget() ?? nowhere, import.Settings, run.Report);
         return await import.WriteAsync(input.Title, input.Content.Length, run.Report, async progress =>

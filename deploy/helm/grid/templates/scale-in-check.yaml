@@ -1,0 +1,24 @@
+{{- $installed := dig "spec" "replicas" 0 (include "grid.installed" . | fromJson) | int }}
+{{- /* An image before version 0.8.0 has no dry run. */}}
+{{- $isEarlierImage := regexMatch "^0\\.[0-7]\\." (toString .Values.image.tag) }}
+{{- if and (not .Values.autoscaling.enabled) (lt (int .Values.replicas) $installed) (not .Values.forceScaleIn) (not $isEarlierImage) }}
+{{- $args := list "drain" }}
+{{- range untilStep (int .Values.replicas) $installed 1 }}
+{{- $args = append $args (printf "%s-%d" (include "grid.name" $) .) }}
+{{- end }}
+{{- $args = concat $args (list "--dry-run" "--if-reachable" "--timeout" "30") }}
+# Fails the upgrade, before it changes anything, if the remaining silos cannot take the data. The log of its pod has the reason.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "grid.metadata" (list . "-scale-in") | nindent 2 }}
+    app.kubernetes.io/component: scale-in
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 0
+  activeDeadlineSeconds: 300
+  template:
+    {{- include "grid.commandPod" (dict "root" . "component" "scale-in" "args" $args) | nindent 4 }}
+{{- end }}

@@ -1,0 +1,121 @@
+using Grid.Client;
+using Grid.Client.Contracts.Operator;
+using Grid.Server.Clusters;
+using Grid.Server.Terminals;
+using Grid.Silo.Operators;
+using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
+
+namespace Grid.Server.Transfer;
+
+/// <summary>
+/// Keeps an import from stopping the cluster's writes. It refuses a file that cannot fit, and ends an import that fills a silo.
+/// </summary>
+/// <remarks>Not thread-safe.</remarks>
+internal sealed class ImportGuard
+{
+    /// <summary>The memory of an entry beyond its key and value, as an upper estimate.</summary>
+    public const int EntryOverheadBytes = 64;
+
+    /// <summary>A file is measured before the import only if it might fill the cluster when it expands this much.</summary>
+    private const int MaxExpansion = 16;
+
+    /// <summary>The memory is checked again after 1/N of the free part was written, which allows for indexes and uneven shards.</summary>
+    private const int StepPart = 4;
+
+    /// <summary>Growth below 1/N of a silo's capacity is ignored, so that a full cluster can repeat an import.</summary>
+    private const int NegligiblePart = 256;
+
+    private readonly ClusterConnection _cluster;
+    private readonly ClusterStatus _atStart;
+    private readonly long _freeBytes;
+    private readonly CancellationToken _cancellation;
+
+    private ImportGuard(ClusterConnection cluster, ClusterStatus atStart, long freeBytes, CancellationToken cancellation)
+    {
+        _cluster = cluster;
+        _atStart = atStart;
+        _freeBytes = freeBytes;
+        _cancellation = cancellation;
+        StepBytes = StepOf(atStart);
+    }
+
+    /// <summary>The bytes that can be written before the next <see cref="CheckAsync"/>.</summary>
+    public long StepBytes { get; private set; }
+
+    /// <summary>Returns a guard, or null if the user may not see the status or the silos do not report their memory.</summary>
+    public static async Task<ImportGuard?> CreateAsync(ClusterConnection cluster, CancellationToken cancellation) =>
+        await TryGetStatusAsync(cluster, cancellation) is { } status && Preflight.FindFreeBytes(status) is { } freeBytes
+            ? new ImportGuard(cluster, status, freeBytes, cancellation)
+            : null;
+
+    /// <summary>Returns whether a file is large enough to be worth an extra pass for <see cref="ExpectRoomAsync"/>.</summary>
+    public bool ShouldMeasure(long fileBytes) => fileBytes > _freeBytes / MaxExpansion;
+
+    /// <summary>Refuses entries that cannot fit even if they replace all the present ones of their keyspaces.</summary>
+    /// <param name="bytes">The size of their keys and values.</param>
+    /// <param name="keyspaces">Their keyspaces. Nothing is refused if one of them evicts.</param>
+    /// <exception cref="CommandException">They cannot fit.</exception>
+    public async Task ExpectRoomAsync(long bytes, IEnumerable<string> keyspaces)
+    {
+        if (bytes <= _freeBytes)
+            return;
+        KeyspacePage stored = await OperatorCalls.ReadAsync(() => _cluster.Operator.GetKeyspacesAsync(null), _cancellation);
+        foreach (string keyspace in keyspaces)
+        {
+            if ((await _cluster.Grid.GetKeyspaceSettingsAsync(keyspace, _cancellation)).Eviction != KeyspaceEviction.None)
+                return;
+            bytes -= stored.Keyspaces.FirstOrDefault(one => one.Name == keyspace)?.MemoryBytes ?? 0;
+        }
+
+        if (bytes > _freeBytes && stored.Silent.Count == 0 && bytes > Sized(_atStart).Min(NegligibleBytesOf))
+        {
+            Refusal.ThrowIf($"the import would stop the writes, because it adds at least {Amounts.Bytes(bytes)}, and the cluster has " +
+                $"{Amounts.Bytes(_freeBytes)} free. Add silos, raise Grid:MemoryMax, or delete entries first");
+        }
+    }
+
+    /// <summary>Checks the memory of the silos after the writes so far have completed.</summary>
+    /// <exception cref="ClusterFullException">The import must stop.</exception>
+    public async Task CheckAsync()
+    {
+        if (await TryGetStatusAsync(_cluster, _cancellation) is not { } status || !Sized(status).Any())
+            return;
+        foreach (SiloStatus silo in Sized(status))
+        {
+            SiloStatus? before = Sized(_atStart).FirstOrDefault(earlier => earlier.Address == silo.Address);
+            long growth =
+                Preflight.NonEvictableBytesOn(status, silo) - (before is null ? 0 : Preflight.NonEvictableBytesOn(_atStart, before));
+            if (Preflight.FreeBytesOf(status, silo) <= 0 && growth > NegligibleBytesOf(silo))
+            {
+                throw new ClusterFullException($"{silo.Name} has only enough memory left for the writes of other clients. " +
+                    "Add silos, raise Grid:MemoryMax, or delete entries, and run the same command again. " +
+                    "With --force, it fills the memory.");
+            }
+        }
+
+        StepBytes = StepOf(status);
+    }
+
+    private static IEnumerable<SiloStatus> Sized(ClusterStatus status) => status.Silos.Where(static silo => silo.CapacityBytes > 0);
+
+    private static long NegligibleBytesOf(SiloStatus silo) => silo.CapacityBytes / NegligiblePart;
+
+    private static long StepOf(ClusterStatus status) =>
+        Sized(status).Min(silo => Math.Max(Preflight.FreeBytesOf(status, silo) / StepPart, NegligibleBytesOf(silo)));
+
+    /// <summary>An import survives a failover, so a missing status must not end it.</summary>
+    private static async Task<ClusterStatus?> TryGetStatusAsync(ClusterConnection cluster, CancellationToken cancellation)
+    {
+        try
+        {
+            return await cluster.Operator.GetStatusAsync().WaitAsync(cancellation);
+        }
+        catch (Exception failure) when (failure is GridException or OrleansException or TimeoutException)
+        {
+            return null;
+        }
+    }
+}
+
+/// <summary>An import has filled a silo as far as it may.</summary>
+internal sealed class ClusterFullException(string message) : Exception(message);
