@@ -55,7 +55,8 @@ internal sealed class NewtonsoftLossCheck(JsonSerializerSettings settings) : Los
         if (StateContracts.UsesArguments(owner, _serializer))
             return property.Writable || owner.CreatorParameters.GetClosestMatchProperty(property.PropertyName!) is not null;
         bool mayBeAppended = contract is JsonArrayContract or JsonDictionaryContract && !property.PropertyType!.IsValueType
-            && (property.ObjectCreationHandling ?? _serializer.ObjectCreationHandling) != ObjectCreationHandling.Replace;
+            && (property.ObjectCreationHandling ?? _serializer.ObjectCreationHandling) != ObjectCreationHandling.Replace
+            && !StateContracts.ChoosesByInstance(property);
         bool isCleared = property.ShouldDeserialize is not null && contract.DefaultCreator is not null
             && !property.PropertyType!.IsInterface && TypeFacts.FindInterface(property.PropertyType, typeof(ICollection<>)) is not null;
         return mayBeAppended ? isCleared : property.Writable;

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Collections.Specialized;
 using System.ComponentModel;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Grid.Client.Serialization.RoundTrips;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
@@ -16,6 +17,12 @@ namespace Grid.OrleansProviders;
 /// <param name="original">The settings without these contracts.</param>
 internal sealed class StateContracts(JsonSerializerSettings original) : DefaultContractResolver
 {
+    private static readonly Type[] SortedTypes = [typeof(SortedSet<>), typeof(SortedDictionary<,>), typeof(SortedList<,>)];
+
+    /// <summary>The initial collection of the member that this thread is about to read.</summary>
+    [ThreadStatic]
+    private static WeakReference? _initial;
+
     private readonly JsonSerializer _original = JsonSerializer.CreateDefault(original);
 
     /// <summary>Whether the application has left <see cref="DefaultValueHandling"/> to Grid.</summary>
@@ -37,10 +44,22 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
         (contract.Converter ?? contract.InternalConverter) is not null
         || serializer.Converters.Any(converter => converter.CanConvert(contract.UnderlyingType));
 
+    /// <summary>Returns whether the type of a member's initial value decides, at run time, if that value is replaced or refilled.</summary>
+    public static bool ChoosesByInstance(JsonProperty property) => property.ShouldDeserialize?.Target is InitialValue;
+
+    protected override JsonDictionaryContract CreateDictionaryContract(Type objectType)
+    {
+        JsonDictionaryContract contract = base.CreateDictionaryContract(objectType);
+        contract.OnDeserializingCallbacks.Insert(0, (collection, _) => ClearIfInitial(collection));
+        return contract;
+    }
+
     protected override JsonArrayContract CreateArrayContract(Type objectType)
     {
-        // The callback receives the list from which the stack is then created.
         JsonArrayContract contract = base.CreateArrayContract(objectType);
+        contract.OnDeserializingCallbacks.Insert(0, (collection, _) => ClearIfInitial(collection));
+
+        // The callback receives the list from which the stack is then created.
         if (TypeFacts.IsStack(objectType) && TypeFacts.IsLibrary(objectType))
             contract.OnDeserializedCallbacks.Add(static (elements, _) => Reverse(elements as IList));
         return contract;
@@ -68,6 +87,19 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
         if (elements is not null)
             ArrayList.Adapter(elements).Reverse();
     }
+
+    /// <summary>Defers the clearing, because the JSON may only refer to a collection that another member has already filled.</summary>
+    private static bool ClearWhenFilled(object? collection)
+    {
+        _initial ??= new WeakReference(null);
+        _initial.Target = collection;
+        return true;
+    }
+
+    private static bool HasGeneratedSetter(JsonProperty property) => property.DeclaringType!
+        .GetMember(property.UnderlyingName!, MemberTypes.Field | MemberTypes.Property, TypeFacts.Declared)
+        .Any(static member => member is FieldInfo
+            || ((PropertyInfo)member).SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) is true);
 
     private void KeepDefault(JsonObjectContract owner, JsonProperty property)
     {
@@ -107,18 +139,36 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
         if (property.PropertyType!.IsValueType || IsConverted(contract, _original))
             return;
         IValueProvider values = property.ValueProvider!;
-        if (property.Writable && IsReplaceable(contract) && (contract is JsonObjectContract || !MayHaveView(owner)))
+        bool isReplaceable = property.Writable && IsReplaceable(contract) && (contract is JsonObjectContract || !MayHaveView(owner));
+        if (isReplaceable && TryReplace(owner, property))
+            return;
+        if (contract is JsonArrayContract or JsonDictionaryContract && !UsesArguments(owner, _original))
         {
-            property.ObjectCreationHandling = ObjectCreationHandling.Replace;
-            FieldInfo? field = TypeFacts.BackingFieldOf(owner.UnderlyingType, property.UnderlyingName);
-            if (KeyComparers.ArePossible(property.PropertyType) && field?.FieldType.IsAssignableTo(property.PropertyType) is true)
-                property.ValueProvider = new ComparerProvider(values, field);
+            // This runs only if the JSON has the member, just before it is read.
+            property.ShouldDeserialize ??= target => ClearWhenFilled(values.GetValue(target));
         }
-        else if (contract is JsonArrayContract or JsonDictionaryContract && !UsesArguments(owner, _original))
+    }
+
+    /// <summary>Returns false if only the initial collection can have the comparer that its elements need.</summary>
+    private bool TryReplace(JsonObjectContract owner, JsonProperty property)
+    {
+        Type type = property.PropertyType!;
+        FieldInfo? field = TypeFacts.BackingFieldOf(property.DeclaringType!, property.UnderlyingName);
+        if (field?.FieldType.IsAssignableTo(type) is not true)
+            field = null;
+        bool mayHaveComparer = KeyComparers.ArePossible(type);
+        if (mayHaveComparer && field is not null)
+            property.ValueProvider = new ComparerProvider(property.ValueProvider!, field);
+        if ((mayHaveComparer || type.IsAbstract) && field is not null && HasGeneratedSetter(property) && !UsesArguments(owner, _original))
         {
-            // This runs only if the JSON has the member, just before its elements are added.
-            property.ShouldDeserialize ??= target => Clear(values.GetValue(target));
+            property.ShouldDeserialize ??= new InitialValue(this, field).Prepare;
+            return true;
         }
+
+        if (mayHaveComparer && (field is null || Array.Exists(SortedTypes, sorted => TypeFacts.IsGeneric(type, sorted))))
+            return false;
+        property.ObjectCreationHandling = ObjectCreationHandling.Replace;
+        return true;
     }
 
     /// <summary>A constructor may have wrapped an initial collection in a field that deserialization doesn't set.</summary>
@@ -141,20 +191,48 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
             : !UsesArguments(plain, _original) || (plain.CreatorParameters.Count > 0
                 && plain.CreatorParameters.All(parameter => members.GetClosestMatchProperty(parameter.PropertyName!) is not null));
         return isConstructible
-            && TypeFacts.FieldsOf(type).All(field => members.Any(one => !one.Ignored && TypeFacts.Backs(field, one.UnderlyingName)));
+            && TypeFacts.FieldsOf(type).All(field => members.Any(one => IsRestored(one) && TypeFacts.Backs(field, one.UnderlyingName)));
+
+        bool IsRestored(JsonProperty member) => !member.Ignored && (member.Writable
+            || (UsesArguments(plain, _original) && plain.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null));
     }
 
-    private bool Clear(object? collection)
+    private void ClearIfInitial(object collection)
     {
-        Type? mutable = collection is null ? null : TypeFacts.FindInterface(collection.GetType(), typeof(ICollection<>));
+        if (_initial is null || _initial.Target != collection)
+            return;
+        _initial.Target = null;
+        Type? mutable = TypeFacts.FindInterface(collection.GetType(), typeof(ICollection<>));
         if (mutable?.GetProperty(nameof(IList.IsReadOnly))!.GetValue(collection) is false
-            && ResolveContract(collection!.GetType()) is (JsonArrayContract or JsonDictionaryContract) and var contract
+            && ResolveContract(collection.GetType()) is (JsonArrayContract or JsonDictionaryContract) and var contract
             && !IsConverted(contract, _original))
         {
             mutable.GetMethod(nameof(IList.Clear))!.Invoke(collection, null);
         }
+    }
 
-        return true;
+    /// <summary>The initial value of a member whose declared type doesn't show whether that value has a comparer or handlers.</summary>
+    private sealed class InitialValue(StateContracts contracts, FieldInfo field)
+    {
+        /// <summary>Leaves null in the field, or the instance to fill. It changes no replaceable value, which may be shared.</summary>
+        public bool Prepare(object target)
+        {
+            if (field.GetValue(target) is not { } initial)
+                return true;
+            if (!contracts.IsReplaceable(contracts._original.ContractResolver.ResolveContract(initial.GetType())))
+                return ClearWhenFilled(initial);
+            object? empty = null;
+            if (KeyComparers.Describe(initial) is not null)
+            {
+                object none = Array.CreateInstance(TypeFacts.ElementOf(initial.GetType())!, 0);
+                empty = KeyComparers.Restore(none, initial);
+                if (empty == none)
+                    return ClearWhenFilled(initial);
+            }
+
+            field.SetValue(target, empty);
+            return true;
+        }
     }
 
     /// <summary>Doesn't set a default value that the member already has, because its setter may reject it.</summary>
