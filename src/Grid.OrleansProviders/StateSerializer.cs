@@ -114,14 +114,24 @@ internal sealed class StateSerializer : IGrainStorageSerializer
     /// <summary>Names a sequence that cannot be constructed, such as that of a collection expression or a query, as a list.</summary>
     private sealed class SequenceBinder(ISerializationBinder inner) : ISerializationBinder
     {
-        public Type BindToType(string? assemblyName, string typeName) => inner.BindToType(assemblyName, typeName);
-
-        public void BindToName(Type serializedType, out string? assemblyName, out string? typeName)
+        /// <summary>Earlier releases stored the sequence's own name, and read its elements into the member's initial list.</summary>
+        public Type BindToType(string? assemblyName, string typeName)
         {
-            bool isHidden = !serializedType.IsArray && !serializedType.IsPublic && TypeFacts.IsLibrary(serializedType)
-                && !KeyComparers.ArePossible(serializedType);
-            Type? element = isHidden ? TypeFacts.ElementOf(serializedType) : null;
-            inner.BindToName(element is null ? serializedType : typeof(List<>).MakeGenericType(element), out assemblyName, out typeName);
+            Type stored = inner.BindToType(assemblyName, typeName);
+            return ListFor(stored) is { } list && stored.GetConstructor([]) is null && !IsDictionary(stored) ? list : stored;
+        }
+
+        public void BindToName(Type serializedType, out string? assemblyName, out string? typeName) =>
+            inner.BindToName(ListFor(serializedType) ?? serializedType, out assemblyName, out typeName);
+
+        private static bool IsDictionary(Type type) =>
+            (TypeFacts.FindInterface(type, typeof(IDictionary<,>)) ?? TypeFacts.FindInterface(type, typeof(IReadOnlyDictionary<,>)))
+            is not null;
+
+        private static Type? ListFor(Type type)
+        {
+            bool isHidden = !type.IsArray && !type.IsPublic && TypeFacts.IsLibrary(type) && !KeyComparers.ArePossible(type);
+            return isHidden && TypeFacts.ElementOf(type) is { } element ? typeof(List<>).MakeGenericType(element) : null;
         }
     }
 }

@@ -4,6 +4,8 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.TypeChanges;
 
+#pragma warning disable CA1859 // The tests need members that are declared as interfaces.
+
 /// <summary>Tests states that Orleans' own serializer restores by filling their initial values.</summary>
 public sealed class GrainStateInitializerTests : IAsyncDisposable
 {
@@ -66,6 +68,13 @@ public sealed class GrainStateInitializerTests : IAsyncDisposable
             Assert.Equal(changes + 1, read.Changes);
         });
 
+    [Fact]
+    public void A_sequence_without_a_constructor_is_read_as_earlier_releases_stored_it()
+    {
+        Listed written = new() { Names = ["ada", "bob"], Keys = new Dictionary<string, int> { ["tea"] = 1 }.Keys };
+        Assert.All(Copies(written), static read => Assert.Equal(["ada", "bob", "tea"], [.. read.Names, .. read.Keys]));
+    }
+
     /// <summary>Returns a state as this release and the earlier ones read it from each other.</summary>
     private T[] Copies<T>(T state)
     {
@@ -89,6 +98,13 @@ public sealed class GrainStateInitializerTests : IAsyncDisposable
         public Dictionary<int, Dictionary<string, int>> Years { get; set; } = [];
 
         public Dictionary<string, int>? FirstYear => Years.GetValueOrDefault(2020);
+    }
+
+    private sealed class Listed
+    {
+        public IReadOnlyList<string> Names { get; set; } = new List<string>();
+
+        public ICollection<string> Keys { get; set; } = [];
     }
 
     private sealed class Board
