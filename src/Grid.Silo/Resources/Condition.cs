@@ -18,7 +18,8 @@ internal sealed record Condition(string Check, string Remedy)
 
     public static Condition PayloadCorrupt { get; } = new("payload.corrupt", "Check the memory and the network adapters of both silos.");
 
-    public static Condition ChecksumsOff { get; } = new("checksums.off", "Remove the setting.");
+    /// <summary>The operator has chosen this, so it does not change the exit code of <c>grid doctor</c>.</summary>
+    public static Condition ChecksumsOff { get; } = new("checksums.off", "Remove the setting.") { IsNote = true };
 
     public static Condition CrashLoop { get; } = new("silo.crashes", "Check the end of its log, and its memory limit.");
 

@@ -60,7 +60,7 @@ internal sealed class HostRemoval(Rollout rollout)
             throw Invalid($"the cluster needs {required} silos, but only {others.Length} would remain. Run 'grid cluster add' first.");
         if (!isLost)
             await ExpectOwnHostAsync(silo);
-        await rollout.ExpectSafeAsync(now => Preflight.CheckDrain(now, address is null ? [] : [address]));
+        await rollout.ExpectSafeAsync(now => address is null ? Preflight.CheckMetadata(now) : Preflight.CheckDrain(now, [address]));
         if (address is not null)
         {
             if (!rollout.IsForced)

@@ -37,6 +37,9 @@ internal sealed class Rollout(
 
     private const int SamplesPerReport = 10;
 
+    private const string ForceLosesData =
+        "Don't use --force without a backup: it restarts all silos without waiting for their copies, so data that is on no disk is lost.";
+
     public ClusterDirectory Cluster { get; set; } = cluster;
 
     public IClusterControl Control => control;
@@ -85,7 +88,8 @@ internal sealed class Rollout(
     /// <param name="begin">Called before the first change, once they are not refused.</param>
     public async Task RunAsync(IReadOnlyList<SiloChange> changes, Action? begin = null)
     {
-        await ExpectSafeAsync(now => FindHarm(now, changes));
+        if (!IsForced)
+            Refusal.ThrowIf(FindHarm(await control.GetStatusAsync(), changes), ForceLosesData);
         begin?.Invoke();
         await (IsForced ? ForceAsync(changes) : RollAsync(changes));
     }
