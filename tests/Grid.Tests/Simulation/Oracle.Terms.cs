@@ -34,12 +34,12 @@ internal sealed partial class Oracle
     }
 
     /// <summary>
-    /// Checks that a member takes over only if the recorded primary was declared dead or its silo reported that it has no primary.
+    /// Checks that a member takes over only if the recorded primary is no longer active, or its silo reported that it has no primary.
     /// </summary>
     public void OnTakeover(SimSilo silo, ShardRecord record, IReadOnlyCollection<PolledCopy> polled)
     {
         if (record.Primary is { } primary)
-            Require(!silo.Working.Contains(primary.Silo) || polled.Any(copy => copy.Name.Silo == primary.Silo && !copy.Reigns), $"takeover: {silo.Name} takes over from {primary}, which lives and does not answer");
+            Require(!silo.Active.Contains(primary.Silo) || polled.Any(copy => copy.Name.Silo == primary.Silo && !copy.Reigns), $"takeover: {silo.Name} takes over from {primary}, which lives and does not answer");
     }
 
     public void OnTermEnds(SimPrimary primary) => CheckPrimary(primary);

@@ -72,9 +72,10 @@ internal sealed class Takeover(Slot slot, Action over)
         else if (_world.Plan.Broken.HasFlag(RuntimeBug.AdoptsLoadingCopy))
             shown = record with { InSync = [.. record.InSync.Union(_polled.Select(copy => copy.Name).Where(name => _world.Find(name.Silo)?.Slot(slot.Shard).Coming?.Name == name))] };
         IEnumerable<string> alive = slot.Silo.Alive;
+        HashSet<string> active = slot.Silo.Active;
         if (_world.Plan.Broken.HasFlag(RuntimeBug.TakesOverFromLivePrimary))
-            alive = alive.Where(silo => silo != record.Primary?.Silo);
-        TakeoverPlan plan = TakeoverPlan.Decide(shown, _polled, [.. alive], slot.Silo.Active, slot.Silo.Suspended);
+            active = [.. active.Where(silo => silo != record.Primary?.Silo)];
+        TakeoverPlan plan = TakeoverPlan.Decide(shown, _polled, [.. alive], active, slot.Silo.Suspended);
         if (_world.Plan.Broken.HasFlag(RuntimeBug.VoidsGrantsOfTheLost) && _polled.Exists(copy => copy.Name == record.Primary))
             plan = plan with { EndedEpoch = record.Epoch };
         if (_world.Plan.Broken.HasFlag(RuntimeBug.ForgetsTheSilent))
