@@ -45,8 +45,6 @@ internal sealed class SetupWarnings(
             yield return ignored;
         if (embeddedStore is { Silos.Count: > 0 } && grid.Value is { Profile: GridProfile.Cache, DataDirectory.Length: 0 })
             yield return TokensCanDecrease;
-        if (restart.Warning is { } needsOperator)
-            yield return needsOperator;
         if (setup.UsesEmbeddedStore || setup.UsesDevelopmentClustering)
             yield break;
 
@@ -60,6 +58,8 @@ internal sealed class SetupWarnings(
 
     public string? AfterJoining()
     {
+        if (restart.Warning is { } needsOperator)
+            return needsOperator;
         if (embeddedStore is not { Silos.Count: > 0 and var seeds } || grid.Value.RecoversWithoutProof)
             return null;
         int expected = Math.Max(Math.Max(seeds, grid.Value.BootstrapSilos), membership.Current.Joined.Count);

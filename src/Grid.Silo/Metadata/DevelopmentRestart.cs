@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Node.Files;
 using Grid.Silo.Membership;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
@@ -52,8 +53,9 @@ internal sealed class DevelopmentRestart(
     {
         if (!Applies || !IsFirstSilo || new ClusterMark(grid.Value, SiloAddress.New(Own, 0)).Founding.Length > 0)
             return Task.CompletedTask;
-        Directory.CreateDirectory(Path.GetDirectoryName(AloneFile)!);
-        return File.WriteAllTextAsync(AloneFile, "", cancellation);
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(AloneFile)!);
+        PrivateFiles.Open(AloneFile, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None).Dispose();
+        return Task.CompletedTask;
     }
 
     /// <summary>Also runs with another clustering provider, because the application may return to this one.</summary>
