@@ -68,7 +68,8 @@ internal sealed partial class OperatorGrain(
             FormatLevel = bootstrap.Store.Format.Level,
             Limited = LimitCensus.Merge(answers.SelectMany(static answer => answer.Copies?.Limited ?? [])),
             BackingStores = BackingStoreReport.Merge(answers),
-            ResourceWarnings = StatusReport.ResourceWarnings(answers),
+            ResourceWarnings = Array.FindAll(StatusReport.ResourceWarnings(answers), static warning => !warning.IsNote),
+            ResourceNotes = Array.FindAll(StatusReport.ResourceWarnings(answers), static warning => warning.IsNote),
             Warnings = StatusReport.Warnings(settings.Current, [.. StatusReport.Suspensions(view), .. RegisterWarnings.Of(kept), .. StatusReport.Losses(bootstrap.Known, time.GetUtcNow()), .. await promise.WarningsAsync()], answers, shards),
         };
     }

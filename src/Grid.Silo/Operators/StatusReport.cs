@@ -76,7 +76,7 @@ internal static class StatusReport
         foreach (SiloAnswer silent in answers.Where(answer => answer.Copies is null))
             warnings.Add($"Silo {silent.Silo} did not respond, so its copies are not shown.");
         foreach (SiloAnswer failing in answers.Where(static answer => answer.Copies?.Disk?.Trouble is not null).Take(NamedMax))
-            warnings.Add($"Silo {failing.Silo} cannot write to its disk: {failing.Copies!.Disk!.Trouble!.TrimEnd('.')}. Its copies continue in memory, and writes that require persistence are rejected. It recovers automatically when the disk works again.");
+            warnings.Add($"Silo {failing.Silo} cannot write to its disk: {failing.Copies!.Disk!.Trouble!.TrimEnd('.')}. Its copies continue in memory, and writes that require persistence are rejected unless it is demoted. It recovers automatically when the disk works again.");
         foreach (SiloAnswer full in answers.Where(static answer => answer.Copies is { MemoryBytesMax: > 0 } copies && MemoryBudget.IsFull(copies.MemoryBytes, copies.MemoryBytesMax)).Take(NamedMax))
             warnings.Add($"The data of silo {full.Silo} uses {full.Copies!.MemoryBytes >> 20} MiB of the {full.Copies.MemoryBytesMax >> 20} MiB that are allowed (Grid:MemoryMax) or available. If there is nothing to evict, writes that need memory are rejected. Add silos, give them more memory, or delete entries.");
         warnings.AddRange(answers.Select(DemotionWarning).OfType<string>());

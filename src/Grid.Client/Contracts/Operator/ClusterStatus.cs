@@ -40,6 +40,9 @@ public sealed record ClusterStatus
 
     /// <summary>The warnings about resources, which <see cref="Warnings"/> has as text. Null from silos before version 0.5.0.</summary>
     [Id(9)] internal ResourceWarning[]? ResourceWarnings { get; init; }
+
+    /// <summary>The conditions that need no action. They are separate, because an earlier <c>grid doctor</c> would warn of them.</summary>
+    [Id(60)] internal ResourceWarning[]? ResourceNotes { get; init; }
 }
 
 /// <summary>The progress of rebalancing.</summary>

@@ -13,7 +13,8 @@ internal static class ResourceChecks
     {
         // SiloChecks covers the file descriptors, also of silos before version 0.5.0.
         string descriptors = $"{Resource.Descriptors.Name}.full";
-        foreach (ResourceWarning warning in (status.ResourceWarnings ?? []).Where(warning => warning.Check != descriptors))
+        ResourceWarning[] reported = [.. status.ResourceWarnings ?? [], .. status.ResourceNotes ?? []];
+        foreach (ResourceWarning warning in reported.Where(warning => warning.Check != descriptors))
         {
             Severity severity = warning.IsError ? Severity.Error : warning.IsNote ? Severity.Note : Severity.Warning;
             findings.Add(severity, warning.Check, warning.Problem, warning.Remedy);
