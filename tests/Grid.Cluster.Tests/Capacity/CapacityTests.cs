@@ -29,7 +29,7 @@ public sealed class CapacityTests
         // A replica that timed out would count as a lost copy.
         await using GridCluster cluster =
             await StartAsync(3, shards: 12, static options => (options.Rebalance, options.ReplicaTimeoutMs) = (true, 20_000));
-        await FillAsync(cluster, "orders", mebibytes: 17);
+        await FillEvenlyAsync(cluster, mebibytes: 17);
 
         GridOptions more = cluster.SettingsOf(cluster.Silos[0]).Current.Copy();
         more.Replicas = 2;
@@ -46,7 +46,7 @@ public sealed class CapacityTests
     public async Task Lost_copies_are_restored_above_the_limit()
     {
         await using GridCluster cluster = await StartAsync(3, shards: 12, static options => options.Rebalance = true);
-        await FillAsync(cluster, "orders", mebibytes: 17);
+        await FillEvenlyAsync(cluster, mebibytes: 17);
 
         await cluster.StopAsync(cluster.Silos[2]);
 
@@ -128,6 +128,15 @@ public sealed class CapacityTests
         });
         await cluster.UntilHealthyAsync(Math.Min(silos, cluster.SettingsOf(cluster.Silos[0]).Current.Replicas + 1));
         return cluster;
+    }
+
+    /// <summary>Waits for the first rebalance, because the data fits only if each silo has its share and no move is in progress.</summary>
+    private static async Task FillEvenlyAsync(GridCluster cluster, double mebibytes)
+    {
+        await Until.AnswersAsync("the copies are spread evenly", async () =>
+            await cluster.StatusAsync() is { Rebalance: { State: "Settled", Left: 0 } } now && now.Silos.All(silo =>
+                now.Shards.Count(shard => shard.InSync.Contains(silo.Address)) == 2 * now.Shards.Count / now.Silos.Count));
+        await FillAsync(cluster, "orders", mebibytes);
     }
 
     private static async Task FillAsync(GridCluster cluster, string keyspace, double mebibytes)
