@@ -13,6 +13,7 @@ namespace Grid.OrleansProviders;
 /// <summary>Serializes grain states, and reports those that would not be read back as they are. Thread-safe.</summary>
 internal sealed class StateSerializer : IGrainStorageSerializer
 {
+    private readonly IGrainStorageSerializer _configured;
     private readonly TypeGuard _guard;
     private readonly string _subject;
     private readonly LossCheck? _losses;
@@ -23,6 +24,7 @@ internal sealed class StateSerializer : IGrainStorageSerializer
     /// <param name="storage">The name of the storage.</param>
     public StateSerializer(IGrainStorageSerializer configured, IServiceProvider services, TypeGuard guard, string storage)
     {
+        _configured = configured;
         _guard = guard;
         _subject = $"a write to grain storage '{storage}'";
         Inner = configured;
@@ -62,7 +64,18 @@ internal sealed class StateSerializer : IGrainStorageSerializer
         return written;
     }
 
-    public T? Deserialize<T>(BinaryData input) => Inner.Deserialize<T>(input);
+    public T? Deserialize<T>(BinaryData input)
+    {
+        try
+        {
+            return Inner.Deserialize<T>(input);
+        }
+        catch (JsonSerializationException) when (Inner != _configured)
+        {
+            // Orleans' own settings fill the initial value of a member whose stored type can't be constructed.
+            return _configured.Deserialize<T>(input);
+        }
+    }
 
     /// <summary>Orleans' serializers don't expose their settings, and the application may have created one with its own.</summary>
     private static T? FieldOf<T>(object? owner)

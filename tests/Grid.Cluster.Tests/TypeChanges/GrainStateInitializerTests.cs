@@ -69,6 +69,10 @@ public sealed class GrainStateInitializerTests : IAsyncDisposable
         });
 
     [Fact]
+    public void A_list_of_the_application_without_a_default_constructor_is_read_into_the_initial_one() =>
+        Assert.All(Copies(new Numbered { Numbers = new NamedList("primes", 1) { 2, 3 } }), static read => Assert.Equal([2, 3], read.Numbers));
+
+    [Fact]
     public void A_sequence_without_a_constructor_is_read_as_earlier_releases_stored_it()
     {
         Listed written = new() { Names = ["ada", "bob"], Keys = new Dictionary<string, int> { ["tea"] = 1 }.Keys };
@@ -150,6 +154,16 @@ public sealed class GrainStateInitializerTests : IAsyncDisposable
         public Wallet Main { get; set; } = new("EUR");
 
         public IWallet Spare { get; set; } = new Wallet("USD");
+    }
+
+    private sealed class NamedList(string name, int capacity) : List<int>(capacity)
+    {
+        public string Name => name;
+    }
+
+    private sealed class Numbered
+    {
+        public IList<int> Numbers { get; set; } = [];
     }
 
     private sealed class Observed
