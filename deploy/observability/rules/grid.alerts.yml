@@ -201,8 +201,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Silo {{ $labels.instance }} reports {{ $labels.grid_check }}"
-          description: "'grid status' and 'grid doctor' describe this condition and its fix."
+          summary: "Silo {{ $labels.instance }} needs attention"
+          description: "It reports {{ $labels.grid_check }}. 'grid status' and 'grid doctor' describe this condition and its fix."
           runbook_url: deploy/README.md#gridsilocondition
       - alert: GridShardUnderReplicated
         expr: cluster_shard:grid_shard_missing:max > 0

@@ -180,7 +180,7 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
     }
 
     /// <summary>Matches a silo's metric name, but not a label or a recorded series.</summary>
-    [GeneratedRegex(@"(?<![:\w])(grid|dotnet)_\w+(?=\{|\)|\[| |$)(?!\s*(=(?!=)|!))(?<!grid_(shard|keyspace|operation|outcome|silo|queue|queue_kind|resource|certificate_role|check))")]
+    [GeneratedRegex(@"(?<![:\w])(grid|dotnet)_\w+(?=\{|\)|\[| |$)(?!\s*(=(?!=)|!))(?<!grid_(shard|keyspace|operation|outcome|silo|queue|queue_kind|resource|certificate_role))")]
     private static partial Regex Metric();
 
     private static IEnumerable<string> LabelsOf(string legend) =>

@@ -516,8 +516,8 @@ tests:
               instance: "a:8080"
               grid_check: "silo.crashes"
             exp_annotations:
-              summary: "Silo a:8080 reports silo.crashes"
-              description: "'grid status' and 'grid doctor' describe this condition and its fix."
+              summary: "Silo a:8080 needs attention"
+              description: "It reports silo.crashes. 'grid status' and 'grid doctor' describe this condition and its fix."
               runbook_url: "deploy/README.md#gridsilocondition"
 
   - name: GridSiloCondition is silent
