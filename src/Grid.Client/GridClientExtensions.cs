@@ -209,11 +209,13 @@ public static partial class GridClientExtensions
         Serializer serializer = provider.GetService<Serializer>() ?? orleans.GetRequiredService<Serializer>();
         KeyspaceSettingsCalls settings = new(orleans, own, options.Timeout, watch) { Outages = dispatcher.Outages };
         OrleansGridSerializer standard = new(() => serializer) { Contracts = [.. provider.GetServices<KeyspaceContract>()] };
+        NearCache? near = options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null;
         return new GridClient(dispatcher, options.Serializer ?? standard, transport, settings)
         {
             Procedures = settings.FindSilosWithoutAsync,
             Audit = local is null ? null : provider.GetService<IAuditLog>(),
-            NearCache = dispatcher.LocalCopies is null && options.MaxNearCacheBytes > 0 ? new NearCache(dispatcher) : null,
+            NearCache = dispatcher.LocalCopies is null ? near : null,
+            LeasedCache = near is null ? null : LeasedCacheHosting.Create(dispatcher, near, provider),
             Topics = LocalTopics(provider, dispatcher)
                 ?? FailFastIfOptional(new RemoteTopicBus(new TopicSessions(orleans, own).CreateAsync, options.Timeout, time, watch), dispatcher),
         };

@@ -112,6 +112,15 @@ public sealed record KeyspaceSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? HasBackingStore { get; init; }
 
+    /// <summary>
+    /// Whether clients and silos keep the keys that they read, and answer later gets themselves, linearizably. A write then waits until
+    /// each of them has dropped its key, which takes up to 750 ms if one has died. Use it for data that is read far more often than it is
+    /// written. The default is false. It cannot be combined with <see cref="IdleTime"/>, and has no effect with a backing store.
+    /// </summary>
+    [Id(9)]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool LeasedCache { get; init; }
+
     /// <summary>Returns these settings without the routing, which is stored and changed separately.</summary>
     internal KeyspaceSettings WithoutRouting() => this with { SingleShard = null, PrefixRuleText = null, HasBackingStore = null };
 
@@ -126,6 +135,8 @@ public sealed record KeyspaceSettings
         { Eviction: < KeyspaceEviction.None or > KeyspaceEviction.SoonestToExpire } => $"{nameof(Eviction)} is {Eviction}; it must be {string.Join(" or ", Enum.GetNames<KeyspaceEviction>())}",
         _ when TimeToLive <= TimeSpan.Zero || TimeToLive > GridLimits.TimeToLiveMax => $"{nameof(TimeToLive)} is {TimeToLive}; it must be more than zero and at most {GridLimits.TimeToLiveMax.Days} days, or null for none",
         _ when IdleTime < IdleTimeLeast || IdleTime > GridLimits.TimeToLiveMax => $"{nameof(IdleTime)} is {IdleTime}; it must be 1 s or more and at most {GridLimits.TimeToLiveMax.Days} days, or null for none",
+        { LeasedCache: true, IdleTime: not null } =>
+            $"{nameof(LeasedCache)} cannot be combined with {nameof(IdleTime)}, because the primary does not see the cached reads",
         _ => Rules.FindProblem(PrefixRuleText ?? ""),
     };
 }

@@ -38,6 +38,7 @@ internal sealed class GridNode
         ReadExecutor reads = new(Primaries, ReadLayout, environment.Route, environment.Meter, environment.Now)
         {
             Replicas = environment.ReplicaReads,
+            HasLeasedCache = environment.HasLeasedCache,
         };
         Requests = new BatchDispatcher(Primaries, reads, () => settings.Current.ShardCount);
         Replication = new PairReceiver(copies, environment.Now);

@@ -29,6 +29,9 @@ internal sealed record NodeEnvironment
     /// <summary>Finds the replicas for direct reads. By default, they find none.</summary>
     public ReplicaReads ReplicaReads { get; init; } = ReplicaReads.None;
 
+    /// <inheritdoc cref="ReadExecutor.HasLeasedCache"/>
+    public Func<string, bool> HasLeasedCache { get; init; } = static _ => false;
+
     /// <summary>Counts the direct reads.</summary>
     public OperationMeter Meter { get; init; } = OperationMeter.Unpublished;
 

@@ -39,6 +39,10 @@ public sealed partial class GridOptions
         .Where(name => !KeptKeyspaces.ContainsKey(name))
         .Select(name => KeyValuePair.Create(name, ConfiguredLimitsOf(name))));
 
+    /// <summary>Returns whether clients may cache a keyspace under leases.</summary>
+    internal bool HasLeasedCache(string keyspace) =>
+        (KeptKeyspaces.GetValueOrDefault(keyspace) ?? _keyspaces.GetValueOrDefault(keyspace)) is { LeasedCache: true, IdleMs: 0 };
+
     /// <summary><see cref="MemoryMax"/> in bytes; 0 for no limit.</summary>
     internal long MemoryBytesMax => MemoryAmount.Parse(MemoryMax, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) ?? 0;
 
@@ -102,7 +106,9 @@ public sealed partial class GridOptions
     /// <summary>Returns a setting's value for comparison and display. Keyspace limits are formatted as text.</summary>
     internal object? ValueOf(PropertyInfo setting) => setting.Name != nameof(Keyspaces) ? setting.GetValue(this) : string.Join("; ", _keyspaces
         .OrderBy(static pair => pair.Key, StringComparer.Ordinal)
-        .Select(pair => string.Create(CultureInfo.InvariantCulture, $"{pair.Key}: {pair.Value.EntriesMax} entries, {pair.Value.BytesMax} bytes, {ConfiguredLimitsOf(pair.Key).Eviction}{Times(pair.Value)}{(pair.Value.SingleShard ? ", single shard" : "")}")));
+        .Select(pair => string.Create(CultureInfo.InvariantCulture, $"{pair.Key}: {pair.Value.EntriesMax} entries, {pair.Value.BytesMax} bytes, {ConfiguredLimitsOf(pair.Key).Eviction}{Times(pair.Value)}{Flags(pair.Value)}")));
+
+    private static string Flags(KeyspaceLimits limits) => (limits.SingleShard ? ", single shard" : "") + (limits.LeasedCache ? ", leased cache" : "");
 
     /// <summary>Returns an empty string if neither time is set, so that the text matches that of earlier versions.</summary>
     private static string Times(KeyspaceLimits limits) => (limits.TimeToLiveMs, limits.IdleMs) is (0, 0) ? "" : string.Create(CultureInfo.InvariantCulture, $", {limits.TimeToLiveMs} ms to live, {limits.IdleMs} ms idle");

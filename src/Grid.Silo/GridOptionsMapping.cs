@@ -88,6 +88,7 @@ internal static class GridOptionsMapping
         SyncPinBytes = options.SyncPinBytes,
         SyncPinBytesMax = options.SyncPinBytesMax,
         Keyspaces = options.BoundsOfShard(),
+        LeasedCaches = options.LeasedCaches(),
         DefaultBounds = options.Profile == GridProfile.Cache ? options.DefaultBoundsOf : null,
         UncommittedBytesMax = options.UncommittedBytesMax,
         SnapshotKeptBytesMax = options.SnapshotKeptBytesMax,
@@ -121,6 +122,9 @@ internal static class GridOptionsMapping
 
     public static CallLimits ToCallLimits(this GridOptions options) =>
         new(options.MaxCallKeys, options.MaxCallCommands, options.MaxCallSteps);
+
+    private static HashSet<string>? LeasedCaches(this GridOptions options) =>
+        options.LimitsInForce.Select(static pair => pair.Key).Where(options.HasLeasedCache).ToHashSet() is { Count: > 0 } names ? names : null;
 
     /// <summary>A keyspace has no bounds while it follows a source, or while some of its keys are in two shards.</summary>
     private static Dictionary<string, KeyspaceBounds> BoundsOfShard(this GridOptions options) => options.LimitsInForce

@@ -59,6 +59,13 @@ public sealed record KeyspaceLimits
     [Setting]
     public bool SingleShard { get; set; }
 
+    /// <summary>
+    /// Whether clients and silos keep the keys that they read, and answer later gets themselves, linearizably. A write waits until each of
+    /// them has dropped its key, which takes up to 750 ms if one has died. It cannot be combined with <c>IdleMs</c>.
+    /// </summary>
+    [Setting]
+    public bool LeasedCache { get; set; }
+
     /// <summary>Whether <see cref="Eviction"/> is set explicitly.</summary>
     internal bool HasEviction => _eviction is not null;
 
@@ -75,6 +82,7 @@ public sealed record KeyspaceLimits
         Eviction = Enum.IsDefined((EvictionPolicy)settings.Eviction) ? (EvictionPolicy)settings.Eviction : EvictionPolicy.None,
         TimeToLiveMs = Milliseconds(settings.TimeToLive),
         IdleMs = Milliseconds(settings.IdleTime),
+        LeasedCache = settings.LeasedCache,
         KeptVersion = settings.Version ?? 0,
     };
 
@@ -86,6 +94,7 @@ public sealed record KeyspaceLimits
         Eviction = (KeyspaceEviction)Eviction,
         TimeToLive = Time(TimeToLiveMs),
         IdleTime = Time(IdleMs),
+        LeasedCache = LeasedCache,
     };
 
     /// <summary>Converts milliseconds to a time span, and 0 to null.</summary>

@@ -23,6 +23,13 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
     /// <summary>Serves local reads, or null if they use the silo's copies or the primaries.</summary>
     public NearCache? NearCache { get; init; }
 
+    /// <summary>Serves the linearizable reads of keyspaces with leases, or null if the client caches nothing.</summary>
+    public LeasedCache? LeasedCache
+    {
+        get;
+        init => dispatcher.LeasedCache = field = value;
+    }
+
     /// <inheritdoc cref="Keyspace.Audit"/>
     public IAuditLog? Audit { private get; init; }
 
@@ -69,6 +76,8 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
 
     public async ValueTask DisposeAsync()
     {
+        if (LeasedCache is not null)
+            await LeasedCache.CloseAsync().ConfigureAwait(false);
         await dispatcher.DisposeAsync().ConfigureAwait(false);
         await _transactions.DisposeAsync().ConfigureAwait(false);
         _feeds.Close();

@@ -13,8 +13,11 @@ internal interface ILocalShards
     bool Contains(int shard);
 
     /// <summary>Executes a linearizable read of one key on the calling thread, and appends its <see cref="OperationResult"/>.</summary>
-    /// <returns>False if the read is declined and nothing was appended. The caller must then send it in a batch.</returns>
-    bool TryRead(int shard, string keyspace, in Operation read, long routingVersion, PooledBuffer result);
+    /// <returns>The reason if the read is declined and nothing was appended. The caller must then send it to the primary.</returns>
+    ReadDecline Read(int shard, string keyspace, in Operation read, long routingVersion, PooledBuffer result);
+
+    /// <summary>Counts a read that cannot use a copy because of an earlier call, and returns the reason to report for it.</summary>
+    ReadDecline Bypass(int shard);
 
     /// <summary>Executes a direct query on the calling thread.</summary>
     SiloResult Query(SiloQuery query);

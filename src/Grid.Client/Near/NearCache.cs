@@ -12,6 +12,7 @@ namespace Grid.Client.Near;
 internal readonly record struct NearLayout(ShardPipeline[] Shards, long RoutingVersion);
 
 /// <summary>Serves the local reads of an external client, and subscribes to the changes of the shards that they use. Thread-safe.</summary>
+/// <remarks>The <see cref="LeasedCache"/> of any client shares its store and its clock.</remarks>
 internal sealed class NearCache
 {
     /// <summary>Reads with a lower staleness bypass the cache, because their proofs would need constant polling.</summary>

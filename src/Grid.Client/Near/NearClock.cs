@@ -9,7 +9,8 @@ namespace Grid.Client.Near;
 /// </remarks>
 internal sealed class NearClock(MonotonicClock monotonic)
 {
-    private const int MinJumpMs = 100;
+    /// <summary>A shorter pause cannot be told from the resolution of the clocks.</summary>
+    public const int MinJumpMs = 2 * NearShard.ClockErrorMs;
 
     private readonly Lock _lock = new();
     private long _comparedAtMs = long.MinValue;

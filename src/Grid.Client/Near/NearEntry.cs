@@ -28,6 +28,15 @@ internal sealed class NearEntry(NearShard shard, byte[] key, int hash)
     /// <summary>Whether the entry was read since eviction last passed it. Readers set this without the lock.</summary>
     public bool IsUsed { get; set; }
 
+    /// <summary>Whether a get has reserved the entry under a lease, so that the result of a peek cannot fill it.</summary>
+    public bool NeedsValue { get; init; }
+
+    /// <summary>Whether the entry has answered a read under a lease.</summary>
+    public bool HasAnswered { get; set; }
+
+    /// <summary>When the primary last learned of a read of the entry, in seconds on the client's clock. Readers set this without the lock.</summary>
+    public int ReportedAtSeconds { get; set; }
+
     public int Bytes { get; set; } = OverheadBytes + key.Length;
 
     public bool IsFound { get; private set; }

@@ -43,6 +43,9 @@ internal sealed class NearShard(NearName keyspace, int number)
 
     public bool IsClosed { get; set; }
 
+    /// <summary>Whether a lease keeps the entries current, in place of a position and a proof.</summary>
+    public bool IsLeased { get; init; }
+
     /// <summary>Returns whether the entries reflect every write that was acknowledged more than a duration ago.</summary>
     public bool IsFresh(int stalenessMs, long nowMs) => nowMs - Volatile.Read(ref _provenAtMs) + ClockErrorMs <= stalenessMs;
 

@@ -10,7 +10,7 @@ namespace Grid.Client.Near;
 /// <remarks>See src/docs/internals/near-cache.md for the invariants.</remarks>
 /// <param name="capacityBytes">The limit for the memory of all entries.</param>
 /// <param name="seed">Varies the hashes, so that keys cannot be chosen to collide.</param>
-internal sealed class NearStore(long capacityBytes, long seed)
+internal sealed partial class NearStore(long capacityBytes, long seed)
 {
     private readonly Lock _lock = new();
     private readonly NearTable _table = new();
@@ -61,12 +61,7 @@ internal sealed class NearStore(long capacityBytes, long seed)
                 Remove(existing);
             }
 
-            NearEntry entry = new(shard, key.ToArray(), shard.Keyspace.HashOf(key));
-            _table.Add(entry);
-            shard.Entries.Add(entry);
-            _bytes += entry.Bytes;
-            Evict();
-            return entry;
+            return Add(new NearEntry(shard, key.ToArray(), shard.Keyspace.HashOf(key)));
         }
     }
 
@@ -77,15 +72,7 @@ internal sealed class NearStore(long capacityBytes, long seed)
         {
             if (!placeholder.IsPlaceholder)
                 return;
-            if (result.Status is not (OperationStatus.Ok or OperationStatus.NotFound) || placeholder.Bytes + result.Value.Length > _maxEntryBytes)
-            {
-                Remove(placeholder);
-                return;
-            }
-
-            long expiresAtMs = result.ExpiryUnixMs - placeholder.Shard.ClockOffsetMs - NearShard.ClockErrorMs;
-            placeholder.Fill(result, result.ExpiryUnixMs == 0 ? long.MaxValue : expiresAtMs);
-            Grow(placeholder, result.Value.Length);
+            Fill(placeholder, result, result.ExpiryUnixMs - placeholder.Shard.ClockOffsetMs - NearShard.ClockErrorMs);
         }
     }
 
@@ -158,6 +145,27 @@ internal sealed class NearStore(long capacityBytes, long seed)
             shard.IsClosed = true;
             FlushEntries(shard);
         }
+    }
+
+    private NearEntry Add(NearEntry placeholder)
+    {
+        _table.Add(placeholder);
+        placeholder.Shard.Entries.Add(placeholder);
+        _bytes += placeholder.Bytes;
+        Evict();
+        return placeholder;
+    }
+
+    private void Fill(NearEntry placeholder, in OperationResult result, long expiresAtMs)
+    {
+        if (result.Status is not (OperationStatus.Ok or OperationStatus.NotFound) || placeholder.Bytes + result.Value.Length > _maxEntryBytes)
+        {
+            Remove(placeholder);
+            return;
+        }
+
+        placeholder.Fill(result, result.ExpiryUnixMs == 0 ? long.MaxValue : expiresAtMs);
+        Grow(placeholder, result.Value.Length);
     }
 
     private void InvalidateEntry(in NearName keyspace, ReadOnlySpan<byte> key)

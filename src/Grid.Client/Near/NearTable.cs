@@ -19,9 +19,22 @@ internal sealed class NearTable
         int hash = keyspace.HashOf(key);
         NearEntry?[] buckets = Volatile.Read(ref _buckets);
         NearEntry? entry = buckets[hash & (buckets.Length - 1)];
-        while (entry is not null && !(entry.Hash == hash && key.SequenceEqual(entry.Key) && entry.Shard.Keyspace.Name == keyspace.Name))
+        while (entry is not null && !(entry.Hash == hash && key.SequenceEqual(entry.Key) && entry.Shard.Keyspace == keyspace))
             entry = entry.Next;
         return entry;
+    }
+
+    /// <summary>Collects the entries whose hashes have a remainder. The divisor must be a power of two.</summary>
+    public void FindAll(int remainder, int divisor, List<NearEntry> found)
+    {
+        for (int bucket = remainder & (_buckets.Length - 1); bucket < _buckets.Length; bucket += divisor)
+        {
+            for (NearEntry? entry = _buckets[bucket]; entry is not null; entry = entry.Next)
+            {
+                if ((entry.Hash & (divisor - 1)) == remainder)
+                    found.Add(entry);
+            }
+        }
     }
 
     /// <summary>Adds an entry whose key is not in the table.</summary>

@@ -12,17 +12,17 @@ internal sealed class OrderContext
 
     private readonly ulong _connection;
 
-    /// <summary>Every key that the call can use, or null if they are unknown.</summary>
-    private readonly CallKey[]? _allKeys;
-
     private OrderContext(ulong connection, CallKey[]? allKeys)
     {
         _connection = connection;
-        _allKeys = allKeys;
+        AllKeys = allKeys;
     }
 
     /// <summary>The context of a call whose Redis connection has nothing else in flight that must precede or follow it.</summary>
     public static OrderContext Independent { get; } = new(connection: 0, allKeys: []);
+
+    /// <summary>Every key that the call can use, or null if they are unknown.</summary>
+    public CallKey[]? AllKeys { get; }
 
     /// <inheritdoc cref="PendingOperation.Keys"/>
     public CallKey[]? RoutedKeys { get; private init; }
@@ -44,7 +44,7 @@ internal sealed class OrderContext
 
     /// <summary>Describes an operation that was read from a request.</summary>
     public static Footprint FootprintOf(OrderContext? context, in Operation data) =>
-        context?._allKeys is { } keys ? FootprintOf(keys) : Footprint.Of(data, context?._connection ?? 0);
+        context?.AllKeys is { } keys ? FootprintOf(keys) : Footprint.Of(data, context?._connection ?? 0);
 
     /// <summary>Describes a new operation, which has no keyspace yet.</summary>
     public static Footprint FootprintOf(PendingOperation call, in Operation data)

@@ -46,6 +46,19 @@ internal sealed class CrossShardOrder(OperationDispatcher dispatcher, ShardSet s
     public bool TryTake(int slot, PendingOperation operation, int index, in Operation data) =>
         (operation.Keys is not null || Involves(slot)) && TryOrder(slot, operation, index, data);
 
+    /// <summary>Returns whether a call on several shards, or one that waits for such a call, uses a key.</summary>
+    public bool IsClaimed(int slot, string keyspace, ReadOnlySpan<byte> key)
+    {
+        if (!Involves(slot))
+            return false;
+        ShardFootprint anyUse = new(slot, OrderContext.FootprintOf(keyspace, key, isWrite: true));
+        lock (dispatcher.Admission.Lock)
+        {
+            Advance();
+            return _claims.Blocks([anyUse]);
+        }
+    }
+
     /// <summary>Claims the key of a read for <see cref="ReadDetours"/>, or returns null if the read must use its pipeline.</summary>
     public KeyClaims.Claim? TryClaimRead(int slot, string keyspace, ReadOnlySpan<byte> key, bool isBusy)
     {

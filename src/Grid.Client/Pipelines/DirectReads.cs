@@ -37,7 +37,12 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
         ReadQueue queue = QueueOf(channel);
         if (!gates.TryEnter(shard, queue.Id))
             return false;
-        queue.Add(new DirectRead(operation, index, shard), data);
+
+        // Only a copy in this process could overtake the read. A get that can fill the leased cache is never direct.
+        int keySlot = dispatcher.Router.HasLocalShards ? OutstandingKeys.SlotOf(data.Key) : -1;
+        if (keySlot >= 0)
+            pipelines[shard].Keys.CountDirectRead(keySlot, 1);
+        queue.Add(new DirectRead(operation, index, shard, keySlot), data);
         return true;
     }
 

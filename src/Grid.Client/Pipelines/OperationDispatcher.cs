@@ -81,6 +81,12 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>The copies on this silo, or null in an external client.</summary>
     public ILocalCopies? LocalCopies { get; }
 
+    /// <summary>The cache for keyspaces with leases, or null if the client has none. Set it before the first call.</summary>
+    public ILeasedCache? LeasedCache { get; set; }
+
+    /// <summary>Whether this process may answer a linearizable read itself.</summary>
+    public bool ReadsLocally => Router.HasLocalShards || LeasedCache is { IsInUse: true };
+
     public MonotonicClock Clock { get; }
 
     public HeldLockTimes HeldLocks { get; }
@@ -164,7 +170,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Starts an operation on the key in <paramref name="data"/>.</summary>
     public void Start(PendingOperation operation, in Operation data)
     {
-        if (Router.HasLocalShards && LeasedReads.Allows(operation, data) && TryReadLocally(operation, data))
+        if (ReadsLocally && LeasedReads.Allows(operation, data) && TryReadLocally(operation, data))
             return;
         if (Outages.TryReject(operation, data.Key))
             return;
@@ -232,6 +238,13 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         return true;
     }
 
+    /// <summary>Passes on the offer of a lease that a result may contain.</summary>
+    public void NoteOffer(PendingOperation? operation, in OperationResult result)
+    {
+        if (result.Number == CacheLease.Offer && operation is { Kind: OperationKind.Get or OperationKind.Peek })
+            LeasedCache?.OnOffered(operation.Keyspace);
+    }
+
     /// <summary>Shuts down the client. Pending calls fail with their known outcome, and new calls are rejected.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -248,7 +261,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         await Detours.CloseAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Completes a read on the calling thread if a copy in this process answers it; see <see cref="LeasedReads"/>.</summary>
+    /// <summary>Completes a read on the calling thread if this process can answer it; see <see cref="ShardSet.TryReadLocally"/>.</summary>
     private bool TryReadLocally(PendingOperation operation, in Operation data)
     {
         if (!TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || IsClosed || FormatLevel.Blocks(operation))

@@ -9,7 +9,8 @@ namespace Grid.Client.Pipelines;
 /// <param name="Operation">The call, or null after it has timed out.</param>
 /// <param name="Index">The read's index within the call.</param>
 /// <param name="Shard">The shard whose gate it passed.</param>
-internal record struct DirectRead(PendingOperation? Operation, int Index, int Shard);
+/// <param name="KeySlot">The slot in which <see cref="OutstandingKeys"/> counts it, or -1.</param>
+internal record struct DirectRead(PendingOperation? Operation, int Index, int Shard, int KeySlot);
 
 /// <summary>The direct reads that are sent in one request, and the calls that wait for them. Its queue guards all state.</summary>
 internal sealed class ReadFrame(ReadQueue queue) : IReplyReceiver

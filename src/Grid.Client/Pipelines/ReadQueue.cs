@@ -185,10 +185,11 @@ internal sealed class ReadQueue(OperationDispatcher dispatcher, ShardPipeline[] 
         DirectReadReader request = new(frame.Request.Span);
         for (int i = 0, decoded = 0; i < all.Length; i++)
         {
-            (PendingOperation? operation, int index, int shard) = all[i];
+            (PendingOperation? operation, int index, int shard, int keySlot) = all[i];
             OperationResult result = ReadResult(ref results);
             if (result.Status != DirectReadReader.Declined && !gates.HasReturned(shard))
             {
+                dispatcher.NoteOffer(operation, result);
                 if (operation is not null && operation.Accept(index, shard, result))
                     completed!.Add(operation);
             }
@@ -201,6 +202,8 @@ internal sealed class ReadQueue(OperationDispatcher dispatcher, ShardPipeline[] 
                 (operations, bytes) = (operations - 1, bytes - Batch.SizeOf(data));
             }
 
+            if (keySlot >= 0)
+                pipelines[shard].Keys.CountDirectRead(keySlot, -1);
             if (gates.Exit(shard))
                 pipelines[shard].OnDirectReadsEnded();
         }

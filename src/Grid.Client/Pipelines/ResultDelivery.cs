@@ -27,6 +27,7 @@ internal static class ResultDelivery
                 if (result.Status > OperationStatus.RoutingChanged)
                     dispatcher.FormatLevel.Forget();
                 BatchEntry entry = batch.Entries[i];
+                dispatcher.NoteOffer(entry.Operation, result);
                 if (entry.Operation is { } operation && operation.Accept(entry.Index, shard, result))
                     completed.Add(operation);
             }

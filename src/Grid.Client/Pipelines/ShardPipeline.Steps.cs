@@ -1,3 +1,6 @@
+using Grid.Client.Operations;
+using Grid.Formats.Operations;
+
 namespace Grid.Client.Pipelines;
 
 /// <content>What follows each step under the lock.</content>
@@ -25,7 +28,23 @@ internal sealed partial class ShardPipeline
     {
         if (_state.Epoch.IsRenumbering)
             Renumbering.TryComplete(_state, _dispatcher.Clock.NowMs);
+        SettleKeys();
         return EndStep();
+    }
+
+    private void Track(PendingOperation operation, in Operation data, long number)
+    {
+        if (_dispatcher.ReadsLocally)
+            Keys.Add(operation, data, number);
+        else
+            Keys.AddUnknown(number);
+    }
+
+    private void SettleKeys()
+    {
+        // The numbers that are reserved for direct reads are below those of all batches.
+        if (!_gate.AwaitsReads)
+            Keys.Settle(_state, isUncertain: !_parking.IsEmpty || _state.Window.HasAbandonedWrite || _phase != Phase.Active);
     }
 
     /// <summary>Queues the completion of the calls that have failed. Returns true if the caller must pump after releasing the lock.</summary>

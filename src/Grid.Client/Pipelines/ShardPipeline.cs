@@ -82,6 +82,8 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
     /// <summary>The pipeline's number among those of all sessions.</summary>
     public int Slot { get; }
 
+    public OutstandingKeys Keys { get; } = new();
+
     /// <inheritdoc cref="SendWindow.HasAbandonedWrite"/>
     public bool HasAbandonedWrite
     {
@@ -130,6 +132,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         {
             isRetired = _phase == Phase.Retired;
             _gate.Close(_state.Queue);
+            Track(operation, data, _state.Queue.NextOperation);
             if (isRetired || (!_parking.IsEmpty && _parking.TryPark(operation, index, data)))
                 single?.Close();
             else if (single is null)
@@ -158,6 +161,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
             {
                 data.Key = keys.KeyAt(index);
                 data.Value = keys.ValueAt(index);
+                Track(operation, data, queue.NextOperation);
                 queue.Add(operation, index, data);
             }
 
@@ -221,7 +225,9 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         lock (_lock)
         {
             _gate.Close(_state.Queue);
-            _state.Queue.Insert(operation, index, data, _gate.TakeBack());
+            long number = _gate.TakeBack();
+            Track(operation, data, number);
+            _state.Queue.Insert(operation, index, data, number);
         }
 
         if (_dispatcher.IsClosed)
@@ -235,6 +241,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         lock (_lock)
         {
             _gate.OnReadsEnded();
+            SettleKeys();
             pump = EndStep();
         }
 
@@ -248,6 +255,7 @@ internal sealed partial class ShardPipeline : IThreadPoolWorkItem
         lock (_lock)
         {
             OpenGateIfIdle();
+            SettleKeys();
             if (!_state.HasBatches && _parking.IsEmpty)
                 return;
             if (!_parking.IsEmpty)

@@ -8,6 +8,7 @@ namespace Grid.Client.Pipelines;
 internal sealed class ShardSession
 {
     private readonly OperationDispatcher _dispatcher;
+    private readonly ShardSet _shards;
     private readonly CrossShardOrder _order;
     private readonly ReadGates _gates;
     private readonly DirectReads _reads;
@@ -19,6 +20,7 @@ internal sealed class ShardSession
     public ShardSession(OperationDispatcher dispatcher, ShardSet shards, SessionKind kind, BatchAddress address)
     {
         _dispatcher = dispatcher;
+        _shards = shards;
         _order = shards.CrossShard;
         ClientId = address.Client;
         _hasWrites = kind == SessionKind.Storing ? new bool[address.ShardCount] : null;
@@ -37,13 +39,32 @@ internal sealed class ShardSession
     /// <summary>Returns whether no admitted operation involves a shard, so that a read of its primary overtakes none.</summary>
     public bool IsIdle(int shard) => !_order.Involves(_firstSlot + shard) && _gates.IsIdle(shard);
 
+    /// <summary>Returns the admitted operations that a read of a key would overtake if this process answered it.</summary>
+    public EarlierCalls FindEarlier(int shard, string keyspace, ReadOnlySpan<byte> key)
+    {
+        if (IsIdle(shard))
+            return EarlierCalls.None;
+
+        // An operation enters its pipeline before it gives up its claim.
+        return _order.IsClaimed(_firstSlot + shard, keyspace, key) ? EarlierCalls.Any : Pipelines[shard].Keys.Find(key);
+    }
+
     /// <summary>Starts an operation on the shard of its key.</summary>
     public void Start(int shard, PendingOperation operation, int index, in Operation data)
     {
         if (_hasWrites is not null && TryDetour(shard, operation, index, data))
             return;
-        if (!_order.TryTake(_firstSlot + shard, operation, index, data) && !_reads.TryStart(shard, operation, index, data))
+        if (_order.TryTake(_firstSlot + shard, operation, index, data))
+            return;
+        if (_firstSlot == 0 && _dispatcher.LeasedCache is { IsInUse: true } cache && LeasedReads.AllowsCache(operation)
+            && cache.BeginFill(_shards, shard, operation, index, data) is { } fill)
+        {
+            Pipelines[shard].Enqueue(fill, 0, data with { Flags = OperationFlags.ForCache });
+        }
+        else if (!_reads.TryStart(shard, operation, index, data))
+        {
             Pipelines[shard].Enqueue(operation, index, data);
+        }
     }
 
     public void Tick(long now)

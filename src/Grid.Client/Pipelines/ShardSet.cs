@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Grid.Client.Contracts;
+using Grid.Client.Local;
 using Grid.Client.Operations;
 using Grid.Client.Routing;
 using Grid.Formats.Operations;
@@ -92,7 +93,7 @@ internal sealed class ShardSet
         }
 
         Operation data = keys.Template;
-        bool readsLocally = _dispatcher.Router.HasLocalShards && LeasedReads.Allows(operation, data), isLast = false;
+        bool readsLocally = _dispatcher.ReadsLocally && LeasedReads.Allows(operation, data), isLast = false;
         (int Operations, long Bytes) answered = default;
         for (int i = 0; i < keys.Count; i++)
         {
@@ -110,13 +111,28 @@ internal sealed class ShardSet
             CompletionRun.CompleteStarting(_dispatcher.Work, operation);
     }
 
-    /// <summary>Reads a key with <see cref="LeasedReads.TryRead"/>, if this process has a copy of its shard, and its gate is idle.</summary>
+    /// <summary>Reads a key from a copy in this process, or else from the leased cache, unless that would overtake an earlier call.</summary>
     public bool TryReadLocally(KeyspaceRouting routing, PendingOperation operation, int index, in Operation data, out bool isLast)
     {
         int shard = routing.ShardOf(operation.Keyspace, data.Key, Count);
+        ILocalShards? local = _dispatcher.Router.LocalShards;
+        ShardSession session = SessionOf(operation.Keyspace);
+        EarlierCalls earlier = session.FindEarlier(shard, operation.Keyspace, data.Key);
         isLast = false;
-        return _dispatcher.Router.LocalShards is { } local && SessionOf(operation.Keyspace).IsIdle(shard)
-            && LeasedReads.TryRead(local, shard, routing.Version, operation, index, data, out isLast);
+        ReadDecline decline = local is null ? ReadDecline.NoCopy
+            : earlier == EarlierCalls.None ? LeasedReads.Read(local, shard, routing.Version, operation, index, data, out isLast)
+            : local.Bypass(shard);
+        if (decline == ReadDecline.None)
+            return true;
+        if (earlier != EarlierCalls.Any && _dispatcher.LeasedCache is { IsInUse: true } cache && LeasedReads.AllowsCache(operation)
+            && cache.TryRead(this, shard, operation, index, data, out isLast))
+        {
+            return true;
+        }
+
+        if (local?.Contains(shard) is false)
+            _dispatcher.Meter.Reads.CountRemote(decline);
+        return false;
     }
 
     public void Tick(long now)

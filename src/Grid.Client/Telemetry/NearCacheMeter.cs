@@ -25,14 +25,9 @@ internal readonly record struct NearCacheUsage(long Entries, long Bytes, long In
 /// <remarks>Thread-safe. It reports nothing for a client without a near cache.</remarks>
 internal sealed class NearCacheMeter
 {
-    private const int Stripes = 16;
-
-    /// <summary>Two cache lines, to avoid false sharing.</summary>
-    private const int StrideLongs = 16;
-
     private static readonly string[] Outcomes = ["hit", "miss", "stale", "bypassed"];
 
-    private readonly long[] _counts = new long[Stripes * StrideLongs];
+    private readonly StripedCounters _counts = new();
     private readonly ObservableCounter<long>? _reads;
     private Func<NearCacheUsage>? _usage;
 
@@ -40,7 +35,7 @@ internal sealed class NearCacheMeter
     {
         _reads = meter?.CreateObservableCounter(
             "grid.client.cache.reads",
-            () => Measure(_ => Outcomes.Select((name, outcome) => Of(name, CountOf(outcome)))),
+            () => Measure(_ => Outcomes.Select((name, outcome) => Of(name, _counts.Sum(outcome)))),
             "{read}",
             "Local reads of an external client, by their outcome in its near cache.");
         meter?.CreateObservableCounter(
@@ -64,12 +59,10 @@ internal sealed class NearCacheMeter
     public void Count(NearOutcome outcome)
     {
         if (_reads is { Enabled: true })
-            Interlocked.Increment(ref _counts[(Environment.CurrentManagedThreadId % Stripes * StrideLongs) + (int)outcome]);
+            _counts.Increment((int)outcome);
     }
 
     private static Measurement<long> Of(string outcome, long value) => new(value, GridAttributes.Tag(GridAttributes.Outcome, outcome));
-
-    private long CountOf(int outcome) => Enumerable.Range(0, Stripes).Sum(stripe => Volatile.Read(ref _counts[(stripe * StrideLongs) + outcome]));
 
     private IEnumerable<Measurement<long>> Measure(Func<NearCacheUsage, IEnumerable<Measurement<long>>> select) =>
         _usage is null ? [] : select(_usage());

@@ -91,7 +91,8 @@ public enum OperationFlags : byte
     WithEvents = KeepExpiry,
 
     /// <summary>
-    /// On <see cref="OperationKind.Changes"/>: reports no values, and proves how fresh the page is. Version 0.2.0 ignores it.
+    /// On <see cref="OperationKind.Changes"/>: reports no values, and proves how fresh the page is. Version 0.2.0 ignores it. On a get or
+    /// a peek: the client wants to cache the result under its lease. Version 0.7.0 ignores that.
     /// </summary>
     ForCache = ReturnExisting,
 

@@ -42,6 +42,9 @@ internal sealed class ReadExecutor(
     /// <summary>The copies for the shards whose primaries are elsewhere.</summary>
     public ReplicaReads Replicas { get; init; } = ReplicaReads.None;
 
+    /// <summary>Returns whether clients may cache a keyspace under leases, which the results of their reads then offer.</summary>
+    public Func<string, bool> HasLeasedCache { get; init; } = static _ => false;
+
     /// <summary>Executes the direct queries on the same shards.</summary>
     public QueryExecutor Queries => field ??= new(shards, layout, meter, clock);
 
@@ -65,6 +68,7 @@ internal sealed class ReadExecutor(
         BatchTally tally = new(arrivedAt);
         string? keyspace = null;
         BackedKeyspace? backed = null;
+        bool offersLease = false;
         for (int count = WindowReads; count == WindowReads;)
         {
             for (count = 0; count < WindowReads && reader.MoveNext(); count++)
@@ -73,9 +77,11 @@ internal sealed class ReadExecutor(
                 {
                     keyspace = Admit(scratch.NameOf(reader.Keyspace), reader, routing, mayRead);
                     backed = keyspace is null ? null : routing.FindBacked(keyspace);
+                    offersLease = keyspace is not null && HasLeasedCache(keyspace);
                 }
 
                 scratch.Window[count].Backed = backed;
+                scratch.Window[count].OffersLease = offersLease;
                 Locate(ref scratch.Window[count], reader, keyspace, routing, shardCount, now);
             }
 
@@ -87,46 +93,67 @@ internal sealed class ReadExecutor(
         return reply.Span;
     }
 
-    /// <summary>Executes one read for a caller in this process. Returns false if it is declined, and then appends no result.</summary>
-    public bool TryRead(int shard, string name, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result)
+    /// <summary>Executes one read for a caller in this process. It appends no result if it declines.</summary>
+    public ReadDecline Read(int shard, string name, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result)
     {
         BatchTally tally = new(Stopwatch.GetTimestamp());
         Instant now = clock();
         KeyspaceRouting routing = layout().Routing;
-        if (!IsCurrent(routing, routingVersion, name) || !DirectTarget.TryBegin(shards, Replicas, shard, name, now, out DirectTarget target))
-            return false;
+        if (!IsCurrent(routing, routingVersion, name))
+            return ReadDecline.NeedsPrimary;
+        if (!DirectTarget.TryBegin(shards, Replicas, shard, name, now, out DirectTarget target))
+            return HasCopy(shard) ? ReadDecline.NoLease : ReadDecline.NoCopy;
         ulong hash = KeyHash.Compute(key);
-        OperationStatus status = LeasedRead.Execute(target.Copy!, target.Keyspace, routing.FindBacked(name), kind, key, hash, now, result);
+        OperationStatus status = LeasedRead.Execute(
+            target.Copy!, target.Keyspace, routing.FindBacked(name), kind, key, hash, now, number: 0, result, out ReadDecline decline);
         target.Count(hash, status);
         if (status == DirectReadReader.Declined)
-            return false;
+            return decline;
         tally.Add(new BatchTally.Group(meter.TallyOf(target.Keyspace?.Name ?? ""), kind, status, 1));
         meter.Count(tally, BatchStatus.Ok);
-        return true;
+        return ReadDecline.None;
     }
 
-    /// <summary>Like <see cref="TryRead"/>, for a command that reads one key of a replica. A primary runs commands in its own steps.</summary>
-    public bool TryReadCommand(int shard, string name, in Operation operation, long routingVersion, PooledBuffer result)
+    /// <summary>Returns whether <see cref="Read"/> has answered.</summary>
+    public bool TryRead(int shard, string name, ReadOnlySpan<byte> key, OperationKind kind, long routingVersion, PooledBuffer result) =>
+        Read(shard, name, key, kind, routingVersion, result) == ReadDecline.None;
+
+    /// <summary>Like <see cref="Read"/>, for a command that reads one key of a replica. A primary runs commands in its own steps.</summary>
+    public ReadDecline ReadCommand(int shard, string name, in Operation operation, long routingVersion, PooledBuffer result)
     {
         if (shards.Find(shard) is not null || Replicas.Find(shard) is not { } copy)
-            return false;
+            return ReadDecline.NoCopy;
         BatchTally tally = new(Stopwatch.GetTimestamp());
         KeyspaceRouting routing = layout().Routing;
+        Instant now = clock();
         bool isAnswered = IsCurrent(routing, routingVersion, name) && routing.FindBacked(name) is null
-            && LeasedCommands.TryExecute(copy, Replicas.Commands(), name, operation, clock(), result);
+            && LeasedCommands.TryExecute(copy, Replicas.Commands(), name, operation, now, result);
         Replicas.Count(isAnswered);
         if (!isAnswered)
-            return false;
+            return LeasedRead.TryBegin(copy, name, now, out _) ? ReadDecline.NeedsPrimary : ReadDecline.NoLease;
         tally.Add(new BatchTally.Group(meter.TallyOf(copy.Store.Find(name)?.Name ?? ""), operation.Kind, OperationStatus.Ok, 1));
         meter.Count(tally, BatchStatus.Ok);
-        return true;
+        return ReadDecline.None;
     }
+
+    /// <summary>Counts a read in this process that must follow an earlier call, as declined if the silo has a replica for it.</summary>
+    public ReadDecline Bypass(int shard)
+    {
+        if (shards.Find(shard) is not null)
+            return ReadDecline.EarlierCall;
+        if (Replicas.Find(shard) is null)
+            return ReadDecline.NoCopy;
+        Replicas.Count(isAnswered: false);
+        return ReadDecline.EarlierCall;
+    }
+
+    private bool HasCopy(int shard) => shards.Find(shard) is not null || Replicas.Find(shard) is not null;
 
     /// <summary>Returns the name of the keyspace, or null if its reads are declined. The batch that follows then reports the cause.</summary>
     private static string? Admit(string name, in DirectReadReader reader, KeyspaceRouting routing, MayRead mayRead) =>
         IsCurrent(routing, reader.RoutingVersion, name) && mayRead(reader.Keyspace) ? name : null;
 
-    private void Locate(ref Read read, in DirectReadReader reader, string? keyspace, KeyspaceRouting routing, int shardCount, Instant now)
+    private void Locate(ref WindowRead read, in DirectReadReader reader, string? keyspace, KeyspaceRouting routing, int shardCount, Instant now)
     {
         read.Kind = reader.Kind;
         read.KeyStart = reader.KeyStart;
@@ -139,18 +166,19 @@ internal sealed class ReadExecutor(
         DirectTarget.TryBegin(shards, Replicas, shard, keyspace, now, out read.Target);
     }
 
-    private void Execute(Span<Read> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, ref BatchTally tally)
+    private void Execute(Span<WindowRead> reads, ReadOnlySpan<byte> request, Instant now, PooledBuffer reply, ref BatchTally tally)
     {
         if (reads.Length > 1)
             Prefetch(reads);
         (string Keyspace, OperationKind Kind, OperationStatus Status) run = ("", default, default);
         int runLength = 0;
-        foreach (ref readonly Read read in reads)
+        foreach (ref readonly WindowRead read in reads)
         {
             ReadOnlySpan<byte> key = request.Slice(read.KeyStart, read.KeyLength);
+            long number = read.OffersLease ? CacheLease.Offer : 0;
             OperationStatus status = read.Target.Copy is not { } copy || reply.Length >= MaxReplyBytes
                 ? DirectReadReader.Declined
-                : LeasedRead.Execute(copy, read.Target.Keyspace, read.Backed, read.Kind, key, read.Hash, now, reply);
+                : LeasedRead.Execute(copy, read.Target.Keyspace, read.Backed, read.Kind, key, read.Hash, now, number, reply, out _);
             read.Target.Count(read.Hash, status);
             if (status == DirectReadReader.Declined)
             {
@@ -177,15 +205,15 @@ internal sealed class ReadExecutor(
     }
 
     /// <summary>Keep these loops short: the CPU overlaps address translations only if their prefetches are close together.</summary>
-    private static void Prefetch(ReadOnlySpan<Read> reads)
+    private static void Prefetch(ReadOnlySpan<WindowRead> reads)
     {
-        foreach (ref readonly Read read in reads)
+        foreach (ref readonly WindowRead read in reads)
             read.Target.Keyspace?.PrefetchSlotsShared(new ReadOnlySpan<ulong>(in read.Hash));
-        foreach (ref readonly Read read in reads)
+        foreach (ref readonly WindowRead read in reads)
             read.Target.Keyspace?.PrefetchRecordsShared(new ReadOnlySpan<ulong>(in read.Hash));
     }
 
-    private struct Read
+    private struct WindowRead
     {
         public DirectTarget Target;
         public BackedKeyspace? Backed;
@@ -193,6 +221,7 @@ internal sealed class ReadExecutor(
         public int KeyStart;
         public int KeyLength;
         public OperationKind Kind;
+        public bool OffersLease;
     }
 
     /// <summary>The buffers of one thread. They stay in its CPU's cache, whichever connection it serves.</summary>
@@ -204,7 +233,7 @@ internal sealed class ReadExecutor(
         private PooledBuffer _reply = PooledBuffer.Rent(ReplyBytes);
         private int _nextName;
 
-        public Read[] Window { get; } = new Read[WindowReads];
+        public WindowRead[] Window { get; } = new WindowRead[WindowReads];
 
         public PooledBuffer ClearReply()
         {

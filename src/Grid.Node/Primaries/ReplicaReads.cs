@@ -8,9 +8,10 @@ namespace Grid.Node.Primaries;
 /// <summary>Finds the replicas for direct reads, and counts those reads. Replicas ask for read leases only while there are some.</summary>
 /// <remarks>Thread-safe.</remarks>
 /// <param name="findCopy">Returns the silo's copy of a shard, or null.</param>
-internal sealed class ReplicaReads(Func<int, ShardCopy?> findCopy)
+/// <param name="recent">Tracks all reads of the silo's copies, or null to track only these.</param>
+internal sealed class ReplicaReads(Func<int, ShardCopy?> findCopy, RecentCopyReads? recent = null)
 {
-    private readonly RecentCopyReads _recent = new();
+    private readonly RecentCopyReads _recent = recent ?? new();
     private readonly LocalReadCounters _counters = new();
 
     /// <summary>The reads of a silo without replicas.</summary>

@@ -18,6 +18,7 @@ internal sealed class ReplicationInstruments
     private readonly Histogram<int> _cohort;
     private readonly Counter<long> _overruns;
     private readonly Counter<long> _laggards;
+    private readonly Counter<long> _barredHolders;
     private readonly Counter<long> _abandoned;
     private readonly Counter<long> _joined;
     private readonly Counter<long> _faulted;
@@ -42,6 +43,8 @@ internal sealed class ReplicationInstruments
         _rounds = meter.CreateCounter<long>("grid.replication.rounds", "{snapshot}", "Snapshots that a primary started for a cohort, by codec and reason.");
         _cohort = meter.CreateHistogram("grid.replication.cohort.size", "{replica}", "Members of a cohort at the start of its snapshot.", tags: null, GridBuckets.Cohort);
         _overruns = meter.CreateCounter<long>("grid.replication.pin_overruns", "{link}", "Links that pinned more of the log than their budget.");
+        _barredHolders = meter.CreateCounter<long>(
+            "grid.cache.bars", "{holder}", "Holders of cache leases that were barred from a shard because writes waited for them.");
         _laggards = meter.CreateCounter<long>("grid.replication.laggards", "{replica}", "Replicas that cannot keep up and exceeded the largest pin budget.");
         _abandoned = meter.CreateCounter<long>("grid.replication.rounds.given_up", "{snapshot}", "Snapshots aborted because they retained too much memory.");
         _joined = meter.CreateCounter<long>("grid.replication.rounds.joined", "{replica}", "Replicas that joined an existing snapshot on disk.");
@@ -142,6 +145,8 @@ internal sealed class ReplicationInstruments
         ReplicaEvent.DeltaDropped or ReplicaEvent.DeltaDeclined => "dropped",
         _ => null,
     };
+
+    public void CountBarredHolder(string holder) => _barredHolders.Add(1, GridAttributes.Tag(GridAttributes.CacheHolder, holder));
 
     /// <summary>Counts a primary's event.</summary>
     public void Count(PrimaryEvent what)

@@ -25,6 +25,7 @@ internal sealed class LinkSender(PrimaryTerm term, LinkTable links, WaitingRepli
             return;
         foreach (PrimaryLink link in links)
             SendMutations(link, now);
+        term.Caches.Flush(now);
     }
 
     public void SendMutations(PrimaryLink link, Instant now)

@@ -250,6 +250,9 @@ public enum PrimaryEvent
 
     /// <summary>A link closed before its replica had synced and caught up. The details give the cause.</summary>
     SyncFailed,
+
+    /// <summary>A client that caches under a lease has delayed a write. The event names that client instead of a silo.</summary>
+    CacheHolderBarred,
 }
 
 /// <summary>Describes one snapshot for one cohort.</summary>

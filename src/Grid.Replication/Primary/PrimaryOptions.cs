@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using Grid.Formats.Operations;
 using Grid.Formats.Vcs;
 using Grid.Replication.CommandStream;
 using Grid.Replication.Delta;
@@ -230,6 +231,18 @@ public sealed record PrimaryOptions
 
     /// <summary>The maximum number of waiting replies. Above it, requests are rejected.</summary>
     public int RepliesWaitingMax { get; init; } = 100_000;
+
+    /// <summary>The keyspaces that clients may cache under leases, or null if there are none.</summary>
+    internal IReadOnlySet<string>? LeasedCaches { get; init; }
+
+    /// <summary>The duration of a cache lease, which is also the longest time for which its holder can delay a write.</summary>
+    internal int CacheLeaseMs { get; init; } = CacheLease.MaxDurationMs;
+
+    /// <summary>A key that is written more often than once in this time is not cached.</summary>
+    internal int CacheWriteIntervalMs { get; init; } = 1000;
+
+    /// <summary>How long a holder gets no cache lease after it has first delayed a write.</summary>
+    internal int CacheBarMs { get; init; } = 10_000;
 
     /// <summary>The settings of delta syncs, or null to offer none.</summary>
     internal DeltaOptions? Delta { get; init; }

@@ -1,6 +1,7 @@
 using Grid.Formats.Operations;
 using Grid.Replication.Capacity;
 using Grid.Replication.Copies;
+using Grid.Replication.Primary.Caches;
 using Grid.Replication.Stores;
 using Grid.Replication.Time;
 using Grid.Replication.Transactions;
@@ -11,7 +12,8 @@ namespace Grid.Replication.Primary;
 /// <param name="copy">The adopted copy.</param>
 /// <param name="inSync">The in-sync set, which holds the record that began the term.</param>
 /// <param name="output">Receives the effects.</param>
-internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutput output)
+/// <param name="entropy">The source of randomness.</param>
+internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutput output, IEntropy entropy)
 {
     /// <summary>The offset returned for a mutation that failed for lack of memory.</summary>
     public const long NoMemory = 0;
@@ -29,6 +31,8 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
     public LockTable Locks { get; } = new(copy.Shard, inSync.Record.Epoch);
 
     public ReadLeases ReadLeases => field ??= new ReadLeases(this);
+
+    public CacheLeases Caches => field ??= new CacheLeases(this, entropy);
 
     /// <summary>The backing stores, or null if no keyspace has one.</summary>
     public ShardStores? Stores { get; set; }

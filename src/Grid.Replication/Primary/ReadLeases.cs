@@ -7,8 +7,8 @@ using Grid.Replication.Time;
 namespace Grid.Replication.Primary;
 
 /// <summary>
-/// Grants and revokes the leases under which replicas answer reads, and limits what the primary may release without their holders. The
-/// rules are in src/docs/internals/replica-reads.md.
+/// Grants and revokes the leases under which replicas answer reads, and limits what the primary may release without their holders. Those
+/// limits include the clients that hold <see cref="Caches.CacheLeases"/>. The rules are in src/docs/internals/replica-reads.md.
 /// </summary>
 internal sealed class ReadLeases(PrimaryTerm term)
 {
@@ -26,15 +26,15 @@ internal sealed class ReadLeases(PrimaryTerm term)
     private bool _hasReleased;
     private bool _isSuspended;
 
-    /// <summary>Whether a replica may hold a lease. One that has expired counts until the next tick.</summary>
-    public bool HasHolders => _holders.Count > 0;
+    /// <summary>Whether a replica or a client may hold a lease. One that has expired counts until the next tick.</summary>
+    public bool HasHolders => _holders.Count > 0 || term.Caches.HasLeases;
 
     public bool IsHeldBy(PrimaryLink link) => Find(link) is not null;
 
     /// <summary>Returns the highest offset that every holder has acknowledged.</summary>
     public long HeldByAll(Instant now)
     {
-        long all = long.MaxValue;
+        long all = term.Caches.HeldByAll(now);
         foreach (Holder holder in _holders)
         {
             if (now.MonotonicMs < holder.UntilMs)
@@ -62,23 +62,33 @@ internal sealed class ReadLeases(PrimaryTerm term)
         bool isRenewal = now.MonotonicMs < holder?.UntilMs;
         long minOffset = Math.Max(Math.Max(term.Committed, _exclusions.MinOffset), isRenewal ? 0 : _requiredOffset);
         UInt128 excluded = _exclusions.Excluded;
-        if (!term.HoldsLease(now) || link.Acknowledged < minOffset || excluded == KeyspaceBits.All)
+        if (link.Acknowledged < minOffset || excluded == KeyspaceBits.All)
             return null;
-        long untilMs = Math.Min(receivedAtMs + (HeartbeatsPerLease * term.Options.HeartbeatMs), term.InSync.MaxReadLeaseEndMs(now));
-        if (untilMs <= now.MonotonicMs)
+        if (TryGrantUntil(receivedAtMs + (HeartbeatsPerLease * term.Options.HeartbeatMs), now) is not long untilMs)
             return null;
 
         if (holder is null)
             _holders.Add(holder = new Holder(link));
         holder.Extend(untilMs, excluded);
+        long unixMs = now.UnixMs - (now.MonotonicMs - receivedAtMs);
+        return new ReadLeaseGrant(fromMs, ShortenForDrift(untilMs - receivedAtMs), unixMs, now.WallAheadMs, excluded, _exclusions.Evicting);
+    }
+
+    /// <summary>Makes every later term wait for a new lease. Returns its end, which can be earlier, or null if none can be granted.</summary>
+    public long? TryGrantUntil(long wantedMs, Instant now)
+    {
+        long untilMs = Math.Min(wantedMs, term.InSync.MaxReadLeaseEndMs(now));
+        if (!term.HoldsLease(now) || untilMs <= now.MonotonicMs)
+            return null;
 
         // A later term can start on this copy, or on one that joins now. It must wait for the lease too.
         term.Copy.TryGrant(term.Epoch, recordVersion: 0, (int)(untilMs - now.MonotonicMs), now.MonotonicMs);
         term.InSync.NoteReadLease(untilMs);
-        long durationMs = untilMs - receivedAtMs;
-        long unixMs = now.UnixMs - (now.MonotonicMs - receivedAtMs);
-        return new ReadLeaseGrant(fromMs, durationMs - 1 - (durationMs / DriftParts), unixMs, now.WallAheadMs, excluded, _exclusions.Evicting);
+        return untilMs;
     }
+
+    /// <summary>Returns the duration that a holder may use, so that its lease ends first even if its clock is slow.</summary>
+    public static long ShortenForDrift(long durationMs) => durationMs - 1 - (durationMs / DriftParts);
 
     /// <summary>Returns whether every holder has an offset. Other replicas need it for a lease from now on.</summary>
     public bool TryRequire(long offset, Instant now)
@@ -110,9 +120,14 @@ internal sealed class ReadLeases(PrimaryTerm term)
     {
         _isSuspended = true;
         RevokeOutdated(now);
+        term.Caches.Suspend(now);
     }
 
-    public void Resume() => _isSuspended = false;
+    public void Resume()
+    {
+        _isSuspended = false;
+        term.Caches.Resume();
+    }
 
     /// <summary>Handles the response to a lease request. Returns true if it confirms a revocation.</summary>
     public bool OnGranted(CopyName copy, long number)
@@ -148,7 +163,7 @@ internal sealed class ReadLeases(PrimaryTerm term)
         }
 
         RevokeOutdated(now);
-        bool hasReleased = _hasReleased;
+        bool hasReleased = term.Caches.Tick(now) | _hasReleased;
         _hasReleased = false;
         return hasReleased;
     }

@@ -1,6 +1,7 @@
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
+using Grid.Replication.Primary.Caches;
 using Grid.Replication.Primary.Execution;
 using Grid.Replication.Time;
 
@@ -36,6 +37,12 @@ internal sealed class RequestIntake(
             RequestHeader header = RequestHeader.Read(request.Span, out int operations);
             if (header.Shard != shard)
                 throw new MalformedException($"A batch for shard {header.Shard} reached shard {shard}.");
+            if (HolderRequest.IsIn(request, header, operations))
+            {
+                OnHolderRequest(HolderRequest.Read(token, request, header, operations, now), now);
+                return;
+            }
+
             if (KeyCheck is not null && KeyCheck.RefuseForeignKeys(token, request, header, operations))
                 return;
             if (KeyCheck is not null && KeyCheck.RefuseUntilCurrent(token, request, header, operations))
@@ -85,6 +92,22 @@ internal sealed class RequestIntake(
     {
         clients.RefuseOverdue(now.MonotonicMs, ReplyResend);
         _observer?.InspectWaits(Waits, now);
+    }
+
+    /// <summary>Rejects the requests that wait here, at the end of the term.</summary>
+    public void RefuseAll(string reason)
+    {
+        watchers.RefuseAll(reason);
+        term.Caches.RefuseAll(reason);
+        Held.RefuseAll(reason);
+    }
+
+    /// <summary>Commits can be waiting for such a request, so neither a limit nor a pause holds it up.</summary>
+    private void OnHolderRequest(HolderRequest request, Instant now)
+    {
+        term.Caches.OnRequest(request, now);
+        committer.Advance(now);
+        replies.ReleaseLeased(now);
     }
 
     private void ExecuteInOrder(object token, in BatchBytes request, in RequestHeader header, int operations, Instant now)

@@ -17,6 +17,8 @@ public sealed partial class ShardPrimary
     /// <summary>The number of held batches of long polls.</summary>
     internal int WatchersWaiting => _watchers.Count;
 
+    internal Caches.CacheLeases Caches => _term.Caches;
+
     /// <summary>The largest number of batches that any client has buffered after a gap.</summary>
     internal int BatchesKeptMost => _clients.KeptMost;
 

@@ -81,7 +81,7 @@ public sealed partial class ShardPrimary
         _clients = new ClientOrder(options, copy.Sessions);
         _targets = new ReplicaTargets(copy.Shard, copy.Name.Silo, _links);
         _inSync = new InSyncSet(record, _links, _targets) { Options = options, OwnCopy = copy };
-        _term = new PrimaryTerm(copy, _inSync, output) { Options = options };
+        _term = new PrimaryTerm(copy, _inSync, output, entropy) { Options = options };
         _lease = new LeaseRenewal(_term);
         _inSync.LeaseChanged = _lease.LimitFreshness;
         _replies = new WaitingReplies(_term);
@@ -264,9 +264,8 @@ public sealed partial class ShardPrimary
         _executor.Close(reason);
         Transactions.Coordinator.RefuseAll(reason);
         _term.Ledger.Leave(_term.Account);
-        _watchers.RefuseAll(reason);
         _handOver.Cancel(reason);
-        _intake.Held.RefuseAll(reason);
+        _intake.RefuseAll(reason);
         _replicas.Close();
         _output.StepDown(reason);
     }

@@ -19,6 +19,7 @@ internal static class BatchPermissions
         OperationKind.Set => flags.HasFlag(OperationFlags.ReturnExisting) ? GridPermissions.Read | GridPermissions.Write : GridPermissions.Write,
         OperationKind.Expire or OperationKind.Increment => GridPermissions.Write,
         OperationKind.Delete or OperationKind.Clear => GridPermissions.Delete,
+        OperationKind.Changes when flags == CacheLease.RequestFlags => GridPermissions.Read | GridPermissions.Lease,
         OperationKind.Scan or OperationKind.Changes => flags.HasFlag(OperationFlags.KeysOnly) ? GridPermissions.Scan : GridPermissions.Scan | GridPermissions.Read,
         OperationKind.Statistics => GridPermissions.View,
         _ => GridPermissions.All,
@@ -54,6 +55,9 @@ internal static class BatchPermissions
                 {
                     keyspace = operation.Keyspace;
                     permissions = user.EffectiveOn(keyspace);
+
+                    // A user who may write can delay other writers anyway.
+                    permissions |= permissions.HasFlag(GridPermissions.Write) ? GridPermissions.Lease : GridPermissions.None;
                 }
 
                 if ((Needed(operation.Kind, operation.Flags) & ~permissions) == 0 || IsReadinessCheck(operation))

@@ -1,6 +1,6 @@
 namespace Grid.Security.Users;
 
-/// <summary>A user's permissions. Read, write, delete and scan apply to keyspaces, and the others apply to the cluster.</summary>
+/// <summary>A user's permissions. Read, write, delete, scan and lease apply to keyspaces, and the others apply to the cluster.</summary>
 [Flags]
 internal enum GridPermissions
 {
@@ -27,6 +27,9 @@ internal enum GridPermissions
 
     /// <summary>Operate the cluster and manage its users.</summary>
     Administer = 64,
+
+    /// <summary>Cache entries under leases, which can delay writes. <see cref="Write"/> implies it, so the sets below need not.</summary>
+    Lease = 128,
 
     /// <summary>All keyspace permissions.</summary>
     Data = Read | Write | Delete | Scan,

@@ -49,7 +49,7 @@ internal sealed record UserGrant(string Keyspaces, GridPermissions Permissions)
         if (keyspaces is not "*" && (permissions & GridPermissions.Cluster) != 0)
         {
             // On a keyspace, "all" means all data permissions.
-            if (permissions != GridPermissions.All)
+            if (!permissions.HasFlag(GridPermissions.All))
             {
                 problem = $"'{text}': view, export and administer apply to the whole cluster. Grant them with *=.";
                 return null;

@@ -12,6 +12,7 @@ internal static class KeyspaceText
         settings.Eviction == KeyspaceEviction.None ? "no eviction" : $"eviction {settings.Eviction}",
         settings.TimeToLive is { } time ? $"default time to live {TimeText.Of(time)}" : "no default time to live",
         settings.IdleTime is { } idle ? $"idle timeout {TimeText.Of(idle)}" : "no idle timeout")
+        + (settings.LeasedCache ? ", leased cache" : "")
         + (settings.SingleShard is true ? ", in a single shard" : "")
         + (settings.PrefixRuleText is { Length: > 0 } rules ? $", prefix rules {rules}" : "");
 }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using Grid.Client.Local;
 using Grid.Client.Routing;
-using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Node.Telemetry;
@@ -12,13 +11,10 @@ using Grid.Storage;
 
 namespace Grid.Silo.Copies;
 
-/// <summary>Serves local reads from this silo's primary and replica copies without calling their grains.</summary>
+/// <summary>Serves reads with a staleness limit from this silo's primary and replica copies, with <see cref="LeasedRead"/>.</summary>
 /// <remarks>
-/// <para>Reads take no lock or reference. They use the store's thread-safe read path, and the result is accepted only if the copy is still
-/// the current one afterward. A copy is always replaced or dropped before it is freed, so a concurrent reader detects this.</para>
-/// <para>Only committed data is returned. A replica applies nothing else. On a primary's copy, an uncommitted entry, or a miss while
-/// anything is uncommitted, falls back to the primary. Freshness is checked before and after the read, because a copy that is being taken
-/// over loses its freshness before its tail is applied.</para>
+/// Reads take no lock or reference, so a result is accepted only if its copy is still the current one afterward. A copy is always replaced
+/// or dropped before it is freed, so a concurrent reader detects this.
 /// </remarks>
 internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, GridSettings settings, TimeProvider time) : ILocalCopies
 {
@@ -29,58 +25,53 @@ internal sealed class LocalCopies(CopyHost host, LocalReadCounters counters, Gri
         // The routing cannot change before this silo has frozen the keyspace.
         GridOptions options = settings.Current;
         int shard = options.Routing.ShardOf(keyspace, key, options.ShardCount);
-        LocalReadOutcome outcome = options.Routing.AllowsDirectReads(keyspace) && host.Find(shard) is { IsFreed: false } hosted
-            ? Read(hosted, keyspace, key, maxStalenessMs, value, out entry)
-            : None(out entry);
+        entry = default;
+        ReadDecline decline = ReadDecline.NoCopy;
+        if (options.Routing.AllowsDirectReads(keyspace) && host.Find(shard) is { IsFreed: false } hosted)
+        {
+            BackedKeyspace? backed = options.Routing.FindBacked(keyspace);
+            decline = Read(hosted, keyspace, backed, key, maxStalenessMs, value, out entry);
+            for (int attempt = 1; decline == ReadDecline.Busy && attempt < hosted.Copy.Store.Options.SharedReadAttemptsMax; attempt++)
+            {
+                Thread.SpinWait(1 << Math.Min(attempt, 6));
+                decline = Read(hosted, keyspace, backed, key, maxStalenessMs, value, out entry);
+            }
+        }
 
-        // Only the primary can load or refresh a key.
-        if (outcome == LocalReadOutcome.Answered && options.Routing.FindBacked(keyspace) is { } backed && NeedsPrimary(backed, entry))
-            outcome = None(out entry);
-        counters.Count(outcome);
-        return outcome == LocalReadOutcome.Answered;
+        counters.Count(decline switch
+        {
+            ReadDecline.None => LocalReadOutcome.Answered,
+            ReadDecline.NoLease => LocalReadOutcome.Stale,
+            ReadDecline.Uncommitted => LocalReadOutcome.Uncommitted,
+            ReadDecline.Busy => LocalReadOutcome.Busy,
+            _ => LocalReadOutcome.NoCopy,
+        });
+        return decline == ReadDecline.None;
     }
 
-    private LocalReadOutcome Read(
-        HostedCopy hosted, string keyspace, ReadOnlySpan<byte> key, long maxStalenessMs, IBufferWriter<byte>? value, out LocalEntry entry)
+    private ReadDecline Read(
+        HostedCopy hosted, string name, BackedKeyspace? backed, ReadOnlySpan<byte> key, long maxStalenessMs, IBufferWriter<byte>? value,
+        out LocalEntry entry)
     {
         entry = default;
         ShardCopy copy = hosted.Copy;
         Instant now = time.Now;
-        long freshFromMs = now.MonotonicMs - maxStalenessMs;
-        if (copy.State != CopyState.Complete || !IsFresh())
-            return LocalReadOutcome.Stale;
-
-        // A primary's copy claims to be current, which a key that a transaction has locked may not be.
+        if (!LeasedRead.IsFresh(copy, maxStalenessMs, now))
+            return ReadDecline.NoLease;
         ulong hash = KeyHash.Compute(key);
-        if (copy.Store.WriteLocks.MayContain(hash) && copy.IsLeased(now))
-            return LocalReadOutcome.Uncommitted;
-
-        SharedReadStatus status = SharedReadStatus.NotFound;
-        ulong version = 0;
-        long expiryMs = 0;
-        if (copy.Store.Find(keyspace) is { } data)
-            status = data.TryReadShared(key, hash, now.UnixMs, value, out version, out expiryMs);
-        if (status == SharedReadStatus.Busy)
-            return LocalReadOutcome.Busy;
-        bool committed = status == SharedReadStatus.Found
-            ? EntryVersion.Offset(version) <= copy.CommittedSeen
-            : copy.Applied <= copy.CommittedSeen;
-        if (!committed)
-            return LocalReadOutcome.Uncommitted;
-        if (hosted.IsFreed || hosted.Copy != copy || copy.State != CopyState.Complete || !IsFresh())
-            return LocalReadOutcome.Stale;
-        entry = new LocalEntry(status == SharedReadStatus.Found, version, now.ToWall(expiryMs), copy.Shard);
-        return LocalReadOutcome.Answered;
-
-        bool IsFresh() => (copy.FreshAtMs >= freshFromMs && now.HasNoGapSince(copy.FreshAtMs)) || copy.IsLeased(now);
-    }
-
-    private bool NeedsPrimary(BackedKeyspace backed, in LocalEntry entry) =>
-        !entry.Found || (backed.RefreshAheadMs > 0 && time.Now is var now && backed.IsRefreshDue(entry.ExpiryUnixMs, now.ToWall(now.UnixMs)));
-
-    private static LocalReadOutcome None(out LocalEntry entry)
-    {
-        entry = default;
-        return LocalReadOutcome.NoCopy;
+        Keyspace? keyspace = copy.Store.Find(name);
+        ReadDecline decline = LeasedRead.Lookup(copy, keyspace, backed, key, hash, now, maxStalenessMs, out bool isFound, out SharedEntry found);
+        if (decline != ReadDecline.None)
+            return decline;
+        if (isFound && value is not null)
+            found.Value.CopyTo(value.GetSpan(found.Value.Length));
+        if (isFound && !found.IsUnchanged)
+            return ReadDecline.Busy;
+        if (hosted.IsFreed || hosted.Copy != copy || !LeasedRead.IsFresh(copy, maxStalenessMs, now))
+            return ReadDecline.NoLease;
+        value?.Advance(isFound ? found.Value.Length : 0);
+        keyspace?.CountSharedRead(hash, isFound);
+        entry = isFound ? new(Found: true, found.Version, now.ToWall(found.ExpiryUnixMs), copy.Shard) : new(Found: false, 0, 0, copy.Shard);
+        return ReadDecline.None;
     }
 }

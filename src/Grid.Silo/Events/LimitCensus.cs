@@ -50,6 +50,7 @@ internal static class LimitCensus
             Evicted = tally.Keyspace == name ? tally.Evicted : 0,
             TimeToLive = KeyspaceLimits.Time(limits.TimeToLiveMs),
             IdleTime = KeyspaceLimits.Time(limits.IdleMs),
+            LeasedCache = limits.LeasedCache ? CacheCensus.Of(host, name) : null,
             SettingsVersion = limits.KeptVersion,
         };
     }
@@ -62,5 +63,8 @@ internal static class LimitCensus
         Entries = one.Entries + other.Entries,
         Bytes = one.Bytes + other.Bytes,
         Evicted = one.Evicted + other.Evicted,
+        LeasedCache = one.LeasedCache is { } first && other.LeasedCache is { } second
+            ? CacheCensus.Sum(first, second)
+            : one.LeasedCache ?? other.LeasedCache,
     };
 }

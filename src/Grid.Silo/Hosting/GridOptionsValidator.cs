@@ -17,6 +17,8 @@ internal sealed class GridOptionsValidator : IValidateOptions<GridOptions>
             List<string> ofKeyspace = SettingRules.Check($"{Section}:{keyspace}", limits);
             if (ofKeyspace.Count == 0 && KeyspaceRules.LossBy(limits.ToSettings(), keyspace) is { } loss)
                 ofKeyspace.Add($"{Section}:{loss}.");
+            if (limits is { LeasedCache: true, IdleMs: > 0 })
+                ofKeyspace.Add($"{Section}:{keyspace} cannot have both LeasedCache and IdleMs, because the primary does not see cached reads.");
             faults.AddRange(ofKeyspace);
         }
 

@@ -24,6 +24,7 @@ internal static class InstrumentServices
         services.AddSingleton<MetricsSdkCheck>();
         services.AddSingleton<CopyInstruments>();
         services.AddSingleton<FrontInstruments>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, CacheInstruments>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<CopyInstruments>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<FrontInstruments>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SeriesBegin>();

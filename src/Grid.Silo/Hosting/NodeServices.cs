@@ -69,6 +69,7 @@ internal static class NodeServices
     {
         SiloClock clock = SiloClock.Of(services.GetRequiredService<TimeProvider>());
         CopyHost copies = services.GetRequiredService<CopyHost>();
+        GridSettings settings = services.GetRequiredService<GridSettings>();
         Lazy<CommandHost> commands = new(() => services.GetRequiredService<SiloCommands>().Host);
         NodeEnvironment environment = new()
         {
@@ -76,7 +77,8 @@ internal static class NodeServices
             Hash = ShardHash.Shard,
             Route = static (routing, keyspace, key, shardCount, hash) => routing.ShardOf(keyspace, key, shardCount, hash),
             Stores = services.GetRequiredService<RegisteredStores>().Node,
-            ReplicaReads = new ReplicaReads(shard => copies.Find(shard)?.Copy) { Commands = () => commands.Value },
+            ReplicaReads = new ReplicaReads(shard => copies.Find(shard)?.Copy, copies.Reads) { Commands = () => commands.Value },
+            HasLeasedCache = keyspace => settings.Current.HasLeasedCache(keyspace),
             Meter = services.GetRequiredService<OperationMeter>(),
             Background = services.GetRequiredService<BackgroundThreads>(),
             Journal = services.GetRequiredService<CopyWriter>(),

@@ -2,6 +2,7 @@ using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Formats.Vcs;
 using Grid.Node.Copies;
@@ -94,7 +95,13 @@ internal sealed class GridSiloService(
 
     public ValueTask LearnUsersAsync() => new(users.InspectAsync());
 
-    public ValueTask LearnKeyspacesAsync() => new(keyspaces.InspectAsync());
+    /// <summary>Confirms a freeze only when no client can answer the keyspace from its cache: any later lease makes it drop the keys.</summary>
+    public async ValueTask LearnKeyspacesAsync()
+    {
+        bool isFrozen = (await keyspaces.InspectAsync()).State.Routing is { Frozen.Count: > 0 };
+        if (isFrozen && CacheCensus.HasHolders(host))
+            await Task.Delay(CacheLease.MaxDurationMs);
+    }
 
     public ValueTask AdoptFormatLevelAsync(int level) => new(Task.Run(() => format.Adopt(level)));
 

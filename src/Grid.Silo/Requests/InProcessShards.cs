@@ -15,9 +15,11 @@ internal sealed class InProcessShards(LocalShards shards, ReadExecutor reads) : 
 {
     public bool Contains(int shard) => shards.Find(shard) is not null;
 
-    public bool TryRead(int shard, string keyspace, in Operation read, long routingVersion, PooledBuffer result) => read.IsCommand
-        ? reads.TryReadCommand(shard, keyspace, read, routingVersion, result)
-        : reads.TryRead(shard, keyspace, read.Key, read.Kind, routingVersion, result);
+    public ReadDecline Read(int shard, string keyspace, in Operation read, long routingVersion, PooledBuffer result) => read.IsCommand
+        ? reads.ReadCommand(shard, keyspace, read, routingVersion, result)
+        : reads.Read(shard, keyspace, read.Key, read.Kind, routingVersion, result);
+
+    public ReadDecline Bypass(int shard) => reads.Bypass(shard);
 
     public SiloResult Query(SiloQuery query) => reads.Queries.Execute(query, Stopwatch.GetTimestamp());
 

@@ -44,6 +44,8 @@ internal sealed partial class PrimaryReports(
             LogSyncFailed(shard, silo, details);
         else if (what is PrimaryEvent.CannotKeepUp)
             LogCannotKeepUp(shard, silo, details);
+        else if (what is PrimaryEvent.CacheHolderBarred)
+            OnHolderBarred(shard, silo, details);
         else
             LogEvent(shard, epoch, what, silo, details);
         string reported = what == PrimaryEvent.InSyncChanged ? $"in sync: {string.Join(", ", inSync.Select(static copy => copy.Silo))}" : details;
@@ -117,6 +119,15 @@ internal sealed partial class PrimaryReports(
         LogInternalError(internalError, shard, epoch);
         events.Add(EventKind.Failure, EventSeverity.Error, shard, epoch, $"the primary is stepping down after an internal error: {internalError.Message}");
     }
+
+    private void OnHolderBarred(int shard, string holder, string details)
+    {
+        instruments.CountBarredHolder(holder);
+        LogHolderBarred(shard, holder, details);
+    }
+
+    [LoggerMessage(EventId = 2839, Level = LogLevel.Warning, Message = "Shard {Shard}: {Holder} did not drop a cached key in time: {Details}")]
+    private partial void LogHolderBarred(int shard, string holder, string details);
 
     [LoggerMessage(EventId = 2803, Level = LogLevel.Debug, Message = "Shard {Shard}: stepped down in epoch {Epoch}: {Reason}")]
     public partial void LogSteppedDown(int shard, long epoch, string reason);

@@ -20,7 +20,7 @@ internal static partial class FaultProfile
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
         PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
         PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica, RedisChains,
-        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth, ReplicaReads,
+        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth, ReplicaReads, LeasedCaches,
     ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
@@ -293,6 +293,7 @@ internal static partial class FaultProfile
             Replica = plan.Replica with { ReplicaTimeoutMs = 3000 },
         }),
         .. ReadLeaseProfiles,
+        .. LeasedCacheProfiles,
     ];
 
     /// <summary>The first name of each profile that has no test of its own.</summary>
@@ -307,6 +308,8 @@ internal static partial class FaultProfile
     {
         if (name.Split('+') is [ReplicaReads, var other])
             return WithReaders(For(other, plan)) with { FaultProfile = name };
+        if (name.Split('+') is [LeasedCaches, var cached])
+            return WithHolders(For(cached, plan)) with { FaultProfile = name };
         plan = ByName.FirstOrDefault(profile => profile.Names.Contains(name)).Change?.Invoke(plan) ?? plan;
 
         // A shard that can never have enough replicas would never become writable.

@@ -36,6 +36,7 @@ internal sealed partial class Oracle
         if (call?.Peers.Round != message.Round)
             return;
         term.Readers.Reveal(call.FollowsOffset);
+        CheckNotCached(term, call.Outcome.Changes);
         long round = message.Round;
         Hide(term, call.Outcome.Changes, () => calls.Find(call.Id) == call && call.IsPinned && call.Peers.Round == round);
     }

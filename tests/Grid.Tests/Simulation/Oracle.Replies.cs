@@ -20,7 +20,10 @@ internal sealed partial class Oracle
         CheckPrimary(primary);
         Term term = _terms[primary.Core.Epoch];
         WireBatch batch = WireBatch.Read(request);
-        Require(batch.Operations.Count <= SimClient.MaxBatchOperations, $"12: {batch} has more operations than its client allows");
+        if (batch is { Header.Number: 0, Operations: [{ Kind: OperationKind.Changes }, ..] } && world.Plan.Primary.LeasedCaches is not null)
+            world.Count("CacheLeaseRequest");
+        else
+            Require(batch.Operations.Count <= SimClient.MaxBatchOperations, $"12: {batch} has more operations than its client allows");
         long[] depends = [.. batch.Operations.Select(operation =>
             !operation.ReadsEntry ? 0
             : operation.ReadsKeyspace ? term.Model.NewestIn(operation.Keyspace, term.End)

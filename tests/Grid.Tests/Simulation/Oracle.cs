@@ -52,6 +52,7 @@ internal sealed partial class Oracle(World world, int shard)
         // The primaries come first, because they add to the ground truth.
         if (world.Plan.Replica.ReadLeases)
             CheckReadLeases();
+        CheckCaches();
 
         CheckRecord(world.Store.Current(shard), "the record");
         foreach (ShardRecord record in world.Store.MayLand(shard))

@@ -48,6 +48,8 @@ internal sealed class SimClient : IClusterInfoSource
         SimScheduler scheduler = new(world, home);
         SimRoutes routes = new(world, home, path, scheduler);
         _dispatcher = new OperationDispatcher(DrawOptions(), routes.Router, this, scheduler, scheduler, new Random(Random.Below(int.MaxValue)));
+        Holder = world.Plan.Primary.LeasedCaches is null ? null : new SimHolder(world, this, _dispatcher);
+        _dispatcher.LeasedCache = Holder;
         Grid = new GridClient(_dispatcher, new NoSerializer());
         _sharedKeys = new SharedKeysWorkload(world, this);
         _ownKeys = new OwnKeysWorkload(world, this);
@@ -61,7 +63,10 @@ internal sealed class SimClient : IClusterInfoSource
 
     public ClientPath Path { get; }
 
-    /// <summary>The silo in whose process the client runs, or null for an external client.</summary>
+    /// <summary>The client's leased cache, or null if the plan has none.</summary>
+    public SimHolder? Holder { get; }
+
+    /// <summary>The silo in whose process the client runs, or the machine of a holder, or null for another external client.</summary>
     public SimSilo? Home { get; }
 
     public IGrid Grid { get; }

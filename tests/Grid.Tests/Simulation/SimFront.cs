@@ -75,6 +75,7 @@ internal sealed class SimFront(SimSilo silo)
             Hash = ShardHash.Shard,
             Route = RoutingExtensions.ShardOf,
             Background = new SimTurns(silo),
+            HasLeasedCache = keyspace => world.Plan.Primary.LeasedCaches?.Contains(keyspace) is true,
             Stores = world.Database?.Connect(silo) ?? new NodeStores(),
             ReplicaReads = new ReplicaReads(shard => world.Plan.Replica.ReadLeases ? silo.Slot(shard).Copy : null)
             {

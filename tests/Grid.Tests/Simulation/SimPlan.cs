@@ -88,6 +88,9 @@ internal sealed record SimPlan
     /// <summary>The fraction of clients, apart from the first, that rarely write, so that their reads are direct.</summary>
     public double Readers { get; init; } = 0.2;
 
+    /// <summary>The average time between the pauses and partitions of each holder of a leased cache, or 0 for none.</summary>
+    public int HolderFaultMs { get; init; }
+
     /// <summary>The fraction of writes that only their primary acknowledges.</summary>
     public double PrimaryWrites { get; init; } = 0.15;
 

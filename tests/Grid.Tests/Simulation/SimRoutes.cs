@@ -30,7 +30,9 @@ internal sealed class SimRoutes
         _scheduler = scheduler;
         _grains = new SimGrainCalls(world, home);
         _maxBundles = world.Random.Between(1, 3);
-        LocalChannel? local = home is { Front: var front } ? new(new InProcessShards(front.Shards, front.Reads), scheduler) : null;
+        LocalChannel? local = home is { IsClientMachine: false, Front: var front }
+            ? new(new InProcessShards(front.Shards, front.Reads), scheduler)
+            : null;
         Router = new ShardRouter(_grains, _table, local);
         if (path != ClientPath.GrainCalls)
             world.After(world.Random.Below(100_000), home, Refresh);

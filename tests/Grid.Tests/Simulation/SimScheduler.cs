@@ -12,7 +12,8 @@ internal sealed class SimScheduler(World world, SimSilo? silo) : TimeProvider, I
 
     public override long TimestampFrequency => 1_000_000;
 
-    public override long GetTimestamp() => world.NowUs + TimestampFrequency;
+    public override long GetTimestamp() =>
+        world.NowUs + TimestampFrequency + (silo is { IsClientMachine: true } ? world.NowUs * silo.DriftPpm / 1_000_000 : 0);
 
     public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(world.Now(silo).UnixMs);
 

@@ -65,7 +65,27 @@ internal sealed class SimSilo
         Control = world.ControlPlane.Create(this);
     }
 
+    /// <summary>Creates the machine of a client. It can pause, be cut off and drift like that of a silo, but is not part of the cluster.</summary>
+    private SimSilo(World world, int client)
+    {
+        World = world;
+        Index = -client;
+        Name = $"c{client}";
+        _slotOfShard = [];
+        Known = [];
+        Scheduler = new SimScheduler(world, this);
+        (PrimaryOptions, ReplicaOptions) = (world.Plan.Primary, world.Plan.Replica);
+        (Front, Places, Alive, Active) = (null!, null!, [], []);
+        SlowFactor = 1;
+        _driftPpm = world.RandomOf($"machine {client}").Between(-15_000, 15_000);
+    }
+
     public World World { get; }
+
+    public bool IsClientMachine => Index < 0;
+
+    /// <summary>How many microseconds the monotonic clock gains in a second.</summary>
+    public long DriftPpm => _driftPpm;
 
     public int Index { get; }
 
@@ -131,6 +151,11 @@ internal sealed class SimSilo
             World.ClockErrorMs = Math.Max(World.ClockErrorMs, Math.Abs(value));
         }
     }
+
+    public static SimSilo ForClient(World world, int client) => new(world, client);
+
+    /// <summary>Pauses a client's machine, which justifies no change in the cluster.</summary>
+    public void PauseClient(int ms) => FrozenUntilUs = Math.Max(FrozenUntilUs, World.NowUs + (ms * 1000L));
 
     /// <summary>Returns the silo's monotonic time, which has its own origin and runs slightly fast or slow.</summary>
     public long MonotonicMs(long nowMs)

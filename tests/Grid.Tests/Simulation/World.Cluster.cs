@@ -9,6 +9,7 @@ internal sealed partial class World
 
     private readonly HashSet<(int From, int To)> _cut = [];
     private readonly Dictionary<int, List<SimSilo>> _hosts = [];
+    private readonly HashSet<(int From, int To)> _clientCuts = [];
 
     /// <summary>The minority side of a partition. The majority may declare these silos dead at any time.</summary>
     public HashSet<SimSilo> Doomed { get; } = [];
@@ -116,7 +117,8 @@ internal sealed partial class World
         }
     }
 
-    public bool Reaches(SimSilo? from, SimSilo? to) => from is null || to is null || from.Index == to.Index || !_cut.Contains((from.Index, to.Index));
+    public bool Reaches(SimSilo? from, SimSilo? to) => from is null || to is null || from.Index == to.Index
+        || !(from.IsClientMachine || to.IsClientMachine ? _clientCuts : _cut).Contains((from.Index, to.Index));
 
     /// <summary>Drops all messages in one direction. The other direction is unaffected.</summary>
     public void Cut(SimSilo from, SimSilo to)
@@ -124,6 +126,15 @@ internal sealed partial class World
         _cut.Add((from.Index, to.Index));
         NoteCause(from, "cut off");
         NoteCause(to, "cut off");
+    }
+
+    /// <summary>Drops or restores the messages between a client's machine and a silo, in one direction.</summary>
+    public void CutClient(SimSilo from, SimSilo to, bool isCut)
+    {
+        if (isCut)
+            _clientCuts.Add((from.Index, to.Index));
+        else
+            _clientCuts.Remove((from.Index, to.Index));
     }
 
     /// <summary>Records a fault that can justify ended links and full syncs on a silo.</summary>

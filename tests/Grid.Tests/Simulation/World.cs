@@ -62,7 +62,10 @@ internal sealed partial class World
         for (int i = 0; i < plan.Clients; i++)
         {
             ClientPath path = Faults.Pick(plan.Paths);
-            Clients.Add(new SimClient(this, path, path == ClientPath.InProcess ? Faults.Pick(Silos) : null));
+            SimSilo? home = path == ClientPath.InProcess ? Faults.Pick(Silos)
+                : plan.Primary.LeasedCaches is not null && path != ClientPath.Fronts ? SimSilo.ForClient(this, i + 1)
+                : null;
+            Clients.Add(new SimClient(this, path, home));
         }
     }
 

@@ -38,6 +38,9 @@ public sealed record LimitedKeyspace
     /// <summary>Whether the whole keyspace is kept in one shard.</summary>
     [Id(10)] public bool SingleShard { get; init; }
 
+    /// <summary>The use of the keyspace's leased cache, or null if it has none.</summary>
+    [Id(11)] public LeasedCacheStatus? LeasedCache { get; init; }
+
     /// <summary>The version of the stored settings, or 0 if they come from the silos' configuration.</summary>
     [Id(8)] public ulong SettingsVersion { get; init; }
 

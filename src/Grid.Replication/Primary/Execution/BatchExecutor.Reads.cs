@@ -1,3 +1,4 @@
+using System.Text;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
@@ -24,7 +25,8 @@ internal sealed partial class BatchExecutor
         if (!found)
         {
             // No change tells a near cache when a row appears in the database.
-            run.Answer(OperationStatus.NotFound, expiryUnixMs: backing is null ? 0 : run.Now.UnixMs + backing.Settings.AbsenceMs);
+            long expiryUnixMs = backing is null ? 0 : run.Now.UnixMs + backing.Settings.AbsenceMs;
+            run.Answer(OperationStatus.NotFound, expiryUnixMs: expiryUnixMs, number: MarkForCache(run, keyspace, operation));
             return;
         }
 
@@ -43,8 +45,14 @@ internal sealed partial class BatchExecutor
             Value = operation.Kind == OperationKind.Get ? entry.Value : default,
             Version = entry.Version,
             ExpiryUnixMs = run.Now.ToWall(entry.ExpiryUnixMs),
+            Number = MarkForCache(run, keyspace, operation),
         }.Write(run.Reply);
     }
+
+    /// <inheritdoc cref="Caches.CacheLeases.OnRead"/>
+    private long MarkForCache(in BatchRun run, PrimaryKeyspace? keyspace, in Operation read) => _term.Options.LeasedCaches is null
+        ? 0
+        : _term.Caches.OnRead(run.Header.Client, keyspace?.Data.Name ?? Encoding.UTF8.GetString(read.Keyspace), read, run.Now);
 
     /// <summary>
     /// Looks up an entry and records the offset that its presence or absence depends on. An expired entry is first deleted through the log.

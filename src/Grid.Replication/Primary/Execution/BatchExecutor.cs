@@ -220,7 +220,8 @@ internal sealed partial class BatchExecutor
         bool needsLease = !(run.Appended && needsReplicas) && (run.MeansToWrite || !header.Committed);
 
         // A reply before the commit also fixes the order of the earlier mutations, whatever their keyspaces.
-        bool mayBeMissed = run.Writes && !needsReplicas && !_term.ReadLeases.TryExclude(KeyspaceBits.All, now);
+        bool mayBeMissed = run.Writes && !needsReplicas
+            && (!_term.ReadLeases.TryExclude(KeyspaceBits.All, now) || _term.Caches.HeldByAll(now) < _term.LogEnd);
         PendingReply pending = new(token, reply, run.MayBeApplied, needsReplicas, needsLease) { ReadersNeed = mayBeMissed ? _term.LogEnd : 0 };
         if (run.NeedsDisks)
             _replies.ReplyWhenPersisted(pending, run.Observed, now);

@@ -55,15 +55,23 @@ internal static class KeyspaceCommand
             Description = "Keep the whole keyspace in one shard, which makes transactions on its keys faster; false to spread it " +
                 "again. The keyspace must be empty.",
         };
+        Option<bool?> leasedCache = new("--leased-cache")
+        {
+            Description = "Let clients and silos keep the keys that they read, and answer later gets themselves; false to stop. A write " +
+                "waits until they have dropped its key.",
+        };
         ConnectOptions connect = new();
         Command set = new("set",
             "Change the settings of a keyspace. Unspecified settings keep their values.")
-        { name, entries, bytes, eviction, ttl, idle, singleShard };
+        { name, entries, bytes, eviction, ttl, idle, singleShard, leasedCache };
         connect.AddTo(set);
         set.Validators.Add(result =>
         {
-            if (new Option[] { entries, bytes, eviction, ttl, idle, singleShard }.All(option => result.GetResult(option) is null))
-                result.AddError("Specify at least one setting: --entries-max, --bytes-max, --eviction, --ttl, --idle or --single-shard.");
+            if (new Option[] { entries, bytes, eviction, ttl, idle, singleShard, leasedCache }.All(option => result.GetResult(option) is null))
+            {
+                result.AddError(
+                    "Specify at least one setting: --entries-max, --bytes-max, --eviction, --ttl, --idle, --single-shard or --leased-cache.");
+            }
         });
         set.SetAction(async (parsed, cancellation) =>
         {
@@ -79,6 +87,7 @@ internal static class KeyspaceCommand
                 TimeToLive = Chosen(parsed.GetValue(ttl), there.TimeToLive),
                 IdleTime = Chosen(parsed.GetValue(idle), there.IdleTime),
                 SingleShard = parsed.GetValue(singleShard),
+                LeasedCache = parsed.GetValue(leasedCache) ?? there.LeasedCache,
                 PrefixRules = null,
             };
             if (next.Problem() is { } problem)

@@ -43,6 +43,8 @@ internal sealed class StatusView(bool all)
             parts.Add(Shards(shown, status.Replicas, names));
         if (status.Limited is { Count: > 0 } limited)
             parts.Add(Limited(limited, "Keyspace with settings"));
+        if (LeasedCacheView.Render(status.Limited ?? []) is { } caches)
+            parts.Add(caches);
         if (status.BackingStores is { Count: > 0 } stores)
             parts.Add(BackingStoreView.Render(stores));
         parts.Add(new Markup(Markup.Escape(Summary(status))));
@@ -118,7 +120,8 @@ internal sealed class StatusView(bool all)
         foreach (LimitedKeyspace keyspace in keyspaces)
         {
             table.AddRow(
-                Markup.Escape(keyspace.Name) + (keyspace.SingleShard ? " (single shard)" : ""),
+                Markup.Escape(keyspace.Name) + (keyspace.SingleShard ? " (single shard)" : "")
+                    + (keyspace.LeasedCache is null ? "" : " (leased cache)"),
                 Amounts.Count(keyspace.Entries) + (keyspace.EntriesMax > 0 ? $" of {Amounts.Count(keyspace.EntriesMax)}" : ""),
                 Amounts.Bytes(keyspace.Bytes) + (keyspace.BytesMax > 0 ? $" of {Amounts.Bytes(keyspace.BytesMax)}" : ""),
                 Amounts.Count(keyspace.Evicted),
@@ -134,7 +137,8 @@ internal sealed class StatusView(bool all)
     private static string SetBy(LimitedKeyspace keyspace) => keyspace switch
     {
         { SettingsVersion: > 0 } or { SingleShard: true, EntriesMax: 0, BytesMax: 0 } => "the cluster",
-        { EntriesMax: 0, BytesMax: 0, Eviction: nameof(Client.KeyspaceEviction.None), TimeToLive: null, IdleTime: null } => "",
+        { EntriesMax: 0, BytesMax: 0, Eviction: nameof(Client.KeyspaceEviction.None), TimeToLive: null, IdleTime: null, LeasedCache: null }
+            => "",
         _ => "configuration",
     };
 

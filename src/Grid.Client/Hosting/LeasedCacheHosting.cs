@@ -1,0 +1,28 @@
+using Grid.Client.Near;
+using Grid.Client.Pipelines;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Grid.Client.Hosting;
+
+/// <summary>Connects a client's <see cref="LeasedCache"/> to the log and the lifetime of its host.</summary>
+internal static partial class LeasedCacheHosting
+{
+    public static LeasedCache Create(OperationDispatcher dispatcher, NearCache near, IServiceProvider services)
+    {
+        ILogger? logger = services.GetService<ILogger<IGrid>>();
+        LeasedCache cache = new(dispatcher, near.Store, near.Clock)
+        {
+            OnDenied = logger is null ? null : keyspace => LogDenied(logger, keyspace),
+        };
+
+        // The connections close before the client is disposed, so the leases are returned when the host begins to stop.
+        services.GetService<IHostApplicationLifetime>()?.ApplicationStopping.Register(() => _ = cache.CloseAsync());
+        return cache;
+    }
+
+    [LoggerMessage(EventId = 1291, Level = LogLevel.Warning, Message = "Reads of keyspace '{Keyspace}' are not cached, because this " +
+        "client's user has neither the lease nor the write permission for it. An administrator can grant one with `grid user grant --add`.")]
+    private static partial void LogDenied(ILogger logger, string keyspace);
+}

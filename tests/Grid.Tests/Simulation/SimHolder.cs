@@ -1,0 +1,94 @@
+using Grid.Client.Near;
+using Grid.Client.Operations;
+using Grid.Client.Pipelines;
+using Grid.Formats.Operations;
+
+namespace Grid.Tests.Simulation;
+
+/// <summary>A client's real leased cache. It counts the hits, and pauses or partitions the client if that has its own machine.</summary>
+internal sealed class SimHolder : ILeasedCache
+{
+    private readonly World _world;
+    private readonly SimClient _client;
+    private readonly SimRandom _random;
+
+    public SimHolder(World world, SimClient client, OperationDispatcher dispatcher)
+    {
+        _world = world;
+        _client = client;
+        _random = world.RandomOf($"holder {client.Id}");
+        NearStore store = new(capacityBytes: _random.Chance(0.2) ? 8 << 10 : 1 << 20, seed: client.Id);
+        Cache = new LeasedCache(dispatcher, store, new NearClock(dispatcher.Clock)) { HolderName = $"client {client.Id}" };
+        if (client.Home is { IsClientMachine: true } machine && world.Plan.HolderFaultMs > 0)
+            ScheduleFault(machine);
+    }
+
+    public LeasedCache Cache { get; }
+
+    public bool IsInUse => Cache.IsInUse;
+
+    public void OnOffered(string keyspace) => Cache.OnOffered(keyspace);
+
+    public bool TryRead(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data, out bool isLast)
+    {
+        if (!Cache.TryRead(shards, shard, operation, index, data, out isLast))
+            return false;
+        _world.Count("CacheHit");
+        if (_client.Home is { } home && _world.Silos.Exists(silo => !_world.Reaches(home, silo) || !_world.Reaches(silo, home)))
+            _world.Count("CacheHitWhileCutOff");
+        return true;
+    }
+
+    public PendingOperation? BeginFill(ShardSet shards, int shard, PendingOperation operation, int index, in Operation data) =>
+        Cache.BeginFill(shards, shard, operation, index, data);
+
+    /// <summary>Returns the entries of a shard with which the cache would answer now.</summary>
+    public IEnumerable<NearEntry> Answerable(int shard)
+    {
+        long nowMs = Cache.Clock.NowMs;
+        return _client.Home is not { Up: false } && Cache.TermsOf(shard) is { } terms && nowMs < terms.UntilMs
+            ? terms.Keyspaces.SelectMany(static keyspace => keyspace?.Entries ?? [])
+                .Where(entry => entry.IsValid(OperationKind.Peek, nowMs + terms.ClockOffsetMs))
+            : [];
+    }
+
+    private void ScheduleFault(SimSilo machine) => _world.After(_random.Between(1, 2 * _world.Plan.HolderFaultMs) * 1000L, null, () =>
+    {
+        if (!_world.Chaos)
+            return;
+        int durationMs = _random.Chance(0.5) ? _random.Between(5, 200) : _random.Between(200, 1500);
+        if (_random.Chance(0.4))
+            Pause(machine, durationMs);
+        else
+            Partition(machine, durationMs);
+        ScheduleFault(machine);
+    });
+
+    private void Pause(SimSilo machine, int durationMs)
+    {
+        _world.Note($"{machine.Name} pauses for {durationMs} ms");
+        _world.Count("HolderPaused");
+        machine.PauseClient(durationMs);
+    }
+
+    private void Partition(SimSilo machine, int durationMs)
+    {
+        int directions = _random.Between(1, 3);
+        SimSilo[] silos = _random.Chance(0.5) ? [.. _world.Silos] : [_random.Pick(_world.Silos)];
+        _world.Note($"{machine.Name} is cut off from {silos.Length} silos in directions {directions} for {durationMs} ms");
+        _world.Count("HolderCutOff");
+        Set(isCut: true);
+        _world.After(durationMs * 1000L, null, () => Set(isCut: false));
+
+        void Set(bool isCut)
+        {
+            foreach (SimSilo silo in silos)
+            {
+                if ((directions & 1) != 0)
+                    _world.CutClient(machine, silo, isCut);
+                if ((directions & 2) != 0)
+                    _world.CutClient(silo, machine, isCut);
+            }
+        }
+    }
+}
