@@ -31,7 +31,7 @@ public sealed partial class RulesTests
             Assert.Matches(@"severity: (info|warning|critical)\n", alert);
             Assert.Contains("          summary: ", alert, StringComparison.Ordinal);
             Assert.Contains("          description: ", alert, StringComparison.Ordinal);
-            Assert.Contains($"          runbook_url: deploy/README.md#{name.ToLowerInvariant()}\n", alert, StringComparison.Ordinal);
+            Assert.Contains($"          runbook_url: deploy/runbooks.md#{name.ToLowerInvariant()}\n", alert, StringComparison.Ordinal);
         }
     }
 

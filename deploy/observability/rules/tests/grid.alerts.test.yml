@@ -24,7 +24,7 @@ tests:
             exp_annotations:
               summary: "The metadata store lost data"
               description: "Within the last hour, silos detected missing cluster metadata and wrote it back. The store evicts keys, was emptied, or was restored to an older state. A recurrence could lose shards."
-              runbook_url: "deploy/README.md#gridrecordslost"
+              runbook_url: "deploy/runbooks.md#gridrecordslost"
 
   - name: GridRecordsLost is silent
     interval: 1m
@@ -54,7 +54,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 cannot write to its disk"
               description: "The disk of a:8080 has been full, read-only, faulty or stalled for 1 minute. Its copies are in memory only. Unless it is demoted, their shards reject persisted writes. See /healthz/ready for the reason."
-              runbook_url: "deploy/README.md#griddiskfailing"
+              runbook_url: "deploy/runbooks.md#griddiskfailing"
 
   - name: GridDiskFailing is silent
     interval: 1m
@@ -83,7 +83,7 @@ tests:
             exp_annotations:
               summary: "The silo certificate at silo a:8080 needs renewal"
               description: "The certificate has less than 20% of its lifetime left. Run grid doctor for its name."
-              runbook_url: "deploy/README.md#gridcertificateexpiring"
+              runbook_url: "deploy/runbooks.md#gridcertificateexpiring"
 
   - name: GridCertificateExpiring is silent
     interval: 1m
@@ -114,7 +114,7 @@ tests:
             exp_annotations:
               summary: "The silo certificate at silo a:8080 expires within 3 days"
               description: "New connections fail when the certificate has expired. Run grid doctor for its name."
-              runbook_url: "deploy/README.md#gridcertificateexpiryimminent"
+              runbook_url: "deploy/runbooks.md#gridcertificateexpiryimminent"
 
   - name: GridCertificateExpiryImminent is silent
     interval: 1m
@@ -145,7 +145,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 uses over 80% of its descriptors"
               description: "At the limit, the silo refuses new connections."
-              runbook_url: "deploy/README.md#gridconnectionsnearlimit"
+              runbook_url: "deploy/runbooks.md#gridconnectionsnearlimit"
 
   - name: GridConnectionsNearLimit is silent
     interval: 1m
@@ -174,7 +174,7 @@ tests:
             exp_annotations:
               summary: "A shard on silo a:8080 has used over 80% of its epochs"
               description: "At the limit, the shard cannot fail over."
-              runbook_url: "deploy/README.md#gridepochsnearlimit"
+              runbook_url: "deploy/runbooks.md#gridepochsnearlimit"
 
   - name: GridEpochsNearLimit is silent
     interval: 1m
@@ -205,7 +205,7 @@ tests:
             exp_annotations:
               summary: "Keyspace orders uses over 80% of its limit"
               description: "The keyspace has no eviction policy, so it rejects writes at its limit."
-              runbook_url: "deploy/README.md#gridkeyspacenearlyfull"
+              runbook_url: "deploy/runbooks.md#gridkeyspacenearlyfull"
 
   - name: GridKeyspaceNearlyFull is silent
     interval: 1m
@@ -237,7 +237,7 @@ tests:
             exp_annotations:
               summary: "The disk of silo a:8080 is nearly full"
               description: "Less than 20% of the disk space available to a:8080 is free. When the disk is full, its copies are in memory only."
-              runbook_url: "deploy/README.md#griddisknearlyfull"
+              runbook_url: "deploy/runbooks.md#griddisknearlyfull"
 
   - name: GridDiskNearlyFull is silent
     interval: 1m
@@ -269,7 +269,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 is not reporting metrics"
               description: "Prometheus has received no metrics from a:8080 for 1 minute. Its process, node or HTTP listener is down. Its shards fail over if a quorum of voters and an in-sync replica remain."
-              runbook_url: "deploy/README.md#gridsilodown"
+              runbook_url: "deploy/runbooks.md#gridsilodown"
 
   - name: GridSiloDown is silent
     interval: 1m
@@ -306,7 +306,7 @@ tests:
             exp_annotations:
               summary: "Silo 10.0.0.7:8080 is not reporting metrics"
               description: "Prometheus has received no metrics from 10.0.0.7:8080 for 1 minute. Its process, node or HTTP listener is down. Its shards fail over if a quorum of voters and an in-sync replica remain."
-              runbook_url: "deploy/README.md#gridsilodown"
+              runbook_url: "deploy/runbooks.md#gridsilodown"
 
   # Labels from otel/collector.yaml. grid-0 stops reporting, grid-1 shuts down gracefully, and grid-2 is healthy.
   - name: GridSiloDown fires for silos behind the collector
@@ -331,7 +331,7 @@ tests:
             exp_annotations:
               summary: "Silo grid-0 is not reporting metrics"
               description: "Prometheus has received no metrics from grid-0 for 1 minute. Its process, node or HTTP listener is down. Its shards fail over if a quorum of voters and an in-sync replica remain."
-              runbook_url: "deploy/README.md#gridsilodown"
+              runbook_url: "deploy/runbooks.md#gridsilodown"
 
   # A pod removed by scaling in: Prometheus drops the target without having scraped its "stopping" state.
   - name: GridSiloDown is silent about scraped silos that were taken away
@@ -362,7 +362,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 is not ready"
               description: "a:8080 has not been ready for 5 minutes. It may be joining, draining or loading its copies. See /healthz/ready for the reason."
-              runbook_url: "deploy/README.md#gridsilonotready"
+              runbook_url: "deploy/runbooks.md#gridsilonotready"
 
   - name: GridSiloNotReady is silent
     interval: 1m
@@ -391,7 +391,7 @@ tests:
             exp_annotations:
               summary: "3 shard(s) offline"
               description: "Reads and writes have failed in 3 shard(s) for 30 s. Their primaries are gone or have lost their leases, and no replica has taken over. Run 'grid status' for details."
-              runbook_url: "deploy/README.md#gridshardsunserved"
+              runbook_url: "deploy/runbooks.md#gridshardsunserved"
 
   - name: GridShardsUnserved is silent
     interval: 1m
@@ -425,7 +425,7 @@ tests:
             exp_annotations:
               summary: "Shard 5 has no in-sync replica"
               description: "The primary has been the only in-sync copy of shard 5 for 2 minutes. Losing its silo can lose data. If Grid:MinInSync is above 0, replicated writes are being rejected."
-              runbook_url: "deploy/README.md#gridshardunprotected"
+              runbook_url: "deploy/runbooks.md#gridshardunprotected"
 
   - name: GridShardUnprotected is silent
     interval: 1m
@@ -458,7 +458,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 is demoted"
               description: "a:8080 has been demoted for 2 minutes because of its disk. Its primaries have moved, and writes can have one copy fewer."
-              runbook_url: "deploy/README.md#gridsilodemoted"
+              runbook_url: "deploy/runbooks.md#gridsilodemoted"
 
   - name: GridSiloDemoted is silent
     interval: 1m
@@ -487,7 +487,7 @@ tests:
             exp_annotations:
               summary: "Acknowledged writes are lost"
               description: "The silos stopped while no disk had their latest writes, and the shards have continued without them. Run 'grid doctor'."
-              runbook_url: "deploy/README.md#gridwriteslost"
+              runbook_url: "deploy/runbooks.md#gridwriteslost"
 
   - name: GridWritesLost is silent
     interval: 1m
@@ -518,7 +518,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 needs attention"
               description: "It reports silo.crashes. 'grid status' and 'grid doctor' describe this condition and its fix."
-              runbook_url: "deploy/README.md#gridsilocondition"
+              runbook_url: "deploy/runbooks.md#gridsilocondition"
 
   - name: GridSiloCondition is silent
     interval: 1m
@@ -550,7 +550,7 @@ tests:
             exp_annotations:
               summary: "Shard 5 is missing 1 in-sync copies"
               description: "Shard 5 has been missing 1 in-sync copies for 10 minutes. There are too few silos, or a replica is failing to sync."
-              runbook_url: "deploy/README.md#gridshardunderreplicated"
+              runbook_url: "deploy/runbooks.md#gridshardunderreplicated"
 
   - name: GridShardUnderReplicated is silent
     interval: 1m
@@ -585,7 +585,7 @@ tests:
             exp_annotations:
               summary: "The replica of shard 5 on a:8080 is 30 s behind"
               description: "This replica has been more than 10 s behind for 2 minutes. Its network link or silo is too slow, or its sync is not completing."
-              runbook_url: "deploy/README.md#gridreplicationlaghigh"
+              runbook_url: "deploy/runbooks.md#gridreplicationlaghigh"
 
   - name: GridReplicationLagHigh is silent after one pushed sample
     interval: 1m
@@ -631,7 +631,7 @@ tests:
             exp_annotations:
               summary: "The replica of shard 5 on b:11111 cannot keep up"
               description: "The replica exceeded its maximum log budget (Grid:SyncPinBytesMax). The shard receives writes faster than the replica can apply them."
-              runbook_url: "deploy/README.md#gridreplicacannotkeepup"
+              runbook_url: "deploy/runbooks.md#gridreplicacannotkeepup"
 
   - name: GridReplicaCannotKeepUp is silent
     interval: 1m
@@ -660,7 +660,7 @@ tests:
             exp_annotations:
               summary: "The replica of shard 5 on a:8080 received three consecutive corrupt payloads"
               description: "Three consecutive payloads were corrupt or came from another version. The replica requests uncompressed data until Grid:FaultedMs passes without corruption. Check the memory, network and versions of both machines."
-              runbook_url: "deploy/README.md#gridreplicafaulted"
+              runbook_url: "deploy/runbooks.md#gridreplicafaulted"
 
   - name: GridReplicaFaulted fires for a fault that ended between two scrapes
     interval: 1m
@@ -680,7 +680,7 @@ tests:
             exp_annotations:
               summary: "A replica on a:8080 received three consecutive corrupt payloads"
               description: "Three consecutive payloads were corrupt or came from another version. The replica requests uncompressed data until Grid:FaultedMs passes without corruption. Check the memory, network and versions of both machines."
-              runbook_url: "deploy/README.md#gridreplicafaulted"
+              runbook_url: "deploy/runbooks.md#gridreplicafaulted"
 
   - name: GridReplicaFaulted is silent
     interval: 1m
@@ -709,7 +709,7 @@ tests:
             exp_annotations:
               summary: "Full syncs are failing"
               description: "15 syncs failed or were aborted within 15 minutes. See grid_replication_errors_total, grid_replication_links_ended_total and the log for the cause."
-              runbook_url: "deploy/README.md#gridsyncsfailing"
+              runbook_url: "deploy/runbooks.md#gridsyncsfailing"
 
   - name: GridSyncsFailing is silent
     interval: 1m
@@ -742,7 +742,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 received corrupt data"
               description: "a:8080 rejected data with the error type checksum within the last 15 minutes. None of it was applied. Check the memory, network cards and versions."
-              runbook_url: "deploy/README.md#gridpayloadsdamaged"
+              runbook_url: "deploy/runbooks.md#gridpayloadsdamaged"
 
   - name: GridPayloadsDamaged is silent
     interval: 1m
@@ -770,7 +770,7 @@ tests:
             exp_annotations:
               summary: "Shards failed over to silo a:8080"
               description: "Within the last 10 minutes, a:8080 took over shards without a handover. A silo crashed, paused or became unreachable."
-              runbook_url: "deploy/README.md#gridfailover"
+              runbook_url: "deploy/runbooks.md#gridfailover"
 
   - name: GridFailover is silent
     interval: 1m
@@ -801,7 +801,7 @@ tests:
             exp_annotations:
               summary: "Transactions are in doubt"
               description: "A transaction across shards has been unfinished for over a minute, and its keys are locked. Run 'grid transactions' and 'grid status'."
-              runbook_url: "deploy/README.md#gridtransactionsindoubt"
+              runbook_url: "deploy/runbooks.md#gridtransactionsindoubt"
 
   - name: GridTransactionsInDoubt is silent
     interval: 1m
@@ -829,7 +829,7 @@ tests:
             exp_annotations:
               summary: "Link east is not following its source"
               description: "The link has received nothing for two minutes, so its keyspaces are getting stale. Run 'grid follow status'."
-              runbook_url: "deploy/README.md#gridfollowerdisconnected"
+              runbook_url: "deploy/runbooks.md#gridfollowerdisconnected"
 
   - name: GridFollowerDisconnected is silent
     interval: 1m
@@ -857,7 +857,7 @@ tests:
             exp_annotations:
               summary: "Link east is behind its source"
               description: "The link has been over 30 s behind for two minutes. A forced promotion would lose these changes. Run 'grid follow status'."
-              runbook_url: "deploy/README.md#gridfollowerlagging"
+              runbook_url: "deploy/runbooks.md#gridfollowerlagging"
 
   - name: GridFollowerLagging is silent
     interval: 1m
@@ -886,7 +886,7 @@ tests:
             exp_annotations:
               summary: "10% of operations are failing"
               description: "For 5 minutes, more than 1% of the operations that reached primaries were rejected or had an unknown outcome. See the dashboard for the outcomes."
-              runbook_url: "deploy/README.md#gridoperationsfailing"
+              runbook_url: "deploy/runbooks.md#gridoperationsfailing"
 
   - name: GridOperationsFailing is silent
     interval: 1m
@@ -919,7 +919,7 @@ tests:
             exp_annotations:
               summary: "Operations with an unknown outcome"
               description: "8 operations in the last 10 minutes had an unknown outcome. A primary stepped down or lost its replicas while they were in flight."
-              runbook_url: "deploy/README.md#gridindeterminateoutcomes"
+              runbook_url: "deploy/runbooks.md#gridindeterminateoutcomes"
 
   - name: GridIndeterminateOutcomes is silent
     interval: 1m
@@ -949,7 +949,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 is overloaded"
               description: "a:8080 has been rejecting batches or operations for 5 minutes. It reached a limit on queued requests, uncommitted bytes, keyspaces or memory."
-              runbook_url: "deploy/README.md#gridoverloaded"
+              runbook_url: "deploy/runbooks.md#gridoverloaded"
 
   - name: GridOverloaded is silent
     interval: 1m
@@ -983,7 +983,7 @@ tests:
             exp_annotations:
               summary: "set takes 475ms (p99)"
               description: "The p99 latency of set at the primaries has exceeded 250 ms for 10 minutes."
-              runbook_url: "deploy/README.md#gridlatencyhigh"
+              runbook_url: "deploy/runbooks.md#gridlatencyhigh"
 
   - name: GridLatencyHigh is silent
     interval: 1m
@@ -1014,7 +1014,7 @@ tests:
             exp_annotations:
               summary: "Reconnecting replicas need full syncs"
               description: "The backlog could not serve 30 partial resyncs within 30 minutes. Grid:BacklogBytesMax is too small for the writes that a disconnected replica misses."
-              runbook_url: "deploy/README.md#gridbacklogtoosmall"
+              runbook_url: "deploy/runbooks.md#gridbacklogtoosmall"
 
   - name: GridBacklogTooSmall is silent
     interval: 1m
@@ -1044,7 +1044,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 has reached its data memory limit"
               description: "a:8080 has been at Grid:MemoryMax for 5 minutes. Shards with a copy on it reject writes that need more memory, unless they can evict entries."
-              runbook_url: "deploy/README.md#gridmemoryfull"
+              runbook_url: "deploy/runbooks.md#gridmemoryfull"
 
   - name: GridMemoryFull is silent
     interval: 1m
@@ -1078,7 +1078,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 uses 90% of its memory"
               description: "The process on a:8080 has used more than 85% of its memory limit for 5 minutes. An out-of-memory kill would lose its in-memory copies."
-              runbook_url: "deploy/README.md#gridmemoryhigh"
+              runbook_url: "deploy/runbooks.md#gridmemoryhigh"
 
   - name: GridMemoryHigh fires for pods of the operator's PodMonitor
     interval: 1m
@@ -1098,7 +1098,7 @@ tests:
             exp_annotations:
               summary: "Silo 10.0.0.7:8080 uses 90% of its memory"
               description: "The process on 10.0.0.7:8080 has used more than 85% of its memory limit for 5 minutes. An out-of-memory kill would lose its in-memory copies."
-              runbook_url: "deploy/README.md#gridmemoryhigh"
+              runbook_url: "deploy/runbooks.md#gridmemoryhigh"
 
   - name: GridMemoryHigh is silent
     interval: 1m
@@ -1129,7 +1129,7 @@ tests:
             exp_annotations:
               summary: "No metadata quorum: only 1 voter(s) available"
               description: "The metadata store has had no quorum for 30 s. No shard can fail over or drop a replica, so every shard with a copy on a lost silo is offline, and no silo can join. Run 'grid status' to list the missing voters."
-              runbook_url: "deploy/README.md#gridrecordswithoutmajority"
+              runbook_url: "deploy/runbooks.md#gridrecordswithoutmajority"
 
   # A partitioned silo sees only itself, while the others see a quorum.
   - name: GridRecordsWithoutMajority is silent
@@ -1165,7 +1165,7 @@ tests:
             exp_annotations:
               summary: "Only 2 metadata voter(s) available"
               description: "A voter has been unavailable or without its state for 10 minutes, and no silo has replaced it. Losing the quorum would block takeovers."
-              runbook_url: "deploy/README.md#gridrecordkeeperaway"
+              runbook_url: "deploy/runbooks.md#gridrecordkeeperaway"
 
   - name: GridRecordKeeperAway is silent
     interval: 1m
@@ -1202,7 +1202,7 @@ tests:
             exp_annotations:
               summary: "Queue mail has an item that is over 10 minutes old"
               description: "Jobs or events are waiting, and the oldest is not being processed. Its consumers are stopped, stuck or too slow. Run 'grid queue list'."
-              runbook_url: "deploy/README.md#gridqueuestalled"
+              runbook_url: "deploy/runbooks.md#gridqueuestalled"
 
   - name: GridQueueStalled is silent
     interval: 1m
@@ -1235,7 +1235,7 @@ tests:
             exp_annotations:
               summary: "The lag of queue mail keeps growing"
               description: "More than 10,000 jobs or events are waiting, and their number has grown for 10 minutes. They use the silos' memory. Run 'grid queue list'."
-              runbook_url: "deploy/README.md#gridqueuelaggrowing"
+              runbook_url: "deploy/runbooks.md#gridqueuelaggrowing"
 
   - name: GridQueueLagGrowing is silent
     interval: 1m
@@ -1266,7 +1266,7 @@ tests:
             exp_annotations:
               summary: "Queue mail has dead letters"
               description: "Jobs or events have failed permanently, and stay until they are replayed or discarded. Run 'grid queue dead-letters'."
-              runbook_url: "deploy/README.md#gridqueuedeadletters"
+              runbook_url: "deploy/runbooks.md#gridqueuedeadletters"
 
   - name: GridQueueDeadLetters is silent
     interval: 1m
@@ -1294,7 +1294,7 @@ tests:
             exp_annotations:
               summary: "A stream of provider events has used over a quarter of its quota"
               description: "Producers are refused when the quota is full. Run 'grid queue subscriptions' to find the slowest subscriber."
-              runbook_url: "deploy/README.md#gridstreamquotafilling"
+              runbook_url: "deploy/runbooks.md#gridstreamquotafilling"
 
   - name: GridStreamQuotaFilling is silent
     interval: 1m
@@ -1322,7 +1322,7 @@ tests:
             exp_annotations:
               summary: "Provider events has a subscription that its grain does not resume"
               description: "Its events fill the stream's quota and become dead letters. Run 'grid queue subscriptions'."
-              runbook_url: "deploy/README.md#gridsubscriptionabandoned"
+              runbook_url: "deploy/runbooks.md#gridsubscriptionabandoned"
 
   - name: GridSubscriptionAbandoned is silent
     interval: 1m
@@ -1350,7 +1350,7 @@ tests:
             exp_annotations:
               summary: "Provider events has set a subscription aside"
               description: "It receives no events, and ends after 7 days. Run 'grid queue subscriptions'."
-              runbook_url: "deploy/README.md#gridsubscriptionsetaside"
+              runbook_url: "deploy/runbooks.md#gridsubscriptionsetaside"
 
   - name: GridSubscriptionSetAside is silent
     interval: 1m
@@ -1380,7 +1380,7 @@ tests:
             exp_annotations:
               summary: "The database behind keyspace orders is failing"
               description: "For 5 minutes, more than 10% of its calls have failed or timed out. Misses and writes through fail, and writes behind accumulate. Run 'grid store list'."
-              runbook_url: "deploy/README.md#gridstorefailing"
+              runbook_url: "deploy/runbooks.md#gridstorefailing"
 
   - name: GridStoreFailing is silent
     interval: 1m
@@ -1412,7 +1412,7 @@ tests:
             exp_annotations:
               summary: "Writes to keyspace orders are not reaching the database"
               description: "The oldest unsaved write is more than 5 minutes old. Run 'grid store list'."
-              runbook_url: "deploy/README.md#gridstorebehind"
+              runbook_url: "deploy/runbooks.md#gridstorebehind"
 
   - name: GridStoreBehind is silent
     interval: 1m
@@ -1440,7 +1440,7 @@ tests:
             exp_annotations:
               summary: "Keyspace orders has too many unsaved entries"
               description: "Shards have reached MaxUnsavedEntriesPerShard, and delay or reject writes."
-              runbook_url: "deploy/README.md#gridstorefull"
+              runbook_url: "deploy/runbooks.md#gridstorefull"
 
   - name: GridStoreFull is silent
     interval: 1m
@@ -1468,7 +1468,7 @@ tests:
             exp_annotations:
               summary: "The database rejects entries of keyspace orders"
               description: "The entries stay in memory and are retried each minute. Run 'grid store set-aside'."
-              runbook_url: "deploy/README.md#gridstoreentriessetaside"
+              runbook_url: "deploy/runbooks.md#gridstoreentriessetaside"
 
   - name: GridStoreEntriesSetAside is silent
     interval: 1m
@@ -1495,7 +1495,7 @@ tests:
             exp_annotations:
               summary: "The continuous backup is behind"
               description: "The newest restorable time has been more than 5 minutes old for 10 minutes. Later writes have no backup."
-              runbook_url: "deploy/README.md#gridbackupold"
+              runbook_url: "deploy/runbooks.md#gridbackupold"
 
   - name: GridBackupOld is silent
     interval: 1m
@@ -1522,7 +1522,7 @@ tests:
             exp_annotations:
               summary: "The backup store is failing or slow"
               description: "For 5 minutes, the store has been full, unreachable or slower than the writes. The cluster is not affected, but the backup falls behind."
-              runbook_url: "deploy/README.md#gridbackupstorefailing"
+              runbook_url: "deploy/runbooks.md#gridbackupstorefailing"
 
   - name: GridBackupStoreFailing is silent
     interval: 1m
@@ -1549,7 +1549,7 @@ tests:
             exp_annotations:
               summary: "The continuous backup has a gap"
               description: "Within the last hour, the backup could not continue a shard's log and needed a full backup. Times in between cannot be restored."
-              runbook_url: "deploy/README.md#gridbackupgap"
+              runbook_url: "deploy/runbooks.md#gridbackupgap"
 
   - name: GridBackupGap is silent
     interval: 1m
@@ -1577,7 +1577,7 @@ tests:
             exp_annotations:
               summary: "The nightly backup has not succeeded"
               description: "The backup job has not succeeded for 26 hours."
-              runbook_url: "deploy/README.md#gridscheduledbackupold"
+              runbook_url: "deploy/runbooks.md#gridscheduledbackupold"
 
   - name: GridScheduledBackupOld is silent
     interval: 1m
@@ -1605,7 +1605,7 @@ tests:
             exp_annotations:
               summary: "A silo cannot use the backing store of keyspace orders"
               description: "Its shards refuse misses and writes. Run 'grid doctor'."
-              runbook_url: "deploy/README.md#gridstoremisconfigured"
+              runbook_url: "deploy/runbooks.md#gridstoremisconfigured"
 
   - name: GridStoreMisconfigured is silent
     interval: 1m
@@ -1639,7 +1639,7 @@ tests:
             exp_annotations:
               summary: "No silo of the cluster is reporting metrics"
               description: "The cluster reported metrics within the last day, but all of its silos have now been silent for 1 minute. It is down or has been removed, or Prometheus cannot reach it."
-              runbook_url: "deploy/README.md#gridclusterdown"
+              runbook_url: "deploy/runbooks.md#gridclusterdown"
 
   - name: GridClusterDown fires for silos that push, before their series expire
     interval: 1m
@@ -1658,7 +1658,7 @@ tests:
             exp_annotations:
               summary: "No silo of the cluster is reporting metrics"
               description: "The cluster reported metrics within the last day, but all of its silos have now been silent for 1 minute. It is down or has been removed, or Prometheus cannot reach it."
-              runbook_url: "deploy/README.md#gridclusterdown"
+              runbook_url: "deploy/runbooks.md#gridclusterdown"
 
   - name: GridClusterDown is silent after a cluster gets the label grid_cluster
     interval: 1m
@@ -1722,7 +1722,7 @@ tests:
             exp_annotations:
               summary: "3 shard(s) offline"
               description: "Reads and writes have failed in 3 shard(s) for 30 s. Their primaries are gone or have lost their leases, and no replica has taken over. Run 'grid status' for details."
-              runbook_url: "deploy/README.md#gridshardsunserved"
+              runbook_url: "deploy/runbooks.md#gridshardsunserved"
       - eval_time: 4m
         alertname: GridReplicationLagHigh
         exp_alerts: []
@@ -1764,7 +1764,7 @@ tests:
             exp_annotations:
               summary: "No metadata quorum: only 1 voter(s) available"
               description: "The metadata store has had no quorum for 30 s. No shard can fail over or drop a replica, so every shard with a copy on a lost silo is offline, and no silo can join. Run 'grid status' to list the missing voters."
-              runbook_url: "deploy/README.md#gridrecordswithoutmajority"
+              runbook_url: "deploy/runbooks.md#gridrecordswithoutmajority"
 
   - name: GridRecordsWithoutMajority fires although a cluster with another cluster label is healthy
     interval: 1m
@@ -1788,7 +1788,7 @@ tests:
             exp_annotations:
               summary: "No metadata quorum: only 1 voter(s) available"
               description: "The metadata store has had no quorum for 30 s. No shard can fail over or drop a replica, so every shard with a copy on a lost silo is offline, and no silo can join. Run 'grid status' to list the missing voters."
-              runbook_url: "deploy/README.md#gridrecordswithoutmajority"
+              runbook_url: "deploy/runbooks.md#gridrecordswithoutmajority"
 
   - name: GridRecordsWithoutMajority fires although a cluster with another grid_cluster label is healthy
     interval: 1m
@@ -1812,7 +1812,7 @@ tests:
             exp_annotations:
               summary: "No metadata quorum: only 1 voter(s) available"
               description: "The metadata store has had no quorum for 30 s. No shard can fail over or drop a replica, so every shard with a copy on a lost silo is offline, and no silo can join. Run 'grid status' to list the missing voters."
-              runbook_url: "deploy/README.md#gridrecordswithoutmajority"
+              runbook_url: "deploy/runbooks.md#gridrecordswithoutmajority"
 
   - name: GridSyncsFailing fires for syncs that their primaries abort
     interval: 1m
@@ -1831,7 +1831,7 @@ tests:
             exp_annotations:
               summary: "Full syncs are failing"
               description: "15 syncs failed or were aborted within 15 minutes. See grid_replication_errors_total, grid_replication_links_ended_total and the log for the cause."
-              runbook_url: "deploy/README.md#gridsyncsfailing"
+              runbook_url: "deploy/runbooks.md#gridsyncsfailing"
 
   - name: GridOperationsFailing is silent about the series beyond the limit
     interval: 1m
@@ -1862,7 +1862,7 @@ tests:
             exp_annotations:
               summary: "A restore keeps 2 keyspace(s) closed"
               description: "Calls on these keyspaces have failed with LOADING for 10 minutes. If the restore's command has ended, they stay closed until it is resumed. Run 'grid follow status'."
-              runbook_url: "deploy/README.md#gridrestoreunfinished"
+              runbook_url: "deploy/runbooks.md#gridrestoreunfinished"
 
   - name: GridRestoreUnfinished is silent
     interval: 1m
@@ -1890,7 +1890,7 @@ tests:
             exp_annotations:
               summary: "Silo a:8080 has used 97% of its data memory"
               description: "For 5 minutes, data that cannot be evicted has filled more than 90% of the limit on a:8080. At the limit, its shards reject writes that need more memory."
-              runbook_url: "deploy/README.md#gridmemorynearlyfull"
+              runbook_url: "deploy/runbooks.md#gridmemorynearlyfull"
 
   - name: GridMemoryNearlyFull is silent
     interval: 1m
