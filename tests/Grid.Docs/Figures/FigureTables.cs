@@ -73,8 +73,27 @@ internal static class FigureTables
     public static Table<JsonElement> Page(JsonElement[] reports) =>
         Requests(reports.Single(), ("page", "Ten reads"), ("empty", "Empty page"));
 
-    public static Table<JsonElement> Placement(JsonElement[] reports) =>
-        Requests(reports.Single(), ("grain", "Default placement"), ("placed-grain", "`[PlaceWithState]`"));
+    /// <summary>Compares Grid with itself. The attribute has no effect with Valkey, so its two columns show the noise.</summary>
+    public static Table<JsonElement> Placement(JsonElement[] reports)
+    {
+        JsonElement report = reports.Single();
+        Table<JsonElement> table = new(
+            ApplicationSetup(report),
+            ("Grid", Rounds("grid", "grain")),
+            ("Grid, `[PlaceWithState]`", Rounds("grid", "placed-grain")),
+            ("Valkey", Rounds("valkey", "grain")),
+            ("Valkey, repeated", Rounds("valkey", "placed-grain")))
+        {
+            Ratios = [("`[PlaceWithState]` / Grid", 1, 0)],
+        };
+        table.Add("p50, ms", static round => round.Number("p50Us") / 1000);
+        table.Add("p99, ms", static round => round.Number("p99Us") / 1000);
+        table.Add("CPU, % of a core", static round => 100 * round.Number("serverCores"));
+        return table;
+
+        IEnumerable<JsonElement> Rounds(string server, string route) =>
+            report.Items("rounds").Of(server).Where(round => round.Text("route") == route);
+    }
 
     public static Table<JsonElement> Deployment(JsonElement[] reports)
     {
@@ -188,15 +207,15 @@ internal static class FigureTables
     private static Table<JsonElement> Application(JsonElement report)
     {
         JsonElement[] rounds = report.Items("rounds");
-        string rate = Report.Number(report.Number("requestsPerSecond"));
-        return new(
-            $"{rate} requests/s, hosts {Report.Number(report.Number("roundTripMs"))} ms apart, no TLS",
-            ("Grid, embedded", rounds.Of("grid")),
-            ("Valkey", rounds.Of("valkey")))
+        return new(ApplicationSetup(report), ("Grid, embedded", rounds.Of("grid")), ("Valkey", rounds.Of("valkey")))
         {
             Ratios = [("Grid / Valkey", 0, 1)],
         };
     }
+
+    private static string ApplicationSetup(JsonElement report) =>
+        $"{Report.Number(report.Number("requestsPerSecond"))} requests/s, " +
+        $"hosts {Report.Number(report.Number("roundTripMs"))} ms apart, no TLS";
 
     /// <summary>Builds a table of some routes of the web application.</summary>
     private static Table<JsonElement> Requests(JsonElement report, params (string Route, string Label)[] routes)

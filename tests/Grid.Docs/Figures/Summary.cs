@@ -12,10 +12,13 @@ internal static class Summary
     [
         ("A web page that reads ten entries, embedded: p50, ms", "page", "Ten reads: p50, ms", "Grid, embedded", "Valkey"),
         ("The same: CPU of all instances, % of a core", "page", "Ten reads: CPU, % of a core", "Grid, embedded", "Valkey"),
+        ("A grain call that writes its state, embedded: p50, ms", "placement", "p50, ms", "Grid", "Valkey"),
+        ("Rolling restart of that application, s", "deployment", "Rolling restart, s", "Grid, embedded", "Valkey"),
         ("Pipelined gets with `valkey-benchmark`, thousand/s", "same-client", "GET, 10 x 25", "Grid, Redis port", "Valkey"),
         ("Pipelined sets with `valkey-benchmark`, thousand/s", "same-client", "SET, 10 x 25", "Grid, Redis port", "Valkey"),
         ("2,000 remote calls/s: servers' CPU, % of a core", "everyday", "2,000 calls/s: CPU, % of a core", "Grid, TLS", "Valkey, TLS"),
         ("Memory of a server with 200 MB of data, MiB", "everyday", "Memory per server, MiB", "Grid, TLS", "Valkey, TLS"),
+        ("Full sync of 208 MB to two new replicas, s", "sync", "Until the replicas are in sync, s", "Grid, new silos", "Redis"),
         ("Full sync of 2 GB to two new replicas, s", "large-sync", "Until the replicas are in sync, s", "Grid, new silos", "Redis"),
     ];
 

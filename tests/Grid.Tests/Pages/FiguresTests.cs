@@ -40,12 +40,12 @@ public sealed class FiguresTests
     [Fact]
     public void The_rounds_of_the_web_application_are_grouped_by_route_and_server()
     {
-        object[] rounds = [.. Rounds("page", 3, 30), .. Rounds("empty", 2, 2), .. Rounds("grain", 8, 4), .. Rounds("placed-grain", 5, 4)];
+        object[] rounds = [.. Rounds("page", 3, 30), .. Rounds("empty", 2, 2), .. Rounds("grain", 8, 4), .. Rounds("placed-grain", 6, 5)];
         JsonElement[] reports = [JsonSerializer.SerializeToElement(new { requestsPerSecond = 200, roundTripMs = 2, rounds })];
 
         Assert.Contains("| Ten reads: p50, ms | 3 | 30 | 0.10 |", FigureTables.Page(reports).ToString());
         Assert.Contains("| Empty page: CPU, % of a core | 20 | 20 | 1.00 |", FigureTables.Page(reports).ToString());
-        Assert.Contains("| `[PlaceWithState]`: p99, ms | 10 | 8 | 1.25 |", FigureTables.Placement(reports).ToString());
+        Assert.Contains("| p99, ms | 16 | 12 | 8 | 10 | 0.75 |", FigureTables.Placement(reports).ToString());
 
         static object[] Rounds(string route, int gridMs, int valkeyMs) => [Round("grid", route, gridMs), Round("valkey", route, valkeyMs)];
 
