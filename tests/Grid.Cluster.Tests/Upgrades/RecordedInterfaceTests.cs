@@ -90,6 +90,6 @@ public sealed partial class RecordedInterfaceTests
     [GeneratedRegex(@"^ *(?:\$ )?grid ([a-z](?:(?! [#&|><\\]).)*)", RegexOptions.Multiline)]
     private static partial Regex CommandLine();
 
-    [GeneratedRegex(@"(?:^\| |`, )`(-[\w-]+)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"(?:^\| |`, |\): )`(-[\w-]+)", RegexOptions.Multiline)]
     private static partial Regex OptionName();
 }

@@ -17,6 +17,9 @@ public sealed partial class CommandLinePageTests
     /// <summary>The options that connect a command to a cluster, which the page lists once.</summary>
     private static readonly string[] ConnectionRows = CreateConnectionRows();
 
+    /// <summary>The options that many commands share, which the page also describes once.</summary>
+    private static readonly string[] CommonRows = CreateCommonRows("--json", "--keyspace", "--key-hex", "--set", "--directory", "--wait");
+
     [Fact]
     public void The_page_has_every_command_and_option()
     {
@@ -37,6 +40,9 @@ public sealed partial class CommandLinePageTests
         "## Connection options",
         .. Table(ConnectionRows),
         "",
+        "## Common options",
+        .. Table(CommonRows),
+        "",
         "## Commands",
         .. CommandTree.Create().Subcommands.SelectMany(static command => Section(command, "grid")),
     ];
@@ -49,13 +55,29 @@ public sealed partial class CommandLinePageTests
         string name = $"{parent} {command.Name}";
         List<string> rows = [.. command.Arguments.Select(Row), .. OptionRows(command)];
         List<string> lines = ["", $"### `{name}`", "", Escape(command.Description)];
-        if (ConnectionRows.All(rows.Contains))
-        {
+        bool connects = ConnectionRows.All(rows.Contains);
+        if (connects)
             rows.RemoveAll(ConnectionRows.Contains);
-            lines[^1] += " Takes the [connection options](#connection-options).";
-        }
 
-        return [.. lines, .. Table(rows), .. command.Subcommands.SelectMany(inner => Section(inner, name))];
+        // Only contributors run these commands, so the page leaves the descriptions of their options to the help texts.
+        bool isForContributors = parent == "grid bench" || name.StartsWith("grid chaos", StringComparison.Ordinal);
+        string[] named = [.. rows.Where(row => isForContributors || CommonRows.Contains(row))];
+        List<string> names = [.. named.Select(static row => $"`{FirstName().Match(row).Value}`")];
+        if (connects)
+            names.Add("[connection](#connection-options)");
+        if (names.Count > 0)
+            lines[^1] += $" [Options](#{(isForContributors ? "benchmarks" : "common-options")}): {string.Join(", ", names)}.";
+
+        return [.. lines, .. Table([.. rows.Except(named)]), .. command.Subcommands.SelectMany(inner => Section(inner, name))];
+    }
+
+    /// <summary>Returns the most frequent description of each option. A command with another one keeps its own row.</summary>
+    private static string[] CreateCommonRows(params string[] names)
+    {
+        Option[] options = [.. OptionsBelow(CommandTree.Create())];
+        return [.. names.Select(name => options.Where(option => option.Name == name).CountBy(Row).MaxBy(static row => row.Value).Key)];
+
+        static IEnumerable<Option> OptionsBelow(Command command) => command.Options.Concat(command.Subcommands.SelectMany(OptionsBelow));
     }
 
     private static string[] CreateConnectionRows()
@@ -109,4 +131,7 @@ public sealed partial class CommandLinePageTests
 
     [GeneratedRegex(@"[\\|*<\[]")]
     private static partial Regex Markup();
+
+    [GeneratedRegex(@"(?<=`)[^` ]+")]
+    private static partial Regex FirstName();
 }

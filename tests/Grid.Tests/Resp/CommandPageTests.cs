@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Grid.Tests.Resp;
 
-/// <summary>Keeps the manual's table of Redis commands current. Its last column is written by hand, and the rest is generated.</summary>
+/// <summary>Keeps the manual's tables of Redis commands current. The differences are written by hand, and the rest is generated.</summary>
 public sealed class CommandPageTests : IDisposable
 {
     private const string Path = "src/docs/reference/redis-commands.md";
@@ -23,13 +23,22 @@ public sealed class CommandPageTests : IDisposable
         string file = System.IO.Path.Combine(Page.Root, Path);
         string[] lines = File.ReadAllLines(file);
         int first = Array.IndexOf(lines, Header) + 2;
-        Dictionary<string, string> differences = lines[first..].Select(static row => row.Split('|', StringSplitOptions.TrimEntries))
+        Dictionary<string, string> differences = lines[first..].TakeWhile(static row => row.Length > 0)
+            .Select(static row => row.Split('|', StringSplitOptions.TrimEntries))
             .ToDictionary(static cells => cells[1].Trim('`'), static cells => cells[^2]);
-        string[] rows = [.. Table.All.SelectMany(static command => command.Subcommands.Prepend(command))
+        ILookup<bool, RespCommand> commands = Table.All.SelectMany(static command => command.Subcommands.Prepend(command))
             .Where(static command => command is not { Spec: null, Handler: null, AsyncHandler: null, Router: null })
             .Where(static command => !command.Name.EndsWith(" HELP", StringComparison.Ordinal))
-            .Select(command => $"| `{command.Name}` | {PermissionsOf(command)} | {differences.GetValueOrDefault(command.Name)} |")
-            .Select(static row => row.Replace("  |", " |", StringComparison.Ordinal))];
+            .ToLookup(command => differences.ContainsKey(command.Name));
+        string[] rows =
+        [
+            .. commands[true].Select(command => Row($"`{command.Name}`", PermissionsOf(command), differences[command.Name])),
+            "",
+            "| Permissions | Commands without further differences |",
+            "| --- | --- |",
+            .. commands[false].GroupBy(PermissionsOf, static command => $"`{command.Name}`")
+                .Select(static names => Row(names.Key, string.Join(", ", names))),
+        ];
         if (Environment.GetEnvironmentVariable(Transcript.WriteVariable) is not null)
             File.WriteAllLines(file, lines = [.. lines[..first], .. rows]);
         Assert.True(rows.SequenceEqual(lines.Skip(first)), $"{Path} is out of date. Run this test with {Transcript.WriteVariable}=1.");
@@ -43,6 +52,8 @@ public sealed class CommandPageTests : IDisposable
         Assert.NotEmpty(missing);
         Assert.DoesNotContain(missing, name => Table.Find(System.Text.Encoding.ASCII.GetBytes(name)) is not null);
     }
+
+    private static string Row(params string[] cells) => $"| {string.Join(" | ", cells)} |".Replace("  |", " |", StringComparison.Ordinal);
 
     private static string PermissionsOf(RespCommand command) =>
         $"{command.Spec?.Access as object ?? command.Permissions}".Replace("None", "", StringComparison.Ordinal).ToLowerInvariant();
