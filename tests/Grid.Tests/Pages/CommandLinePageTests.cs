@@ -18,7 +18,9 @@ public sealed partial class CommandLinePageTests
     private static readonly string[] ConnectionRows = CreateConnectionRows();
 
     /// <summary>The options that many commands share, which the page also describes once.</summary>
-    private static readonly string[] CommonRows = CreateCommonRows("--json", "--keyspace", "--key-hex", "--set", "--directory", "--wait");
+    private static readonly string[] CommonRows = CreateCommonRows(
+        "--json", "--keyspace", "--key-hex", "--config", "--set", "--embedded", "--directory", "--wait", "--days", "--stream", "--of",
+        "--per-shard", "--allow-incomplete", "--concurrency", "--durability", "--entries-only");
 
     [Fact]
     public void The_page_has_every_command_and_option()
@@ -53,9 +55,16 @@ public sealed partial class CommandLinePageTests
             return [];
 
         string name = $"{parent} {command.Name}";
-        List<string> rows = [.. command.Arguments.Select(Row), .. OptionRows(command)];
+        List<string> rows = [.. OptionRows(command)];
         List<string> lines = ["", $"### `{name}`", "", Escape(command.Description)];
-        bool connects = ConnectionRows.All(rows.Contains);
+
+        // A short description, such as "The key.", only repeats the argument's name.
+        Argument[] described = [.. command.Arguments.Where(static item => item.HasDefaultValue || item.Description?.Length > 40)];
+        if (described.Length < command.Arguments.Count)
+            lines[^1] += $" Arguments: `{string.Join(' ', command.Arguments.Select(Usage))}`.";
+
+        // A command that has its own default for one of these options keeps that row.
+        bool connects = ConnectionRows.Count(rows.Contains) >= ConnectionRows.Length - 1;
         if (connects)
             rows.RemoveAll(ConnectionRows.Contains);
 
@@ -68,7 +77,8 @@ public sealed partial class CommandLinePageTests
         if (names.Count > 0)
             lines[^1] += $" [Options](#{(isForContributors ? "benchmarks" : "common-options")}): {string.Join(", ", names)}.";
 
-        return [.. lines, .. Table([.. rows.Except(named)]), .. command.Subcommands.SelectMany(inner => Section(inner, name))];
+        lines.AddRange(Table([.. described.Select(Row), .. rows.Except(named)]));
+        return [.. lines, .. command.Subcommands.SelectMany(inner => Section(inner, name))];
     }
 
     /// <summary>Returns the most frequent description of each option. A command with another one keeps its own row.</summary>
@@ -92,12 +102,13 @@ public sealed partial class CommandLinePageTests
 
     private static IEnumerable<string> OptionRows(Command command) => command.Options.Where(static option => !option.Hidden).Select(Row);
 
-    private static string Row(Argument argument)
+    private static string Row(Argument argument) =>
+        Row([Usage(argument)], argument.Description, argument.HasDefaultValue ? argument.GetDefaultValue() : null);
+
+    private static string Usage(Argument argument)
     {
         string usage = argument.Arity.MaximumNumberOfValues > 1 ? $"{argument.Name}..." : argument.Name;
-        if (argument.Arity.MinimumNumberOfValues == 0)
-            usage = $"[{usage}]";
-        return Row([usage], argument.Description, argument.HasDefaultValue ? argument.GetDefaultValue() : null);
+        return argument.Arity.MinimumNumberOfValues == 0 ? $"[{usage}]" : usage;
     }
 
     private static string Row(Option option)
