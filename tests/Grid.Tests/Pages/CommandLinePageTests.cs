@@ -58,8 +58,7 @@ public sealed partial class CommandLinePageTests
         List<string> rows = [.. OptionRows(command)];
         List<string> lines = ["", $"### `{name}`", "", Escape(command.Description)];
 
-        // A short description, such as "The key.", only repeats the argument's name.
-        Argument[] described = [.. command.Arguments.Where(static item => item.HasDefaultValue || item.Description?.Length > 40)];
+        Argument[] described = [.. command.Arguments.Where(NeedsRow)];
         if (described.Length < command.Arguments.Count)
             lines[^1] += $" Arguments: `{string.Join(' ', command.Arguments.Select(Usage))}`.";
 
@@ -81,11 +80,16 @@ public sealed partial class CommandLinePageTests
         return [.. lines, .. command.Subcommands.SelectMany(inner => Section(inner, name))];
     }
 
+    /// <summary>A description such as "The key." only repeats the argument's name.</summary>
+    private static bool NeedsRow(Argument argument) => argument.HasDefaultValue || !ShortPhrase().IsMatch(argument.Description ?? "");
+
     /// <summary>Returns the most frequent description of each option. A command with another one keeps its own row.</summary>
     private static string[] CreateCommonRows(params string[] names)
     {
-        Option[] options = [.. OptionsBelow(CommandTree.Create())];
-        return [.. names.Select(name => options.Where(option => option.Name == name).CountBy(Row).MaxBy(static row => row.Value).Key)];
+        ILookup<string, string> rows = OptionsBelow(CommandTree.Create())
+            .Where(static option => !ConnectionRows.Contains(Row(option)))
+            .ToLookup(static option => option.Name, Row);
+        return [.. names.Select(name => rows[name].GroupBy(static row => row).MaxBy(static equal => equal.Count())!.Key)];
 
         static IEnumerable<Option> OptionsBelow(Command command) => command.Options.Concat(command.Subcommands.SelectMany(OptionsBelow));
     }
@@ -145,4 +149,7 @@ public sealed partial class CommandLinePageTests
 
     [GeneratedRegex(@"(?<=`)[^` ]+")]
     private static partial Regex FirstName();
+
+    [GeneratedRegex(@"^The (?!.* or )[\w' ]{1,35}\.$")]
+    private static partial Regex ShortPhrase();
 }
