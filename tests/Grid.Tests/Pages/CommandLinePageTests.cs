@@ -101,8 +101,8 @@ public sealed partial class CommandLinePageTests
         return [.. OptionRows(command)];
     }
 
-    private static IEnumerable<string> Table(IReadOnlyCollection<string> rows) =>
-        rows.Count == 0 ? [] : ["", "| Parameter | Description |", "| --- | --- |", .. rows];
+    private static IEnumerable<string> Table(string[] rows) =>
+        rows.Length == 0 ? [] : ["", "| Parameter | Description |", "| --- | --- |", .. rows];
 
     private static IEnumerable<string> OptionRows(Command command) => command.Options.Where(static option => !option.Hidden).Select(Row);
 
