@@ -8,6 +8,7 @@ using Grid.Harness.Bench.Transactions;
 using Grid.Harness.Chaos;
 using Grid.Harness.Chaos.Delivery;
 using Grid.Harness.Chaos.Embedded;
+using Grid.Harness.Chaos.Holders;
 using Grid.Server;
 using Grid.Server.Configuration;
 using Grid.Server.Serving;
@@ -42,6 +43,8 @@ internal static class HarnessEntry
             ChaosApplication.Parse(application).RunSiloAsync(int.Parse(silo, CultureInfo.InvariantCulture)),
         [ChaosApplication.SubscriberCommand, string application, string key] => ChaosApplication.Parse(application).RunSubscriberAsync(key),
         [EmbeddedApplication.Command, string folder, .. string[] settings] => EmbeddedApplication.RunAsync(folder, settings),
+        [CacheClient.Command, "read" or "write", string origin, .. string[] settings] =>
+            CacheClient.RunAsync(isWriter: args[1] == "write", long.Parse(origin, CultureInfo.InvariantCulture), settings),
         _ => null,
     };
 

@@ -142,10 +142,8 @@ internal sealed class LeaseRenewal(LeasedCache cache, OperationDispatcher dispat
                 Kind = OperationKind.Changes,
                 Flags = CacheLease.RequestFlags,
                 Key = writer.Count == 0 ? body.Encode() : [],
-                Cursor = (ulong)hits,
-                Delta = misses,
-                EntriesMax = 1,
-                BytesMax = 1,
+                EntriesMax = (int)Math.Min(hits, int.MaxValue),
+                BytesMax = (int)Math.Min(misses, int.MaxValue),
             });
         }
 
@@ -180,7 +178,6 @@ internal sealed class LeaseRenewal(LeasedCache cache, OperationDispatcher dispat
     private Request? OnResponse(Request request, ReadOnlySpan<byte> reply, long nowMs, out int barredMs)
     {
         barredMs = 0;
-        _failures = 0;
         CacheLeaseGrant? grant = null;
         List<LeasedKeyspace> covered = [];
         SpanReader results = new(reply[ReplyHeader.Length..]);
@@ -196,10 +193,14 @@ internal sealed class LeaseRenewal(LeasedCache cache, OperationDispatcher dispat
                 cache.OnRefused(keyspace, (CacheAccess)result.Number, nowMs);
         }
 
+        _failures = 0;
         barredMs = grant!.BarredMs;
-        if (grant.Session == 0)
+        if (grant.Session != 0)
+            _lease.Apply(grant, covered, request.SentAtMs);
+        else if (barredMs > 0 || _lease.Terms is null)
             return EndAndPause(nowMs + RefusedPauseMs);
-        _lease.Apply(grant, covered, request.SentAtMs);
+        else
+            _lease.Drop();
         Request? next = Renew(nowMs);
         next?.IsAwaited = grant.Slots.Length > 0;
         return next;

@@ -71,10 +71,15 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
             return false;
         LeaseRenewal renewal = all.ByShard[shard];
         long nowMs = clock.NowMs;
-        if (renewal.Terms is not { } terms || nowMs >= terms.UntilMs || terms.Find(keyspace) is not { } entries)
+        if (Find(renewal, keyspace, data, nowMs) is not { } entry)
             return false;
-        if (store.FindLeased(entries, data.Key, data.Kind, nowMs + terms.ClockOffsetMs) is not { } entry)
+
+        // A fill can have joined the entry since this read was checked, and would then return its value too. None joins once it is filled.
+        if (!entry.HasAnswered && !(shards.SessionOf(keyspace.Name).FindEarlier(shard, keyspace.Name, data.Key) != EarlierCalls.Any
+            && Find(renewal, keyspace, data, clock.NowMs) == entry && store.TryMarkAnswered(entry)))
+        {
             return false;
+        }
 
         renewal.NoteRead(nowMs);
         int seconds = (int)(nowMs / 1000);
@@ -93,11 +98,13 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         LeaseRenewal renewal = RenewalsOf(shards).ByShard[shard];
         long nowMs = clock.NowMs;
         LeaseTerms? terms = renewal.Terms;
-        NearShard? entries = terms?.Find(keyspace);
+
+        // Without a lease, the primary may be blocked by a long call, which only a direct read can pass.
+        NearShard? entries = nowMs < terms?.UntilMs ? terms.Find(keyspace) : null;
         if (keyspace.IsOffered)
         {
             keyspace.CountMiss();
-            dispatcher.Meter.Reads.CountLeased(entries is not null && nowMs < terms!.UntilMs ? LeasedOutcome.Miss : LeasedOutcome.NoLease);
+            dispatcher.Meter.Reads.CountLeased(entries is not null ? LeasedOutcome.Miss : LeasedOutcome.NoLease);
             renewal.NoteRead(nowMs);
             renewal.Start(nowMs);
         }
@@ -157,6 +164,11 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
         _returned = returned;
         await returned.WaitAsync(MaxReturnWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
+
+    private NearEntry? Find(LeaseRenewal renewal, LeasedKeyspace keyspace, in Operation read, long nowMs) =>
+        renewal.Terms is { } terms && nowMs < terms.UntilMs && terms.Find(keyspace) is { } entries
+            ? store.FindLeased(entries, read.Key, read.Kind, nowMs + terms.ClockOffsetMs)
+            : null;
 
     private static Task ReturnAllAsync(Renewals? renewals) =>
         Task.WhenAll(Array.ConvertAll(renewals?.ByShard ?? [], static renewal => renewal.ReturnAsync()));

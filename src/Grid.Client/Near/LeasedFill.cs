@@ -22,6 +22,8 @@ internal sealed class LeasedFill : PendingOperation
         StandFor(caller, caller.Keyspace);
     }
 
+    public override bool FollowsCache => _placeholder.IsPlaceholder;
+
     public override bool Accept(int index, int shard, in OperationResult result)
     {
         if (!TryClaim())

@@ -48,7 +48,7 @@ internal sealed class NearEntry(NearShard shard, byte[] key, int hash)
 
     public long ExpiryUnixMs { get; private set; }
 
-    public bool IsPlaceholder => _validUntilMs == Placeholder;
+    public bool IsPlaceholder => Volatile.Read(ref _validUntilMs) == Placeholder;
 
     public bool IsRemoved => _validUntilMs == Removed;
 

@@ -18,15 +18,14 @@ internal sealed partial class NearStore
             return null;
         if (!entry.IsUsed)
             entry.IsUsed = true;
-        if (entry.HasAnswered)
-            return entry;
+        return entry;
+    }
 
-        // The fills in flight decide under the lock whether they must return this value too (rule C8).
+    /// <summary>Makes the fills that share an entry return its value too (rule C8). Returns false if it has been removed.</summary>
+    public bool TryMarkAnswered(NearEntry entry)
+    {
         lock (_lock)
-        {
-            entry.HasAnswered |= !entry.IsRemoved;
-            return entry.HasAnswered ? entry : null;
-        }
+            return entry.HasAnswered |= !entry.IsRemoved;
     }
 
     /// <summary>Reserves an entry for a read that the caller sends afterward, in place of any result that the key has.</summary>

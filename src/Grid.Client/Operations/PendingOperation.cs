@@ -41,6 +41,9 @@ internal abstract class PendingOperation
     /// <summary>Whether a local primary may execute the call on a shared thread even if its scope is wider than a key.</summary>
     public virtual bool IsShortInAnyScope => false;
 
+    /// <summary>Whether the call is a read that will return the cached value of its key if a later read does.</summary>
+    public virtual bool FollowsCache => false;
+
     /// <summary>Whether the call has several keys. False for a call on all shards.</summary>
     public bool IsOfManyKeys { get; private set; }
 

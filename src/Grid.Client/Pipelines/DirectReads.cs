@@ -38,8 +38,8 @@ internal sealed class DirectReads(OperationDispatcher dispatcher, ShardPipeline[
         if (!gates.TryEnter(shard, queue.Id))
             return false;
 
-        // Only a copy in this process could overtake the read. A get that can fill the leased cache is never direct.
-        int keySlot = dispatcher.Router.HasLocalShards ? OutstandingKeys.SlotOf(data.Key) : -1;
+        // Only a read that this process answers could overtake this one.
+        int keySlot = dispatcher.ReadsLocally ? OutstandingKeys.SlotOf(data.Key) : -1;
         if (keySlot >= 0)
             pipelines[shard].Keys.CountDirectRead(keySlot, 1);
         queue.Add(new DirectRead(operation, index, shard, keySlot), data);

@@ -45,7 +45,7 @@ internal sealed class OutstandingKeys
         // The claims of CrossShardOrder cover a call on several shards.
         if (data.Scope == OperationScope.Independent || data.Kind is OperationKind.Scan or OperationKind.Statistics)
             return;
-        Mark(ref CacheLease.IsFill(data) ? ref _filledAt : ref _usedAt, data.Key, number);
+        Mark(ref operation.FollowsCache ? ref _filledAt : ref _usedAt, data.Key, number);
         if (operation.Order?.AllKeys is { } keys)
         {
             foreach (CallKey key in keys)

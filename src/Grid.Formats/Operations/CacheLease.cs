@@ -38,7 +38,8 @@ internal static class CacheLease
     /// <summary>The flags of the polls for changes that form a request. A primary of version 0.7.0 answers them at once, as polls.</summary>
     public const OperationFlags RequestFlags = OperationFlags.ForCache | OperationFlags.WithEvents | OperationFlags.WithoutWait;
 
-    public static bool IsRequest(in Operation operation) => operation is { Kind: OperationKind.Changes, Flags: RequestFlags };
+    /// <summary>Such a poll has no position, so it reveals no keys wherever it is answered as a poll.</summary>
+    public static bool IsRequest(in Operation operation) => operation is { Kind: OperationKind.Changes, Flags: RequestFlags, Cursor: 0 };
 
     /// <summary>Returns whether an operation is a get or a peek whose result its client wants to cache.</summary>
     public static bool IsFill(in Operation operation) =>

@@ -147,7 +147,11 @@ internal sealed partial class ShardHost
     private void SendMutationsSoon(Instant now)
     {
         if (Primary.Links.IsEmpty)
+        {
+            Primary.Caches.Flush(now);
             return;
+        }
+
         _effects.RequestFlush();
         if (_isSendDeferred)
             return;

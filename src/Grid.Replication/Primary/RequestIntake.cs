@@ -105,7 +105,13 @@ internal sealed class RequestIntake(
     /// <summary>Commits can be waiting for such a request, so neither a limit nor a pause holds it up.</summary>
     private void OnHolderRequest(HolderRequest request, Instant now)
     {
-        term.Caches.OnRequest(request, now);
+        bool mayUnblockCalls = term.Caches.OnRequest(request, now) && term.Locks.IsInUse;
+        if (mayUnblockCalls && !handOver.IsSealed && !pause.IsUnconfirmed(now))
+        {
+            executor.Transactions.Tick(now);
+            executor.Transactions.Continue(now);
+        }
+
         committer.Advance(now);
         replies.ReleaseLeased(now);
     }

@@ -109,7 +109,7 @@ internal sealed class Watchers(PrimaryTerm term)
         OperationReader reader = new(request.Span, operations);
         for (int i = 0; reader.TryRead(out Operation operation); i++)
         {
-            if (operation.Kind != OperationKind.Changes || operation.Key.Length > term.Options.KeyBytesMax)
+            if (operation.Kind != OperationKind.Changes || CacheLease.IsRequest(operation) || operation.Key.Length > term.Options.KeyBytesMax)
                 throw new MalformedException("A batch of polls for changes contains another operation or a prefix that is too long.");
             OperationStatus routed = needsCheck
                 ? keyCheck!.Check(header.RoutingVersion, Encoding.UTF8.GetString(operation.Keyspace), operation)

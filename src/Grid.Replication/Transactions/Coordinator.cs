@@ -284,7 +284,7 @@ internal sealed partial class Coordinator(
             keyspaces |= entry.IsChanged ? KeyspaceBits.Of(entry.Keyspace) : 0;
         }
 
-        return !isOrderedEarly || (term.ReadLeases.TryExclude(keyspaces, now) & term.Caches.TryExclude(keyspaces, now));
+        return !isOrderedEarly || (term.ReadLeases.TryExclude(keyspaces, now) & term.Caches.TryWithdraw(transaction, now));
     }
 
     /// <summary>Returns whether an outcome may be proposed now. Otherwise the call is rejected or must wait.</summary>

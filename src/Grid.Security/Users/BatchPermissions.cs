@@ -19,7 +19,6 @@ internal static class BatchPermissions
         OperationKind.Set => flags.HasFlag(OperationFlags.ReturnExisting) ? GridPermissions.Read | GridPermissions.Write : GridPermissions.Write,
         OperationKind.Expire or OperationKind.Increment => GridPermissions.Write,
         OperationKind.Delete or OperationKind.Clear => GridPermissions.Delete,
-        OperationKind.Changes when flags == CacheLease.RequestFlags => GridPermissions.Read | GridPermissions.Lease,
         OperationKind.Scan or OperationKind.Changes => flags.HasFlag(OperationFlags.KeysOnly) ? GridPermissions.Scan : GridPermissions.Scan | GridPermissions.Read,
         OperationKind.Statistics => GridPermissions.View,
         _ => GridPermissions.All,
@@ -60,7 +59,10 @@ internal static class BatchPermissions
                     permissions |= permissions.HasFlag(GridPermissions.Write) ? GridPermissions.Lease : GridPermissions.None;
                 }
 
-                if ((Needed(operation.Kind, operation.Flags) & ~permissions) == 0 || IsReadinessCheck(operation))
+                GridPermissions needed = CacheLease.IsRequest(operation)
+                    ? GridPermissions.Read | GridPermissions.Lease
+                    : Needed(operation.Kind, operation.Flags);
+                if ((needed & ~permissions) == 0 || IsReadinessCheck(operation))
                     continue;
 
                 // A user who may read keys may also wait for them by name.

@@ -41,6 +41,16 @@ internal static partial class FaultProfile
             Transactions = 0.1,
             PrimaryWrites = 0,
         }),
+        (["ForgetsClosedKeyspace"], plan => HolderFaults(plan) with { Script = ToggleSetting }),
+        (["OvertakesOwnFill"], plan => HolderFaults(plan) with
+        {
+            Shards = 1,
+            Keys = 1,
+            ThinkMs = 1,
+            ChaosMs = 2000,
+            CallDelayUsMax = 3000,
+            HolderFaultMs = 0,
+        }),
         (["HitsPastOwnWrite", "SettlesPendingKeys"], plan => HolderFaults(plan) with { OwnKeys = 1, Readers = 0, HolderFaultMs = 0 }),
     ];
 
@@ -62,6 +72,18 @@ internal static partial class FaultProfile
             CacheBarMs = 100,
         },
     };
+
+    /// <summary>Turns the setting off and on at one silo after another.</summary>
+    private static void ToggleSetting(World world) => world.After(world.Faults.Between(200, 1200) * 1000L, null, () =>
+    {
+        SimSilo silo = world.Faults.Pick(world.Silos);
+        bool isOn = silo.PrimaryOptions.LeasedCaches is not null;
+        silo.PrimaryOptions = silo.PrimaryOptions with { LeasedCaches = isOn ? null : world.Plan.Primary.LeasedCaches };
+        foreach (Slot slot in silo.Slots)
+            slot.Primary?.Reconfigure(silo.PrimaryOptions);
+        if (world.Chaos)
+            ToggleSetting(world);
+    });
 
     private static string OwnKeyspace(int client) => $"{OwnKeysWorkload.Prefix}{client}a";
 

@@ -159,6 +159,7 @@ internal sealed class SimClient : IClusterInfoSource
         }
 
         _ownKeys.Check(calls, committed);
+        Holder?.CheckOrderOfReads(calls);
     }
 
     private GridClientOptions DrawOptions()

@@ -52,6 +52,18 @@ internal sealed class SimHolder : ILeasedCache
             : [];
     }
 
+    /// <summary>Checks that no get of a shared key returned an older version than one that the client started before it.</summary>
+    public void CheckOrderOfReads(List<SimCall> calls)
+    {
+        Dictionary<(string, string), SimCall> latest = [];
+        foreach (SimCall read in calls.Where(static call => call is { Kind: OperationKind.Get, Version: > 0, Options.ReadMode: null }))
+        {
+            if (latest.GetValueOrDefault((read.Keyspace, read.Key)) is { } earlier && earlier.Version > read.Version)
+                throw _world.Violation($"Invariant C8: {read} returned an older version than {earlier}.");
+            latest[(read.Keyspace, read.Key)] = read;
+        }
+    }
+
     private void ScheduleFault(SimSilo machine) => _world.After(_random.Between(1, 2 * _world.Plan.HolderFaultMs) * 1000L, null, () =>
     {
         if (!_world.Chaos)

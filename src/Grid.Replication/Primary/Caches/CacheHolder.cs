@@ -12,10 +12,12 @@ internal sealed class CacheHolder(ulong client, int index, int session, string n
     /// <summary>A holder with more invalidations drops all of its keys instead.</summary>
     public const int MaxInvalidations = 1024;
 
-    /// <summary>The offset of an invalidation that no mutation waits for.</summary>
+    /// <summary>Stands for no blocked offset.</summary>
     public const long NoOffset = long.MaxValue;
 
     private readonly List<Invalidation> _owed = [];
+    private long _awaitedSequence;
+    private long _awaitedMs;
 
     public ulong Client => client;
 
@@ -50,7 +52,7 @@ internal sealed class CacheHolder(ulong client, int index, int session, string n
 
     /// <summary>Queues an invalidation. Every later lease carries it, so only the current one can delay its mutation (rule C3).</summary>
     /// <param name="slot">The slot, or <see cref="CacheLease.AllSlots"/>.</param>
-    /// <param name="offset">The mutation, or <see cref="NoOffset"/>.</param>
+    /// <param name="offset">The first mutation that must wait for it.</param>
     /// <param name="nowMs">The current time.</param>
     public void Invalidate(ushort slot, long offset, long nowMs)
     {
@@ -58,19 +60,20 @@ internal sealed class CacheHolder(ulong client, int index, int session, string n
         {
             slot = CacheLease.AllSlots;
             offset = Math.Min(offset, FirstBlockedOffset(nowMs));
-            nowMs = BlockingSinceMs(nowMs) ?? nowMs;
             _owed.Clear();
         }
 
-        _owed.Add(new Invalidation(++Sequence, slot, offset, nowMs, UntilMs));
+        _owed.Add(new Invalidation(++Sequence, slot, offset, nowMs < UntilMs ? UntilMs : long.MinValue));
     }
 
-    public void Acknowledge(long sequence)
+    /// <summary>Removes the invalidations up to a sequence number. Returns whether there were any.</summary>
+    public bool Acknowledge(long sequence)
     {
         int count = 0;
         while (count < _owed.Count && _owed[count].Sequence <= sequence)
             count++;
         _owed.RemoveRange(0, count);
+        return count > 0;
     }
 
     /// <summary>Returns the first offset whose key the holder may still answer with an earlier value, or <see cref="NoOffset"/>.</summary>
@@ -86,25 +89,29 @@ internal sealed class CacheHolder(ulong client, int index, int session, string n
         return first;
     }
 
-    /// <summary>Returns whether the holder may still answer keys that it was told to drop all at once.</summary>
-    public bool OwesClear(long nowMs)
+    /// <summary>Returns whether the holder may still answer keys of a slot that has been invalidated.</summary>
+    public bool Owes(ushort slot, long nowMs)
     {
         foreach (Invalidation owed in _owed)
         {
-            if (owed.Slot == CacheLease.AllSlots && nowMs < owed.BlocksUntilMs)
+            if ((owed.Slot == slot || owed.Slot == CacheLease.AllSlots) && nowMs < owed.BlocksUntilMs)
                 return true;
         }
 
         return false;
     }
 
-    /// <summary>Returns when the oldest invalidation was queued that was still holding up others at a time, or null.</summary>
-    public long? BlockingSinceMs(long atMs)
+    /// <summary>Adds the time of a tick to the wait for the oldest invalidation that has held up commits since the previous tick.</summary>
+    /// <returns>The time since the first tick that has seen that invalidation, or null if there is none.</returns>
+    public long? CountWait(long tickedAtMs, long elapsedMs)
     {
         foreach (Invalidation owed in _owed)
         {
-            if (Math.Max(atMs, owed.QueuedAtMs) < owed.BlocksUntilMs)
-                return owed.QueuedAtMs;
+            if (tickedAtMs >= owed.BlocksUntilMs)
+                continue;
+            _awaitedMs = owed.Sequence == _awaitedSequence ? _awaitedMs + elapsedMs : 0;
+            _awaitedSequence = owed.Sequence;
+            return _awaitedMs;
         }
 
         return null;
@@ -113,7 +120,6 @@ internal sealed class CacheHolder(ulong client, int index, int session, string n
     /// <param name="Sequence">Its number in the session.</param>
     /// <param name="Slot">The slot.</param>
     /// <param name="Offset">The mutation that must not commit before the acknowledgement.</param>
-    /// <param name="QueuedAtMs">When it was queued.</param>
     /// <param name="BlocksUntilMs">The end of the last lease that was granted without it.</param>
-    private readonly record struct Invalidation(long Sequence, ushort Slot, long Offset, long QueuedAtMs, long BlocksUntilMs);
+    private readonly record struct Invalidation(long Sequence, ushort Slot, long Offset, long BlocksUntilMs);
 }

@@ -26,7 +26,7 @@ internal sealed class CacheInvalidator(PrimaryTerm term, CachedKeyspaces keyspac
     public bool TryMark(CacheHolder holder, string name, ReadOnlySpan<byte> key, Instant now)
     {
         CatchUp(now);
-        if (keyspaces.Open(name) is not { } keyspace || now.MonotonicMs < keyspace.ExcludedUntilMs)
+        if (keyspaces.Open(name) is not { } keyspace)
             return false;
         if (!_marks.TryMark(CacheLease.SlotOf(key, keyspace.Seed), holder.Bit, term.Options.CacheWriteIntervalMs, now.MonotonicMs))
             return false;
@@ -56,11 +56,16 @@ internal sealed class CacheInvalidator(PrimaryTerm term, CachedKeyspaces keyspac
         Invalidate(keyspaces.TakeHoldersOfClosed(), CacheLease.AllSlots, _readUpTo + 1);
     }
 
-    /// <summary>Makes the holders of some <see cref="KeyspaceBits"/> drop their keys, and marks none of those until a time.</summary>
-    public void Exclude(UInt128 excluded, long untilMs, Instant now)
+    /// <summary>Invalidates a key that has no mutation yet, and does not mark it again until a time.</summary>
+    /// <returns>Its slot, or <see cref="CacheLease.AllSlots"/> if its keyspace is not cached now.</returns>
+    public ushort Withdraw(string name, ReadOnlySpan<byte> key, long untilMs, Instant now)
     {
         CatchUp(now);
-        Invalidate(keyspaces.Exclude(excluded, untilMs), CacheLease.AllSlots, _readUpTo + 1);
+        if (keyspaces.Find(name) is not { } keyspace)
+            return CacheLease.AllSlots;
+        ushort slot = CacheLease.SlotOf(key, keyspace.Seed);
+        Invalidate(_marks.TakeUntil(slot, term.Options.CacheWriteIntervalMs, untilMs), slot, _readUpTo + 1);
+        return slot;
     }
 
     public void RemoveHolder(CacheHolder holder)

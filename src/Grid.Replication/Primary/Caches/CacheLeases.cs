@@ -1,3 +1,4 @@
+using Grid.Commands.Transactions;
 using Grid.Formats.Operations;
 using Grid.Replication.Time;
 
@@ -19,14 +20,14 @@ internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
     /// <summary>A session outlasts its lease by this many leases, so that a holder keeps its entries through a short pause.</summary>
     private const int LeasesPerSession = 12;
 
+    /// <summary>After a longer time between two ticks, the primary itself has been stalled, which is not held against a holder.</summary>
+    private const int MaxTickGapMs = 2 * Ticks.EveryMs;
+
     private readonly List<CacheHolder> _holders = [];
     private readonly HolderBars _bars = new();
     private CachedKeyspaces? _keyspaces;
     private CacheInvalidator? _invalidator;
     private long _tickedAtMs;
-
-    /// <summary>The end of the primary's latest stall. The time before it is not held against a holder.</summary>
-    private long _resumedAtMs = long.MinValue;
     private bool _isSuspended;
 
     /// <summary>Whether a client may hold a lease. One that has expired counts until the next tick.</summary>
@@ -71,14 +72,15 @@ internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
     }
 
     /// <summary>Handles a request. The caller must then advance the commit, which its acknowledgement may allow.</summary>
-    public void OnRequest(HolderRequest request, Instant now)
+    /// <returns>Whether it has acknowledged invalidations.</returns>
+    public bool OnRequest(HolderRequest request, Instant now)
     {
         CacheLeaseRequest body = request.Body;
         CacheHolder? holder = Find(request.Client);
         if (body.Number <= holder?.Request.Body.Number)
         {
             Refuse(request, now);
-            return;
+            return false;
         }
 
         if (holder is { IsWaiting: true })
@@ -92,21 +94,22 @@ internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
             holder = null;
         }
 
+        // A request that names an unknown session may have been overtaken by the final one, so it starts none.
         bool isWanted = CountReads(request) && !body.IsFinal;
-        if (holder is null && (!isWanted || (holder = Admit(request, now)) is null))
+        if (holder is null && (!isWanted || body.Session != 0 || (holder = Admit(request, now)) is null))
         {
             Refuse(request, now);
-            return;
+            return false;
         }
 
-        if (body.Session == holder.Session)
-            holder.Acknowledge(body.Acknowledged);
+        bool hasAcknowledged = holder.Acknowledge(body.Acknowledged);
         holder.Request = request;
         holder.IsWaiting = true;
         holder.IsRevoked |= !isWanted;
         _invalidator!.CatchUp(now);
         if (body.Session != holder.Session || holder.HasNews)
             Respond(holder, now);
+        return hasAcknowledged;
     }
 
     /// <summary>Sends the invalidations of the latest mutations.</summary>
@@ -122,15 +125,23 @@ internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
         }
     }
 
-    /// <summary>Makes the holders drop some keyspaces, because a change will be visible before it is in the log (rule C6).</summary>
-    /// <returns>False if a holder may still answer reads of one of them.</returns>
-    public bool TryExclude(UInt128 keyspaces, Instant now)
+    /// <summary>Makes the holders drop the keys that a transaction changes, because it takes effect before it is logged (rule C6).</summary>
+    /// <returns>False if a holder may still answer a read of one of them.</returns>
+    public bool TryWithdraw(Transaction transaction, Instant now)
     {
         if (_invalidator is null)
             return true;
-        _invalidator.Exclude(keyspaces, now.MonotonicMs + (2 * LeaseMs), now);
+        bool isOwed = false;
+        foreach (Entry entry in transaction.Entries)
+        {
+            if (!entry.IsChanged)
+                continue;
+            ushort slot = _invalidator.Withdraw(entry.Keyspace, entry.Key, now.MonotonicMs + MaxAcknowledgementMs, now);
+            isOwed = isOwed || _holders.Exists(holder => holder.Owes(slot, now.MonotonicMs));
+        }
+
         Flush(now);
-        return !_holders.Exists(holder => holder.OwesClear(now.MonotonicMs));
+        return !isOwed;
     }
 
     /// <summary>Revokes all leases, and grants none until <see cref="Resume"/>.</summary>
@@ -150,18 +161,19 @@ internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
     {
         if (_invalidator is null)
             return false;
-        if (now.MonotonicMs - _tickedAtMs > Ticks.RestMs + MaxAcknowledgementMs)
-            _resumedAtMs = now.MonotonicMs;
+        long elapsedMs = now.MonotonicMs - _tickedAtMs;
         _invalidator.CatchUp(now);
         bool isAwaited = false;
         HasLeases = false;
         for (int i = _holders.Count - 1; i >= 0; i--)
         {
             CacheHolder holder = _holders[i];
-            if (holder.BlockingSinceMs(_tickedAtMs) is long sinceMs)
+            if (holder.CountWait(_tickedAtMs, Math.Min(elapsedMs, MaxTickGapMs)) is long waitedMs)
             {
                 isAwaited = true;
-                BarIfLate(holder, sinceMs, now);
+                bool hasLapsed = now.MonotonicMs >= holder.UntilMs && waitedMs > 0 && elapsedMs <= MaxTickGapMs;
+                if (!holder.IsRevoked && (waitedMs >= MaxAcknowledgementMs || hasLapsed))
+                    Bar(holder, waitedMs, now);
             }
 
             if (holder.IsWaiting && (holder.HasNews || IsRenewalDue(holder, now)))
@@ -243,16 +255,11 @@ internal sealed class CacheLeases(PrimaryTerm term, IEntropy entropy)
         HasLeases = false;
     }
 
-    /// <summary>A holder is late if it exceeds its time, or if its lease ends while a write waits for it.</summary>
-    private void BarIfLate(CacheHolder holder, long sinceMs, Instant now)
+    private void Bar(CacheHolder holder, long waitedMs, Instant now)
     {
-        long waitedMs = now.MonotonicMs - Math.Max(sinceMs, _resumedAtMs);
-        bool hasLapsed = sinceMs > _resumedAtMs && waitedMs >= Ticks.EveryMs && now.MonotonicMs >= holder.UntilMs;
-        if (holder.IsRevoked || (waitedMs < MaxAcknowledgementMs && !hasLapsed))
-            return;
         holder.IsRevoked = true;
         int barMs = _bars.Add(holder.Client, term.Options.CacheBarMs, now.MonotonicMs);
-        long totalMs = Math.Max(holder.UntilMs, now.MonotonicMs) - sinceMs;
+        long totalMs = waitedMs + Math.Max(holder.UntilMs - now.MonotonicMs, 0);
         LastDelay = new CacheDelay(holder.Name, now.ToWall(now.UnixMs), [.. holder.Request.Keyspaces.Select(static asked => asked.Name)]);
         term.Output.Report(
             PrimaryEvent.CacheHolderBarred, holder.Name, $"writes wait up to {totalMs} ms for it; it gets no lease for {barMs / 1000} s");

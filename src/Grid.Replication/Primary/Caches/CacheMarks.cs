@@ -38,6 +38,15 @@ internal sealed class CacheMarks
         return holders;
     }
 
+    /// <summary>Removes and returns the marks of a slot, which gets no new ones until a time.</summary>
+    public UInt128 TakeUntil(ushort slot, int intervalMs, long untilMs)
+    {
+        _busyUntilMs[slot] = Math.Max(_busyUntilMs[slot], untilMs + ((long)MaxBurst * intervalMs));
+        UInt128 holders = _holders[slot];
+        _holders[slot] = 0;
+        return holders;
+    }
+
     public void RemoveHolder(UInt128 holder)
     {
         foreach (ref UInt128 holders in _holders.AsSpan())

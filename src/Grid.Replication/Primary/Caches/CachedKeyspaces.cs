@@ -1,5 +1,4 @@
 using Grid.Formats.Operations;
-using Grid.Replication.Copies;
 
 namespace Grid.Replication.Primary.Caches;
 
@@ -13,9 +12,6 @@ internal sealed class CachedKeyspace(string name, long seed)
 
     /// <summary>The bits of the holders that may have its keys.</summary>
     public UInt128 Holders { get; set; }
-
-    /// <summary>The time until which its keys are not marked, so that a transaction can proceed.</summary>
-    public long ExcludedUntilMs { get; set; } = long.MinValue;
 
     /// <summary>The reads that the holders have reported as answered from their caches.</summary>
     public long Hits { get; set; }
@@ -67,22 +63,6 @@ internal sealed class CachedKeyspaces(PrimaryTerm term, long seed)
 
         _routing = routing;
         _options = term.Options;
-        return holders;
-    }
-
-    /// <summary>Stops marking the keys of some <see cref="KeyspaceBits"/> for a while, and returns the holders that must drop them.</summary>
-    public UInt128 Exclude(UInt128 keyspaces, long untilMs)
-    {
-        UInt128 holders = 0;
-        foreach (CachedKeyspace keyspace in _used.Values)
-        {
-            if (!KeyspaceBits.MayContain(keyspaces, keyspace.Name))
-                continue;
-            holders |= keyspace.Holders;
-            keyspace.Holders = 0;
-            keyspace.ExcludedUntilMs = untilMs;
-        }
-
         return holders;
     }
 

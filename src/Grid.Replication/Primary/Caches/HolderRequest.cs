@@ -29,7 +29,7 @@ internal sealed record HolderRequest(object Token, ulong Client, CacheLeaseReque
                 throw new MalformedException("A request for a cache lease contains another operation.");
             body ??= CacheLeaseRequest.Decode(operation.Key);
             string name = Encoding.UTF8.GetString(operation.Keyspace);
-            keyspaces[i] = new RequestedKeyspace(name, !operation.IsRefused, (uint)operation.Cursor, (uint)operation.Delta);
+            keyspaces[i] = new RequestedKeyspace(name, !operation.IsRefused, operation.EntriesMax, operation.BytesMax);
         }
 
         return new HolderRequest(token, header.Client, body!, keyspaces, now);

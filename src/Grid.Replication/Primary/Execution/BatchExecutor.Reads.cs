@@ -45,7 +45,9 @@ internal sealed partial class BatchExecutor
             Value = operation.Kind == OperationKind.Get ? entry.Value : default,
             Version = entry.Version,
             ExpiryUnixMs = run.Now.ToWall(entry.ExpiryUnixMs),
-            Number = MarkForCache(run, keyspace, operation),
+
+            // A hash can end with the expiry of its last field, which the result does not have.
+            Number = entry.Type == EntryType.String ? MarkForCache(run, keyspace, operation) : 0,
         }.Write(run.Reply);
     }
 
