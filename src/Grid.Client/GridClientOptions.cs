@@ -27,8 +27,9 @@ public sealed class GridClientOptions
     public string? Zone { get; set; }
 
     /// <summary>
-    /// The memory limit of the near cache, which serves <see cref="ReadMode.Local"/> reads outside the silos. With 0, those reads go to the
-    /// primaries. The default is 64 MiB; the range is 0 to 64 GiB.
+    /// The memory limit of the near cache, which serves <see cref="ReadMode.Local"/> reads outside the silos, and the reads of keyspaces
+    /// with <see cref="KeyspaceSettings.LeasedCache"/>. With 0, those reads go to the primaries. The default is 64 MiB; the range
+    /// is 0 to 64 GiB.
     /// </summary>
     public long MaxNearCacheBytes { get; set; } = 64L * 1024 * 1024;
 

@@ -39,7 +39,7 @@ else if (args is [GrainFloor.CommandName, string grid, .. string[] floor])
     await GrainFloor.RunAsync(grid, floor);
 else if (args is [FloorCluster.SiloArgument, string firstPort, string index])
     await FloorCluster.RunOrleansSiloAsync(firstPort, index);
-else if (args is [PageCost.CommandName or DeploymentCost.CommandName, ..])
+else if (args is [PageCost.CommandName or InstancesCost.CommandName or DeploymentCost.CommandName, ..])
     Environment.ExitCode = await PageCommand.RunAsync(args[0], args[1..]);
 else if (args is [PageApplication.CommandName, .. string[] settings])
     await PageApplication.RunAsync(settings);

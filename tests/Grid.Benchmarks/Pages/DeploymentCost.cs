@@ -32,7 +32,7 @@ internal sealed class DeploymentCost(PageSetup setup, BenchRun run)
     private async Task<Round> MeasureAsync(string server)
     {
         run.Progress($"starting {server}");
-        await using PageCluster cluster = new(setup);
+        await using PageCluster cluster = new(setup, PageLayout.Default);
         TimeSpan startup = await cluster.StartAsync(server, run.Cancellation);
         await cluster.VisitAllAsync("fill", run.Cancellation);
         await cluster.VisitAllAsync(Route, run.Cancellation);

@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Caching;
+using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Harness.Chaos;
 using Grid.OrleansProviders;
@@ -7,6 +8,7 @@ using Grid.Silo;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Mvc;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -38,18 +40,22 @@ internal static class PageApplication
         builder.Services.AddHealthChecks();
         if (builder.Configuration["Valkey"] is { } valkey)
             UseValkey(builder, ConfigurationOptions.Parse(valkey));
+        else if (builder.Configuration.GetValue<bool>("Client"))
+            builder.AddGridClient().Services.AddGridDistributedCache();
         else
             UseGrid(builder);
 
         await using WebApplication app = builder.Build();
         app.UseExceptionHandler(new ExceptionHandlerOptions { ExceptionHandler = WriteErrorAsync });
         app.MapHealthChecks("/health");
-        app.MapGet("/settled", IsSettledAsync);
+        app.MapGet("/settled/{silos:int}", IsSettledAsync);
         app.MapGet("/fill/{id:int}", FillAsync);
         app.MapGet("/empty/{id:int}", static (int id) => Results.Ok());
         app.MapGet("/page/{id:int}", ReadPageAsync);
-        app.MapGet("/grain/{id:int}", static (int id, IGrainFactory grains) => grains.GetGrain<IVisitsGrain>(id).AddAsync());
-        app.MapGet("/placed-grain/{id:int}", static (int id, IGrainFactory grains) => grains.GetGrain<IPlacedVisitsGrain>(id).AddAsync());
+        app.MapGet("/write/{id:int}", static (int id, IDistributedCache cache) => WriteAsync(cache, id, Random.Shared.Next(EntriesPerPage)));
+        app.MapGet("/grain/{id:int}", static (int id, [FromServices] IGrainFactory grains) => grains.GetGrain<IVisitsGrain>(id).AddAsync());
+        app.MapGet(
+            "/placed-grain/{id:int}", static (int id, [FromServices] IGrainFactory grains) => grains.GetGrain<IPlacedVisitsGrain>(id).AddAsync());
         await app.StartAsync();
         Console.WriteLine(Started);
         await app.WaitForShutdownAsync();
@@ -77,10 +83,10 @@ internal static class PageApplication
         context.Response.WriteAsync($"{context.Features.Get<IExceptionHandlerFeature>()?.Error}");
 
     /// <summary>Returns whether Grid has all its copies and moves no primary, which would leave placed grains behind.</summary>
-    private static async Task<bool> IsSettledAsync(IGrainFactory grains)
+    private static async Task<bool> IsSettledAsync(int silos, [FromServices] IGrainFactory grains)
     {
         ClusterStatus status = await grains.GetGrain<IGridOperatorGrain>(0).GetStatusAsync();
-        return ClusterObserver.FindMissing(status, PageCluster.Instances, static _ => false) is null && status.Rebalance is not { Left: > 0 };
+        return ClusterObserver.FindMissing(status, silos, static _ => false) is null && status.Rebalance is not { Left: > 0 };
     }
 
     private static Task FillAsync(int id, IDistributedCache cache) =>

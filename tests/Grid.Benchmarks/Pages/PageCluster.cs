@@ -11,7 +11,7 @@ using StackExchange.Redis;
 namespace Grid.Benchmarks.Pages;
 
 /// <summary>The instances of <see cref="PageApplication"/>, each in its own network namespace, and their HTTP client.</summary>
-internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
+internal sealed class PageCluster(PageSetup setup, PageLayout layout) : IAsyncDisposable
 {
     public const int Instances = 3;
 
@@ -25,14 +25,16 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
     /// <summary>The time for the last requests to reach an instance that is about to stop.</summary>
     private static readonly TimeSpan StopDelay = TimeSpan.FromMilliseconds(500);
 
-    private static readonly int[] AllHosts = [.. Enumerable.Range(0, Instances)];
+    /// <summary>The hosts of the first silos, or of Valkey.</summary>
+    private static readonly int[] ServerHosts = [.. Enumerable.Range(0, Instances)];
 
     private readonly BenchFolder _folder = BenchFolder.CreatePrivate();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(30) };
-    private readonly List<LoggedProcess> _instances = [];
+    private readonly Dictionary<int, LoggedProcess> _instances = [];
     private readonly List<RedisServer> _servers = [];
     private string[] _settings = [];
-    private volatile int[] _servingHosts = AllHosts;
+    private volatile int[] _servingHosts = [.. Enumerable.Range(layout.FirstServing, layout.Hosts - layout.FirstServing)];
+    private LoggedProcess? _killed;
     private int _seed;
 
     /// <summary>The products on which the application can run.</summary>
@@ -48,7 +50,8 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
         return process.WorkingSet64;
     });
 
-    private int[] ProcessIds => [.. _instances.Select(static instance => instance.Id), .. _servers.Select(static server => server.Id)];
+    private int[] ProcessIds =>
+        [.. _instances.Values.Where(one => one != _killed).Select(static one => one.Id), .. _servers.Select(static server => server.Id)];
 
     /// <summary>Starts the instances on one of the <see cref="Servers"/>, and waits until it has all its copies.</summary>
     /// <returns>The time from the start of the instances until all of them were healthy.</returns>
@@ -58,9 +61,14 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
         if (!isGrid)
             await StartValkeyAsync(cancellation);
         _settings = isGrid ? GridSettings() : [$"--Valkey={EndpointOf(0, ValkeyPort)}"];
+        int[] silos = [.. Enumerable.Range(0, layout.Silos)];
         long began = Stopwatch.GetTimestamp();
-        _instances.AddRange(AllHosts.Select(StartInstance));
-        await Task.WhenAll(AllHosts.Select(host => WaitUntilReadyAsync(host, cancellation)));
+        foreach (int[] hosts in (int[][])[silos, [.. _servingHosts.Except(silos)]])
+        {
+            Array.ForEach(hosts, host => _instances.Add(host, StartInstance(host)));
+            await Task.WhenAll(hosts.Select(host => WaitUntilReadyAsync(host, cancellation)));
+        }
+
         TimeSpan startup = Stopwatch.GetElapsedTime(began);
         await (isGrid ? WaitForGridAsync(cancellation) : WaitForValkeyAsync());
         return startup;
@@ -70,7 +78,8 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
     /// <returns>The time from the signal until the new instance was healthy.</returns>
     public async Task<TimeSpan> RestartAsync(int host, CancellationToken cancellation)
     {
-        _servingHosts = [.. AllHosts.Except([host])];
+        int[] all = _servingHosts;
+        _servingHosts = [.. all.Except([host])];
         await Task.Delay(StopDelay, cancellation);
         long began = Stopwatch.GetTimestamp();
         LoggedProcess stopping = _instances[host];
@@ -80,8 +89,17 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
         _instances[host] = StartInstance(host);
         await stopping.DisposeAsync();
         await WaitUntilReadyAsync(host, cancellation);
-        _servingHosts = AllHosts;
+        _servingHosts = all;
         return Stopwatch.GetElapsedTime(began);
+    }
+
+    /// <summary>Kills an instance, which gets no more requests.</summary>
+    public void KillLastInstance()
+    {
+        LoggedProcess last = _instances[_servingHosts[^1]];
+        _servingHosts = _servingHosts[..^1];
+        last.Kill();
+        _killed = last;
     }
 
     /// <summary>Requests a route for random pages, at random times and instances.</summary>
@@ -98,22 +116,25 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
         0,
         setup.Pages,
         new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = cancellation },
-        async (page, token) => await GetAsync(page % Instances, $"{route}/{page}", token));
+        async (page, token) => await GetAsync(_servingHosts[page % _servingHosts.Length], $"{route}/{page}", token));
 
     public async ValueTask DisposeAsync()
     {
         _http.Dispose();
-        foreach (IAsyncDisposable process in _instances.Concat<IAsyncDisposable>(_servers))
+        foreach (IAsyncDisposable process in _instances.Values.Concat<IAsyncDisposable>(_servers))
             await process.DisposeAsync();
         _folder.Dispose();
     }
 
     private static IPEndPoint EndpointOf(int host, int port) => new(DelaySwitch.AddressOf(host), port);
 
-    private static string[] GridSettings() =>
+    private static string ConnectionTo(int port) =>
+        $"--ConnectionStrings:grid={string.Join(',', ServerHosts.Select(host => EndpointOf(host, port)))}";
+
+    private string[] GridSettings() =>
     [
-        $"--ConnectionStrings:grid={string.Join(',', AllHosts.Select(static host => EndpointOf(host, SiloPort)))}",
-        "--Grid:Profile=Production", "--Grid:DataDirectory=data", "--Security:AllowInsecure=true",
+        ConnectionTo(SiloPort), "--Grid:Profile=Production", "--Grid:DataDirectory=data", "--Security:AllowInsecure=true",
+        .. layout.HasLeasedCache ? ["--Grid:Keyspaces:distributed-cache:LeasedCache=true"] : (string[])[],
     ];
 
     private static async Task WaitForValkeyAsync()
@@ -156,8 +177,9 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
 
     private async Task WaitForGridAsync(CancellationToken cancellation)
     {
-        for (var waited = Stopwatch.StartNew(); await GetAsync(0, "settled", cancellation) != "true"; await Task.Delay(500, cancellation))
+        for (var waited = Stopwatch.StartNew(); await GetAsync(0, $"settled/{layout.Silos}", cancellation) != "true";)
         {
+            await Task.Delay(500, cancellation);
             if (waited.Elapsed > StartTimeout)
                 throw new CommandException(ExitCode.Failed, $"Grid is still moving shards after {StartTimeout.TotalSeconds} s.");
         }
@@ -166,7 +188,7 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
     /// <summary>Starts a Valkey server on each host, of which the first is the primary.</summary>
     private async Task StartValkeyAsync(CancellationToken cancellation)
     {
-        foreach (int host in AllHosts)
+        foreach (int host in ServerHosts)
         {
             IPEndPoint own = EndpointOf(host, ValkeyPort);
             string[] command =
@@ -186,6 +208,7 @@ internal sealed class PageCluster(PageSetup setup) : IAsyncDisposable
             .. setup.Hosts[host].Within, .. OwnProgram.Command(), PageApplication.CommandName, .. _settings,
             $"--urls=http://{EndpointOf(host, HttpPort)}", $"--Silo:Address={DelaySwitch.AddressOf(host)}",
             $"--Silo:SiloPort={SiloPort}", $"--Silo:GatewayPort={GatewayPort}",
+            .. host < layout.Silos ? [] : (string[])["--Client=true", ConnectionTo(GatewayPort)],
         ];
         return LoggedProcess.Start(command, TextWriter.Null, FolderOf(host), PageApplication.Started);
     }

@@ -17,7 +17,7 @@ internal static class PageCommand
     /// <summary>The threads of the load must not spin on the application's cores. The instances keep the default.</summary>
     private const string SpinVariable = "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit";
 
-    /// <summary>Runs <see cref="PageCost"/> or <see cref="DeploymentCost"/>, depending on the name.</summary>
+    /// <summary>Runs <see cref="PageCost"/>, <see cref="InstancesCost"/> or <see cref="DeploymentCost"/>, depending on the name.</summary>
     public static Task<int> RunAsync(string name, string[] args)
     {
         RootCommand command = new("Measure a web application on embedded Grid and on Valkey.");
@@ -48,9 +48,12 @@ internal static class PageCommand
                 using DelaySwitch network = new();
                 await network.StartAsync(setup.Hosts, setup.Hosts[^1], TimeSpan.FromMilliseconds(RoundTripMs));
                 BenchRun inner = run with { Cancellation = cancellation };
-                IEnumerable<object> results = name == PageCost.CommandName
-                    ? await new PageCost(setup, run.GetSeconds(seconds), inner).CompareAsync()
-                    : await new DeploymentCost(setup, inner).CompareAsync();
+                IEnumerable<object> results = await (name switch
+                {
+                    PageCost.CommandName => new PageCost(setup, run.GetSeconds(seconds), inner).CompareAsync(),
+                    InstancesCost.CommandName => new InstancesCost(setup, run.GetSeconds(seconds), inner).CompareAsync(),
+                    _ => new DeploymentCost(setup, inner).CompareAsync(),
+                });
                 return new BenchReport(new { RequestsPerSecond = setup.Rate, RoundTripMs, Rounds = results });
             }
         });
@@ -58,7 +61,7 @@ internal static class PageCommand
     }
 
     private static NetworkNamespace[] HostsOf(string network) =>
-        [.. Enumerable.Range(0, PageCluster.Instances + 1).Select(host => new NetworkNamespace(network, $"page{host}"))];
+        [.. Enumerable.Range(0, PageLayout.MaxHosts + 1).Select(host => new NetworkNamespace(network, $"page{host}"))];
 
     private static async Task<BenchReport> RunInNewNetworkAsync(CancellationToken cancellation)
     {

@@ -20,7 +20,7 @@ internal sealed class PageCost(PageSetup setup, TimeSpan duration, BenchRun run)
     {
         foreach (string server in PageCluster.Servers)
         {
-            await using PageCluster cluster = new(setup);
+            await using PageCluster cluster = new(setup, PageLayout.Default);
             await cluster.StartAsync(server, run.Cancellation);
             await MeasureAsync(server, cluster);
         }

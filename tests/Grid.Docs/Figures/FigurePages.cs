@@ -20,6 +20,7 @@ internal static class FigurePages
         ("everyday", "everyday", FigureTables.Everyday),
         ("embedded", "peak", FigureTables.Embedded),
         ("page", "page", FigureTables.Page),
+        ("instances", "instances", FigureTables.Instances),
         ("placement", "page", FigureTables.Placement),
         ("deployment", "deployment", FigureTables.Deployment),
         ("grains", "grains", FigureTables.Grains),

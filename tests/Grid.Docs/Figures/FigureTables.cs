@@ -73,6 +73,29 @@ internal static class FigureTables
     public static Table<JsonElement> Page(JsonElement[] reports) =>
         Requests(reports.Single(), ("page", "Ten reads"), ("empty", "Empty page"));
 
+    public static Table<JsonElement> Instances(JsonElement[] reports)
+    {
+        JsonElement[] rounds = reports.Single().Items("rounds");
+        Table<JsonElement> table = new(
+            ApplicationSetup(reports.Single()),
+            ("Six embedded", rounds.Of("six")),
+            ("With leases", rounds.Of("six-leased")),
+            ("Three clients", rounds.Of("clients")),
+            ("With leases", rounds.Of("clients-leased")),
+            ("Valkey", rounds.Of("valkey")))
+        {
+            Ratios = [("Six with leases / Valkey", 1, 4), ("Clients with leases / Valkey", 3, 4)],
+        };
+        table.Add("Ten reads: p50, ms", static round => round.Number("p50Us") / 1000, HasRoute("page"));
+        table.Add("Ten reads: p99, ms", static round => round.Number("p99Us") / 1000, HasRoute("page"));
+        table.Add("Ten reads: CPU, % of a core", static round => 100 * round.Number("serverCores"), HasRoute("page"));
+        table.Add("One write: p50, ms", static round => round.Number("p50Us") / 1000, HasRoute("write"));
+        table.Add("Longest write after a client is killed, ms", static round => round.Number("maxUs") / 1000, HasRoute("write-after-kill"));
+        return table;
+
+        static Func<JsonElement, bool> HasRoute(string route) => round => round.Text("route") == route;
+    }
+
     /// <summary>Compares Grid with itself. The attribute has no effect with Valkey, so its two columns show the noise.</summary>
     public static Table<JsonElement> Placement(JsonElement[] reports)
     {

@@ -45,7 +45,8 @@ internal static partial class FaultProfile
         (["OvertakesOwnFill"], plan => HolderFaults(plan) with
         {
             Shards = 1,
-            Keys = 1,
+            Keys = 3,
+            Transactions = 0,
             ThinkMs = 1,
             ChaosMs = 2000,
             CallDelayUsMax = 3000,

@@ -33,8 +33,10 @@ internal sealed partial class Oracle
             Require(
                 term.Times.Was(keyspace, key, visible, visible, state => state.Version == entry.Version),
                 $"C3: client {client.Id} answers {keyspace}/{key} with version {entry.Version:x}, which is outdated at {visible}");
+
+            // An abort in the uncommitted tail has released its keys already.
             Require(
-                !term.Model.Transactions.WrittenKeysBetween(committed, committed).Contains((keyspace, key)),
+                committed < term.End || !term.Model.Transactions.WrittenKeysBetween(committed, committed).Contains((keyspace, key)),
                 $"C5: client {client.Id} answers {keyspace}/{key}, which a prepared transaction writes");
 
             // A holder learns of a jump of its primary's clock with the next lease. A real silo's expiry clock slews instead.

@@ -81,7 +81,7 @@ internal sealed partial class Oracle
             Commit(term, core.Committed, IsAbandoned(core.Record.Lineage));
         if (core.IsDown || !primary.Copy.IsOwnedBy(primary.Token))
             return;
-        if (world.Plan.Replica.ReadLeases)
+        if (world.Plan.Replica.ReadLeases || world.Plan.Primary.LeasedCaches is not null)
             UpdateReaders(core.Transactions, term);
         CheckRequired(core);
         CheckSeal(primary, term);

@@ -34,7 +34,7 @@ internal sealed partial class Oracle
                 foreach (ModelPrepare resolved in log.Prepares.Values.Where(one => one.Id == id && one.IsApplied))
                     RequireDurable(resolved.ResolvedAt!.Value, resolved.IsPersisted);
                 break;
-            case TransactionMessageKind.Validate when world.Plan.Replica.ReadLeases:
+            case TransactionMessageKind.Validate when world.Plan.Replica.ReadLeases || world.Plan.Primary.LeasedCaches is not null:
                 OnValidate(primary, term, receiver, message);
                 break;
             case TransactionMessageKind.Validated:
