@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using Grid.Client.Telemetry;
 using Grid.Node.Copies;
-using Grid.Transport.Telemetry;
 
 namespace Grid.Silo.Events;
 

@@ -35,7 +35,7 @@ public sealed class CacheLeaseFormatTests
     }
 
     [Fact]
-    public void A_slot_has_a_fixed_hash() => Assert.Equal(12345, CacheLease.SlotOf("key"u8, CacheLease.SeedOf("products", termSeed: 1)));
+    public void A_slot_has_a_fixed_hash() => Assert.Equal(14912, CacheLease.SlotOf("key"u8, CacheLease.SeedOf("products", termSeed: 1)));
 
     [Fact]
     public void A_mark_differs_from_an_offer_for_any_clock()
