@@ -126,7 +126,7 @@ internal sealed partial class ClusterSearch(
 
         List<IPEndPoint> asked = seeds.Others;
         if (Election is not null)
-            asked = BeginRound(Election, seeds.IsFirst ? [.. asked, settings.Address] : asked);
+            asked = BeginRound(Election, seeds.IsFirst && !settings.IsDataless ? [.. asked, settings.Address] : asked);
         VoterHandshake?[] handshakes =
             await Task.WhenAll(asked.Select(silo => peers.HandshakeAsync(AddressOf(silo), cancellation))).ConfigureAwait(false);
         VoterHandshake[] responses = [.. handshakes.Where((_, index) => seeds.Others.Contains(asked[index])).OfType<VoterHandshake>()];
@@ -161,9 +161,9 @@ internal sealed partial class ClusterSearch(
             throw new OrleansConfigurationException($"This silo cannot find its cluster: {WhyWrongPorts(gateways)}.");
 
         int missing = (seeds.Silos / 2) - handshakes.Count(silo => silo is { SupersededBy: null } && settings.Matches(silo));
-        bool isConfirmed = Election is null
+        bool isConfirmed = !settings.IsDataless && (Election is null
             ? seeds.IsFirst && missing <= 0
-            : await EndRoundAsync(Election, seeds, asked, handshakes, cancellation).ConfigureAwait(false);
+            : await EndRoundAsync(Election, seeds, asked, handshakes, cancellation).ConfigureAwait(false));
         HostPort? silent = isConfirmed ? await AskRememberedAsync(cancellation).ConfigureAwait(false) : null;
         if (isConfirmed && silent is null)
             return null;
@@ -242,6 +242,8 @@ internal sealed partial class ClusterSearch(
 
     private string WhyNot(bool isFirst, int missing, HostPort? silent) => silent is { } silo
         ? $"silo {silo} from this silo's previous cluster does not respond and is not known to have stopped. Wait until it responds, or stop it to start a new cluster; if its machine is permanently gone, delete {remembered.Place}"
+        : settings.IsDataless
+            ? "this silo has Grid:HoldsData=false, so it never bootstraps one. Start the silos that hold data, and use them as seeds"
         : Election is not null ? Election.Obstacle
         : isFirst
             ? $"{missing} more of the seed silos {string.Join(", ", settings.Silos)} must confirm that they know no cluster before this silo bootstraps one"

@@ -46,9 +46,13 @@ internal sealed class RecoverySurveyor(RegisterNode node, HostPort? name)
     /// <summary>Contacts the voters, the members and the listed addresses.</summary>
     /// <param name="set">The voter set that this silo uses.</param>
     /// <param name="members">The rows of the membership table.</param>
+    /// <param name="isDataless">Returns whether a member holds no data. Its address does not count toward a majority.</param>
     /// <param name="cancellation">Cancels the survey.</param>
-    public async Task<RecoverySurvey> SurveyAsync(VoterSet set, IReadOnlyCollection<ClusterMember> members, CancellationToken cancellation)
+    public async Task<RecoverySurvey> SurveyAsync(
+        VoterSet set, IReadOnlyCollection<ClusterMember> members, Func<SiloAddress, bool> isDataless, CancellationToken cancellation)
     {
+        IEnumerable<string> dataless =
+            members.Where(member => member.Status != SiloStatus.Dead && isDataless(member.SiloAddress)).Select(AddressOf);
         string[] living = [.. members.Where(static member => member.Status != SiloStatus.Dead).Select(AddressOf).Distinct()];
         VoterSet?[] known = [set, node.Successor, node.Voter.Set, .. Handshakes.Values.Where(node.IsMember).Select(static silo => silo.Set)];
         VoterSet newest = known.OfType<VoterSet>().MaxBy(static one => one.Number)!;
@@ -66,7 +70,7 @@ internal sealed class RecoverySurveyor(RegisterNode node, HostPort? name)
             Silent = [.. contacts.Where(static silo => silo.Port == PortState.Silent).Select(static silo => silo.Address)],
             Members = living,
             Dead = [.. members.Select(AddressOf).Except(living)],
-            Listed = Listed,
+            Listed = [.. Listed.Except(dataless)],
             HasLookupFailed = _hasLookupFailed,
         };
     }
@@ -74,7 +78,11 @@ internal sealed class RecoverySurveyor(RegisterNode node, HostPort? name)
     private static string AddressOf(ClusterMember member) => member.SiloAddress.Endpoint.ToString();
 
     private SurveyedSilo Describe(VoterHandshake silo) => new(
-        silo.Voter.Id, node.IsMember(silo) ? silo.Set : null, silo.VotesIn, silo.IsLeaving, node.IsForeign(silo) ? null : silo.Recovery);
+        silo.Voter.Id,
+        node.IsMember(silo) ? silo.Set : null,
+        silo.VotesIn,
+        silo.IsLeaving || silo.IsDataless,
+        node.IsForeign(silo) ? null : silo.Recovery);
 
     private async Task<Contact> ContactAsync(string address, CancellationToken cancellation)
     {

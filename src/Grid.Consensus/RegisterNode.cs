@@ -119,7 +119,10 @@ internal sealed class RegisterNode : IAsyncDisposable
         Seeds = _search.Seeds,
         Voter = Self,
         IsDurable = Voter.IsDurable,
-        Trouble = Voter.Trouble,
+
+        // Silos before version 0.8.0 ignore the flag, but give no vote to a silo that reports trouble.
+        Trouble = Voter.Trouble ?? (Settings.IsDataless && Voter.Set?.Find(Voter.Id) is null ? "the silo holds no data" : null),
+        IsDataless = Settings.IsDataless,
         VotesIn = Voter.Set?.Number ?? 0,
         IsLeaving = IsDraining || IsLeaving,
         Set = Withheld ?? _client.Set ?? Voter.Set,

@@ -36,6 +36,9 @@ internal sealed record RegisterSettings
     /// <summary>The number of silos that a new cluster waits for.</summary>
     public int ExpectedSilos { get; init; } = 1;
 
+    /// <summary>Whether the silo holds no data. It never bootstraps, and votes only from a renewal until another silo can.</summary>
+    public bool IsDataless { get; init; }
+
     /// <summary>Whether the cluster may start again empty after all of its silos have stopped.</summary>
     public bool IsCache { get; init; }
 

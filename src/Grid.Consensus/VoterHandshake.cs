@@ -26,8 +26,12 @@ internal sealed record VoterHandshake
     /// <summary>Whether the voter persists its state to disk.</summary>
     public bool IsDurable { get; init; }
 
-    /// <summary>The disk error that prevents voting, or null.</summary>
+    /// <summary>The reason why the silo cannot vote, usually a disk error, or null.</summary>
     public string? Trouble { get; init; }
+
+    /// <inheritdoc cref="RegisterSettings.IsDataless"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsDataless { get; init; }
 
     /// <summary>The number of the voter set in which the silo votes or last voted; 0 if none.</summary>
     public long VotesIn { get; init; }

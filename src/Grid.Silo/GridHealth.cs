@@ -92,11 +92,11 @@ public sealed class GridHealth
             problems.Add("the silo is suspended until it reaches the other silos again");
         else if (includesWait && !HasJoined)
             problems.Add($"the silo has not joined the cluster yet, or has left it{((_disk.Restoring ?? _voters?.Waiting) is { } why ? $": {why}" : "")}");
-        else if (includesWait && _fill.Obstacle() is { } missing)
+        else if (includesWait && _membership.HoldsData && _fill.Obstacle() is { } missing)
             problems.Add(missing);
         if (HasJoined && !_role.Leaves)
             problems.AddRange(_resources.GetPortObstacles());
-        if (_voters?.Obstacle() is { } voters && !SharedDiskFault.IsPossible(_voters.Last))
+        if (_membership.HoldsData && _voters?.Obstacle() is { } voters && !SharedDiskFault.IsPossible(_voters.Last))
             problems.Add(voters);
         if (_role.DrainsByHand)
             problems.Add("the silo is draining at an operator's request");
@@ -108,7 +108,7 @@ public sealed class GridHealth
             problems.AddRange(FindShardProblems());
         if (Stall() is { } stall)
             problems.Add(stall);
-        if (includesShared && HasJoined && !_role.Leaves && _calls?.Obstacle() is { } failing)
+        if (includesShared && HasJoined && !_role.Leaves && (_membership.Current.MissingData ?? _calls?.Obstacle()) is { } failing)
             problems.Add(failing);
         return problems;
     }
@@ -135,7 +135,7 @@ public sealed class GridHealth
     /// <summary>A hung silo may never release a copy's lock, so a locked copy is assumed to have data.</summary>
     private bool IsLastCopy(HostedCopy hosted)
     {
-        IReadOnlyList<string> alive = _membership.Current.Alive;
+        IReadOnlyList<string> alive = _membership.Current.Data.Alive;
         bool hasOtherCopy = hosted.Primary is { } primary
             ? primary.Record.Members.Any(member => alive.Contains(member.Silo))
             : alive.Count > 1;

@@ -36,6 +36,9 @@ public sealed partial class GridOptions
         set => _nodeLeftDelayMs = value;
     }
 
+    /// <summary>Whether <see cref="DataDirectory"/> is set and applies to this silo.</summary>
+    internal bool UsesDataDirectory => HoldsData && DataDirectory.Length > 0;
+
     /// <summary>
     /// How far the disk may fall behind before it counts as failing, in milliseconds. Always longer than the flush interval.
     /// </summary>
@@ -53,6 +56,9 @@ public sealed partial class GridOptions
     /// </summary>
     /// <param name="silo">The silo's endpoint.</param>
     /// <param name="kind">The name within the subdirectory.</param>
-    /// <returns>Null if there is no data directory.</returns>
-    internal string? FolderOf(IPEndPoint silo, string kind) => DataDirectory.Length == 0 ? null : Path.GetFullPath(Path.Combine(DataDirectory, $"{SiloFolderPrefix}{silo.Port}", kind));
+    /// <returns>Null unless the silo uses a data directory.</returns>
+    internal string? FolderOf(IPEndPoint silo, string kind) => UsesDataDirectory ? Path.Combine(FolderOfPort(silo.Port), kind) : null;
+
+    /// <summary>Returns the full path of the subdirectory of <see cref="DataDirectory"/> for a silo port.</summary>
+    internal string FolderOfPort(int port) => Path.GetFullPath(Path.Combine(DataDirectory, $"{SiloFolderPrefix}{port}"));
 }

@@ -254,6 +254,13 @@ public sealed partial class GridOptions
     public int Weight { get; set; } = 100;
 
     /// <summary>
+    /// Whether the silo holds copies and votes on the cluster metadata. If false, it forwards all calls to the other silos, ignores
+    /// <see cref="DataDirectory"/> and never bootstraps a cluster, so starting or stopping it moves no data.
+    /// </summary>
+    [Setting(FixedBecause = "it is read when the silo starts")]
+    public bool HoldsData { get; set; } = true;
+
+    /// <summary>
     /// Whether copies and primaries are rebalanced across silos automatically. If false, they move only off draining silos. The setting on
     /// the silo that leads the rebalance applies.
     /// </summary>

@@ -127,6 +127,7 @@ public static class GridSiloExtensions
         services.AddSingleton<SiloExaminer>();
         services.AddSingleton<SiloResources>();
         services.AddSingleton<IConfigurationValidator, ProfileValidator>();
+        services.AddSingleton<IConfigurationValidator, DatalessValidator>();
         services.AddLoop<ProfileNotice>();
         services.AddSingleton<SiloRole>();
         services.AddSingleton<AwaitedSilos>();

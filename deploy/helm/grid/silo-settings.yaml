@@ -85,6 +85,7 @@ Grid:ReplicaReads: reload
 Grid:PollTimeoutMs: reload
 Grid:RecordStorage: restart
 Grid:Weight: reload
+Grid:HoldsData: restart
 Grid:Rebalance: reload
 Grid:PrimaryAffinity: reload
 Grid:RebalanceDelayMs: reload

@@ -22,10 +22,12 @@ groups:
 
       - alert: GridSiloDown
         # Silos that export through a collector have no "up" series. For those, detect metrics that stop while the silo was still ready.
+        # A silo without data may vanish at any time.
         expr: |
           up{job=~"(.+/)?grid"} == 0
             or last_over_time(grid_silo_ready[1h]) == 1 unless on (grid_cluster, cluster, namespace, job, instance)
-              ((grid_silo_ready and last_over_time(grid_silo_ready[150s])) or last_over_time(up[1h]))
+              ((grid_silo_ready and last_over_time(grid_silo_ready[150s])) or last_over_time(up[1h])
+                or last_over_time(grid_silo_dataless[1h]) == 1)
         for: 1m
         labels:
           severity: critical

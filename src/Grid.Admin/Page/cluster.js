@@ -105,8 +105,9 @@ function siloCard(overview, silo, place, redraw) {
   const known = state.samples.get(silo.address);
   const last = known?.samples.at(-1);
   const silent = state.silent.includes(silo.address);
-  const word = silent ? "No response" : silo.draining ? "Draining" : silo.demotionReason ? "Demoted" : silo.state;
-  const mood = silent ? "bad" : word === "Active" ? "good" : "warn";
+  const word = silent ? "No response" : silo.draining ? "Draining" : silo.demotionReason ? "Demoted"
+    : silo.state === "NoData" ? "Active, no data" : silo.state;
+  const mood = silent ? "bad" : word.startsWith("Active") ? "good" : "warn";
   const held = overview.shards.map(shard => ({ shard, copy: shard.copies.find(copy => copy.silo === place) })).filter(one => one.copy);
   const share = last && known.limit ? last.processBytes / known.limit : 0;
   return h("article", { key: silo.address, class: "silo", "data-silo": silo.name, "aria-label": `Silo ${silo.name}, ${word}` },

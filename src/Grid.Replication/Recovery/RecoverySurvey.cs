@@ -18,7 +18,7 @@ internal sealed record RecoveryState(long AgreedSet, bool KnowsCluster, long Hig
 /// <param name="VoterId">The ID of its voter, which no other process has had.</param>
 /// <param name="Set">The voter set that it uses, or null if it is not a member of this cluster.</param>
 /// <param name="VotesIn">The number of the set in which it votes or last voted; 0 if none.</param>
-/// <param name="IsLeaving">Whether it is stopping.</param>
+/// <param name="IsLeaving">Whether it is stopping or holds no data, so that it renews the metadata only if no other member can.</param>
 /// <param name="State">Its part in the recovery, or null if it takes none.</param>
 internal sealed record SurveyedSilo(Guid VoterId, VoterSet? Set, long VotesIn, bool IsLeaving, RecoveryState? State);
 

@@ -30,11 +30,14 @@ internal sealed record Suspensions(long Version, ImmutableArray<string> Silos)
     /// <param name="silo">The unresponsive silo.</param>
     /// <param name="witnesses">The silos, including the caller, that get no response from it and that know this version.</param>
     /// <param name="members">The active members of the cluster, including the suspended ones.</param>
-    public Suspensions? Suspend(string silo, IEnumerable<string> witnesses, IReadOnlyCollection<string> members)
+    /// <param name="dataSilos">The members that hold data, or null for all. Only they count toward the quorum and its size.</param>
+    public Suspensions? Suspend(
+        string silo, IEnumerable<string> witnesses, IReadOnlyCollection<string> members, IReadOnlyCollection<string>? dataSilos = null)
     {
-        string[] working = [.. members.Except(Silos)];
-        int votes = witnesses.Intersect(working).Count(witness => witness != silo);
-        return working.Contains(silo) && votes >= Quorum(working.Length) ? Next(Silos.Add(silo), members) : null;
+        string[] deciding = [.. (dataSilos ?? members).Except(Silos)];
+        int votes = witnesses.Intersect(deciding).Count(witness => witness != silo);
+        bool isWorking = members.Contains(silo) && !Contains(silo);
+        return isWorking && votes > 0 && votes >= Quorum(deciding.Length) ? Next(Silos.Add(silo), members) : null;
     }
 
     /// <summary>
@@ -43,11 +46,15 @@ internal sealed record Suspensions(long Version, ImmutableArray<string> Silos)
     /// </summary>
     /// <param name="witnesses">The witnesses of each unresponsive silo, as for <see cref="Suspend"/>.</param>
     /// <param name="members">The active members of the cluster, including the suspended ones.</param>
-    public Suspensions? SuspendAll(IReadOnlyDictionary<string, List<string>> witnesses, IReadOnlyCollection<string> members)
+    /// <param name="dataSilos">The members that hold data, or null for all.</param>
+    public Suspensions? SuspendAll(
+        IReadOnlyDictionary<string, List<string>> witnesses,
+        IReadOnlyCollection<string> members,
+        IReadOnlyCollection<string>? dataSilos = null)
     {
         Suspensions next = this;
         foreach ((string silo, List<string> confirming) in witnesses)
-            next = next.Suspend(silo, confirming, members) ?? next;
+            next = next.Suspend(silo, confirming, members, dataSilos) ?? next;
         return next.Version == Version ? null : next with { Version = Version + 1 };
     }
 

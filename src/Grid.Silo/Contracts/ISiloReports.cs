@@ -8,6 +8,9 @@ internal interface ISiloReports
     /// <summary>A number that increases whenever a silo reports a change.</summary>
     long Changes { get; }
 
+    /// <summary>Whether a silo with data has a data directory, or may have one because it has not reported yet.</summary>
+    bool HasDisks { get; }
+
     /// <summary>Returns the shards whose primaries are on a silo, or null if the silo has not reported them and must be polled.</summary>
     int[]? FindPrimaries(string silo);
 

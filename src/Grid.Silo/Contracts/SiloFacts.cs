@@ -60,6 +60,11 @@ internal readonly record struct SiloFacts(
     /// <summary>Whether the silo has a data directory that works; false before version 0.8.0.</summary>
     [Id(61)] public bool IsOnDisk { get; init; }
 
+    /// <summary>
+    /// Whether the silo never holds data. It also reports <see cref="Draining"/>, so that silos before 0.8.0 give it no copies.
+    /// </summary>
+    [Id(70)] public bool IsDataless { get; init; }
+
     /// <summary>Whether nothing has read the silo's replicas recently.</summary>
     [Id(19)] public bool AreReplicasUnread { get; init; }
 

@@ -45,6 +45,9 @@ internal sealed class MembershipEvents(SiloMembership membership, EventRing even
             case MemberStatus.ShuttingDown or MemberStatus.Stopping when before is MemberStatus.Active:
                 events.AddSilo(EventKind.SiloLeft, EventSeverity.Info, $"{member.Name} is leaving the cluster", silo, member.Name);
                 break;
+            case MemberStatus.Dead when before is MemberStatus.Active or MemberStatus.Joining && membership.IsDataless(silo):
+                events.AddSilo(EventKind.SiloLeft, EventSeverity.Info, $"{member.Name}, which held no data, is gone", silo, member.Name);
+                break;
             case MemberStatus.Dead when before is MemberStatus.Active or MemberStatus.Joining:
                 events.AddSilo(EventKind.SiloDead, EventSeverity.Error, $"{member.Name} is dead", silo, member.Name);
                 break;

@@ -14,7 +14,7 @@ namespace Grid.Silo.Features;
 internal sealed class RegionHost(
     SiloMembership membership, GridSettings settings, ClusterKeyspaces definitions, IGrainFactory grains, TimeProvider time) : IRegionHost
 {
-    public IReadOnlyList<string> ReachableSilos => membership.Current.Reachable;
+    public IReadOnlyList<string> ReachableSilos => membership.Current.Data.Reachable;
 
     public KeyspaceFacts FactsOf(RoutedKeyspace keyspace)
     {

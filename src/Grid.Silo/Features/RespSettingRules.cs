@@ -25,7 +25,7 @@ internal static class RespSettingRules
             yield return $"Grid:RespSentinelName is '{options.RespSentinelName}'; ASCII characters without spaces are expected, such as mymaster.";
         if (ProblemOf(options.RespKeyspaces) is { } problem)
             yield return $"Grid:RespDatabases is '{options.RespDatabases}'; {problem}";
-        if (options.RespPersistedWrites && options.DataDirectory.Length == 0)
+        if (options is { RespPersistedWrites: true, HoldsData: true, DataDirectory.Length: 0 })
             yield return "Grid:RespPersistedWrites is true, but Grid:DataDirectory is empty; set a data directory on every silo.";
         if (options.RespKeyspaceEvents.Length > 0 && !AreEventClasses(options.RespKeyspaceEvents))
             yield return $"Grid:RespKeyspaceEvents is '{options.RespKeyspaceEvents}'; only the letters KEAg$lshztxedn are supported.";

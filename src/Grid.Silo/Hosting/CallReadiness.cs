@@ -37,7 +37,7 @@ internal sealed class CallReadiness(
     public string? Obstacle()
     {
         GridOptions options = settings.Current;
-        IReadOnlyList<string> active = membership.Current.Active;
+        IReadOnlyList<string> active = membership.Current.Data.Active;
         if (bootstrap.Known is null)
             return $"the new cluster has no shards yet; it has {active.Count} of {options.BootstrapSilos} silos (Grid:BootstrapSilos)";
         if (active.Count <= options.MinInSync)

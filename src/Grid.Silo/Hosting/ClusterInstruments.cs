@@ -17,6 +17,7 @@ internal sealed class ClusterInstruments(IMeterFactory meters, GridSettings sett
             meter.CreateObservableGauge("grid.cluster.shards", CountShards, "{shard}", "Configured shards of the cluster.");
             meter.CreateObservableGauge("grid.cluster.copies", CountCopies, "{copy}", "Configured copies of all shards.");
             meter.CreateObservableGauge("grid.restore.keyspaces", CountClosed, "{keyspace}", "Keyspaces that a restore has closed.");
+            meter.CreateObservableGauge("grid.silo.dataless", IsDataless, "{silo}", "1 if the silo never holds data, otherwise 0.");
             return Task.CompletedTask;
         });
 
@@ -26,6 +27,8 @@ internal sealed class ClusterInstruments(IMeterFactory meters, GridSettings sett
         sdk.WarnOnce();
         return settings.Current.ShardCount;
     }
+
+    private int IsDataless() => settings.Current.HoldsData ? 0 : 1;
 
     private int CountCopies() => settings.Current.ShardCount * (settings.Current.Replicas + 1);
 

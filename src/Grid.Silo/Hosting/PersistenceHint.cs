@@ -10,7 +10,7 @@ internal sealed partial class PersistenceHint(IOptions<GridOptions> options, ILo
 {
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        if (environment?.IsDevelopment() == true && options.Value.DataDirectory.Length == 0)
+        if (environment?.IsDevelopment() == true && options.Value is { HoldsData: true, DataDirectory.Length: 0 })
             LogInMemoryOnly();
         return Task.CompletedTask;
     }

@@ -45,9 +45,9 @@ internal sealed record ProductionRequirements
 
     private IEnumerable<string> FindMissing()
     {
-        if (string.IsNullOrWhiteSpace(Grid.DataDirectory))
+        if (Grid.HoldsData && string.IsNullOrWhiteSpace(Grid.DataDirectory))
             yield return "A data directory: set Grid:DataDirectory, for example to /var/lib/grid.";
-        if (HasAnyPort)
+        if (Grid.HoldsData && HasAnyPort)
             yield return "A fixed Silo:SiloPort: with 0, a restarted silo does not find its data.";
         if (UsesDevelopmentClustering)
             yield return "A metadata store that survives the loss of a silo: use embedded clustering instead of development clustering.";

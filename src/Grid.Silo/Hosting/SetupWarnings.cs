@@ -35,7 +35,7 @@ internal sealed class SetupWarnings(
 
     public IEnumerable<string> BeforeJoining()
     {
-        if (grid.Value.HasServerMemoryShare)
+        if (grid.Value is { HasServerMemoryShare: true, HoldsData: true })
             yield return DataTakesHeap;
         if (grid.Value is { RecoverUnattended: true, IsMemoryCache: false })
             yield return RecoveryIsLimited;
@@ -43,7 +43,7 @@ internal sealed class SetupWarnings(
             yield return risk;
         foreach (string ignored in setup.IsManual ? ManualSilo.FindIgnoredKeys(settings, grid.Value, cluster.Value, endpoints.Value) : [])
             yield return ignored;
-        if (embeddedStore is { Silos.Count: > 0 } && grid.Value is { Profile: GridProfile.Cache, DataDirectory.Length: 0 })
+        if (embeddedStore is { Silos.Count: > 0 } && grid.Value is { IsMemoryCache: true, HoldsData: true })
             yield return TokensCanDecrease;
         if (setup.UsesEmbeddedStore || setup.UsesDevelopmentClustering)
             yield break;
@@ -60,9 +60,9 @@ internal sealed class SetupWarnings(
     {
         if (restart.Warning is { } needsOperator)
             return needsOperator;
-        if (embeddedStore is not { Silos.Count: > 0 and var seeds } || grid.Value.RecoversWithoutProof)
+        if (embeddedStore is not { Silos.Count: > 0 and var seeds } || grid.Value.RecoversWithoutProof || !grid.Value.HoldsData)
             return null;
-        int expected = Math.Max(Math.Max(seeds, grid.Value.BootstrapSilos), membership.Current.Joined.Count);
+        int expected = Math.Max(Math.Max(seeds, grid.Value.BootstrapSilos), membership.Current.Data.Joined.Count);
         return expected >= MinSilosForFailover
             ? null
             : "The cluster has fewer than three instances so far, and stores its metadata itself. Two instances don't survive a crash: " +

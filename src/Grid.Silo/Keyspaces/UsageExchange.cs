@@ -63,7 +63,7 @@ internal sealed partial class UsageExchange(
         await foreach (ClusterMembershipSnapshot _ in membership.Updates.WithCancellation(stopping))
         {
             // A round calls all silos, and most versions of the membership only add a vote or a joining silo.
-            SiloMembership.View view = membership.Current;
+            SiloMembership.View view = membership.Current.Data;
             bool isSame = known is not null && view.Joined.SequenceEqual(known.Joined) && view.Active.SequenceEqual(known.Active);
             known = view;
             if (FindPeers().Any(silo => siloFacts.Find(silo) is null))
@@ -101,7 +101,7 @@ internal sealed partial class UsageExchange(
         Ledger.EndRound();
     }
 
-    private string[] FindPeers() => [.. membership.Current.Joined.Where(silo => silo != membership.Local)];
+    private string[] FindPeers() => membership.HoldsData ? [.. membership.Current.Data.Joined.Where(silo => silo != membership.Local)] : [];
 
     private async Task CallAsync(string silo, UsageMessage own)
     {

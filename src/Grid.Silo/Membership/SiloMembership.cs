@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Grid.Replication.Suspension;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Membership;
 
@@ -15,12 +16,22 @@ internal sealed class SiloMembership(
     IClusterMembershipService membership,
     ILocalSiloDetails local,
     TaskCreationOptions subscribers = TaskCreationOptions.RunContinuationsAsynchronously,
-    ExcludedSilos? exclusions = null)
+    ExcludedSilos? exclusions = null,
+    IOptions<GridOptions>? options = null)
 {
+    /// <summary>A silo announces itself while it joins, so its row appears within this many versions of the membership table.</summary>
+    private const int MaxVersionsWithoutRow = 100;
+
     private readonly Lock _lock = new();
     private readonly ExcludedSilos _excluded = exclusions ?? new();
     private View _view = new(default, Suspensions.None, [], [], [], []);
     private Suspensions _suspensions = Suspensions.None;
+
+    /// <summary>The silos without data, each with the membership version at which that became known.</summary>
+    private ImmutableDictionary<SiloAddress, long> _dataless = options is { Value.HoldsData: false }
+        ? ImmutableDictionary<SiloAddress, long>.Empty.Add(local.SiloAddress, long.MaxValue)
+        : [];
+
     private TaskCompletionSource _filtersChanged = new(subscribers);
     private CancellationTokenSource _nextSuspension = new();
 
@@ -33,6 +44,9 @@ internal sealed class SiloMembership(
     /// <summary>The address of this silo, which also identifies its copies.</summary>
     public string Local { get; } = local.SiloAddress.ToParsableString();
 
+    /// <summary>Whether this silo may hold copies; see <see cref="GridOptions.HoldsData"/>.</summary>
+    public bool HoldsData => !IsDataless(local.SiloAddress);
+
     /// <summary>This silo's current view of the cluster. Returns the same instance until the view changes.</summary>
     public View Current
     {
@@ -41,11 +55,17 @@ internal sealed class SiloMembership(
             ClusterMembershipSnapshot snapshot = membership.CurrentSnapshot;
             Suspensions suspensions = Volatile.Read(ref _suspensions);
             ImmutableHashSet<SiloAddress> excluded = _excluded.Silos;
+            ImmutableDictionary<SiloAddress, long> dataless = Volatile.Read(ref _dataless);
             View view = Volatile.Read(ref _view);
-            bool hasSameFilters = ReferenceEquals(view.Suspensions, suspensions) && ReferenceEquals(view.Excluded, excluded);
+            bool hasSameFilters = ReferenceEquals(view.Suspensions, suspensions)
+                && ReferenceEquals(view.Excluded, excluded)
+                && ReferenceEquals(view.Dataless, dataless);
             if (view.Version == snapshot.Version && view.Members.Count > 0 && hasSameFilters)
                 return view;
-            view = View.Of(Without(snapshot, excluded), suspensions) with { Excluded = excluded };
+            snapshot = Without(snapshot, excluded);
+            view = View.Of(snapshot, suspensions) with { Excluded = excluded, Dataless = dataless };
+            if (!dataless.IsEmpty)
+                view = view with { Data = View.Of(Without(snapshot, [.. dataless.Keys]), suspensions) };
             Volatile.Write(ref _view, view);
             return view;
         }
@@ -81,6 +101,29 @@ internal sealed class SiloMembership(
         lock (_lock)
         {
             _excluded.Silos = _excluded.Silos.Intersect(membership.CurrentSnapshot.Members.Keys).Add(silo);
+            Interlocked.Exchange(ref _filtersChanged, new(subscribers)).SetResult();
+        }
+    }
+
+    /// <summary>Returns whether a silo is known to hold no data. That stays known after its death.</summary>
+    public bool IsDataless(SiloAddress silo) => Volatile.Read(ref _dataless).ContainsKey(silo);
+
+    /// <inheritdoc cref="IsDataless(SiloAddress)"/>
+    public bool IsDataless(string silo) => IsDataless(SiloAddress.FromParsableString(silo));
+
+    /// <summary>Removes a silo from <see cref="View.Data"/> for good, and forgets those that have left the membership table.</summary>
+    public void MarkDataless(string silo)
+    {
+        if (IsDataless(silo))
+            return;
+        lock (_lock)
+        {
+            ClusterMembershipSnapshot snapshot = membership.CurrentSnapshot;
+            long version = Math.Max(snapshot.Version.Value, 0);
+            IEnumerable<SiloAddress> gone = _dataless
+                .Where(known => known.Value < version - MaxVersionsWithoutRow && !snapshot.Members.ContainsKey(known.Key))
+                .Select(static known => known.Key);
+            Volatile.Write(ref _dataless, _dataless.RemoveRange(gone).SetItem(SiloAddress.FromParsableString(silo), version));
             Interlocked.Exchange(ref _filtersChanged, new(subscribers)).SetResult();
         }
     }
@@ -169,6 +212,17 @@ internal sealed class SiloMembership(
     {
         /// <summary>The members of the Orleans cluster that run without Grid. No other list has them.</summary>
         public ImmutableHashSet<SiloAddress> Excluded { get; init; } = [];
+
+        /// <summary>The same view without the silos that hold no data. Placement and the quorums of failure detection use it.</summary>
+        internal View Data { get => field ?? this; init; }
+
+        /// <summary>The value from which <see cref="Data"/> was derived.</summary>
+        internal ImmutableDictionary<SiloAddress, long> Dataless { get; init; } = [];
+
+        /// <summary>The reason why no shard can be served if only silos without data are running; otherwise null.</summary>
+        public string? MissingData => Alive.Count > 0 && Data.Alive.Count == 0
+            ? "no silo that holds data is running, and the others have Grid:HoldsData=false; start the silos that hold data"
+            : null;
 
         /// <summary>The joined silos that are suspended.</summary>
         public IReadOnlyList<string> Suspended { get; } = [.. Joined.Except(Active)];

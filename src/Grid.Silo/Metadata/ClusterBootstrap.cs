@@ -147,9 +147,9 @@ internal sealed partial class ClusterBootstrap(
     {
         if (Known is not null || (await _store.ReadAsync()).State.Bootstrapped)
             return null;
-        if (_refusal is { } refusal)
+        if ((_refusal ?? membership.Current.MissingData) is { } refusal)
             return refusal;
-        int wanted = settings.Current.BootstrapSilos, active = membership.Current.Active.Count;
+        int wanted = settings.Current.BootstrapSilos, active = membership.Current.Data.Active.Count;
         return active < wanted
             ? string.Create(CultureInfo.InvariantCulture, $"the new cluster is waiting for {wanted} silos ({GridConstants.ConfigurationSection}:{nameof(GridOptions.BootstrapSilos)}), {active} so far")
             : "the new cluster's shards are being created";
@@ -201,7 +201,7 @@ internal sealed partial class ClusterBootstrap(
             return true;
         }
 
-        if (await IsOfOthersAsync(state))
+        if (!membership.HoldsData || await IsOfOthersAsync(state))
             return false;
         if (CopyReports.CountRestored(host) is int restored and > 0)
         {
@@ -210,7 +210,7 @@ internal sealed partial class ClusterBootstrap(
             return true;
         }
 
-        int active = membership.Current.Active.Count;
+        int active = membership.Current.Data.Active.Count;
         if (active < settings.Current.BootstrapSilos)
         {
             if (active != _waitedWith)
@@ -255,7 +255,7 @@ internal sealed partial class ClusterBootstrap(
     private async Task CreateRecordsAsync()
     {
         int count = settings.Current.ShardCount;
-        IReadOnlyList<string> active = membership.Current.Active;
+        IReadOnlyList<string> active = membership.Current.Data.Active;
         int first = count * active.TakeWhile(silo => silo != membership.Local).Count() / Math.Max(active.Count, 1);
         foreach (int[] shards in Enumerable.Range(first, count).Select(shard => shard % count).Chunk(MaxConcurrentRecords))
             await Task.WhenAll(shards.Select(CreateAsync));
@@ -271,7 +271,7 @@ internal sealed partial class ClusterBootstrap(
     private async Task<bool> TryResumeAsync(StoredValue<ClusterState> state)
     {
         int shardCount = settings.Current.ShardCount;
-        bool isAlone = settings.Current.BootstrapSilos <= 1 && membership.Current.Alive.All(silo => silo == membership.Local);
+        bool isAlone = settings.Current.BootstrapSilos <= 1 && membership.Current.Data.Alive.All(silo => silo == membership.Local);
         bool mayResume = settings.Current.ResumesWithoutMetadata || services.GetService<DevelopmentRestart>() is { MayResume: true };
         if (!mayResume || !isAlone || RecordsFromCopies.Plan(host, shardCount) is not { } planned)
             return false;
@@ -342,7 +342,7 @@ internal sealed partial class ClusterBootstrap(
     /// </summary>
     private async Task<(string? Reason, bool IsHeld)> WhyLostAsync()
     {
-        string[] others = [.. membership.Current.Alive.Where(silo => silo != membership.Local)];
+        string[] others = [.. membership.Current.Data.Alive.Where(silo => silo != membership.Local)];
         SiloPlaces?[] answers = await Task.WhenAll(others.Select(AskPlacesAsync));
         int holder = Array.FindIndex(answers, static places => places?.Primaries.Count > 0);
         if (holder >= 0)

@@ -22,7 +22,7 @@ internal sealed class ClusterMark
     /// <exception cref="OrleansConfigurationException">This release cannot read the file.</exception>
     public ClusterMark(GridOptions options, SiloAddress silo)
     {
-        if (options.DataDirectory.Length == 0)
+        if (!options.UsesDataDirectory)
             return;
         _file = options.FolderOf(silo.Endpoint, "cluster")!;
         if (!File.Exists(_file))

@@ -45,7 +45,7 @@ internal sealed class DevelopmentRestart(
 
     private bool IsFirstSilo => Own.Equals(development.Value.PrimarySiloEndpoint);
 
-    private bool Applies => grid.Value.DataDirectory.Length > 0
+    private bool Applies => grid.Value.UsesDataDirectory
         && development.Value.PrimarySiloEndpoint is not null
         && services.GetKeyedService<IGrainStorage>(grid.Value.RecordStorage) is DevelopmentGrainStorage;
 
@@ -61,7 +61,7 @@ internal sealed class DevelopmentRestart(
     /// <summary>Also runs with another clustering provider, because the application may return to this one.</summary>
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        if (grid.Value.DataDirectory.Length == 0 || !File.Exists(AloneFile))
+        if (!grid.Value.UsesDataDirectory || !File.Exists(AloneFile))
             return;
         if (await membership.Updates.AnyAsync(_ => membership.Current.Alive.Any(silo => silo != membership.Local), stopping))
             File.Delete(AloneFile);

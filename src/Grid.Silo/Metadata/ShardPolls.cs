@@ -34,6 +34,8 @@ internal sealed partial class ShardPolls(
     /// <exception cref="GridRecordMissingException">The shard record has been lost.</exception>
     public async Task<(TakeoverPlan Plan, StoredRecord? Stored)> DecideAsync(int shard, bool ignoreLocalPrimary = false)
     {
+        if (membership.Current.MissingData is { } missing)
+            return (TakeoverPlan.Unavailable(0, missing), null);
         StoredRecord? stored = await records.ReadAsync(shard);
 
         // A primary that started before the last step of bootstrap would make the other silos conclude that the store has lost its data.
@@ -49,14 +51,14 @@ internal sealed partial class ShardPolls(
                 return WhyNotLost(shard, null) is { } comesBack ? (TakeoverPlan.Unavailable(0, comesBack), null) : throw new GridRecordMissingException(shard);
         }
 
-        SiloMembership.View view = membership.Current;
+        SiloMembership.View view = membership.Current.Data;
         ShardRecord record = stored.Record;
         List<PolledCopy> polled = await PollAsync(record, view, ignoreLocalPrimary);
         TakeoverPlan plan = TakeoverPlan.Decide(record, polled, view.Alive, view.Active, view.Suspended);
         if ((plan.Verdict == TakeoverVerdict.Unavailable || plan.IsFromDisk) && !record.OnDisk.IsEmpty)
         {
             // A restarted silo has its on-disk copies under a new address, and this silo may not have seen it join yet.
-            view = await membership.RefreshAsync(StoreAttempt.TimeMax);
+            view = (await membership.RefreshAsync(StoreAttempt.TimeMax)).Data;
             polled = await PollAllAsync(record.Shard, view, ignoreLocalPrimary);
             plan = TakeoverPlan.Decide(record, polled, view.Alive, view.Active, view.Suspended);
         }
@@ -74,7 +76,7 @@ internal sealed partial class ShardPolls(
         StoredRecord stored = found ?? new StoredRecord(LossPlan.Forgotten(shard), ETag: null);
 
         // A silo that has just restarted from disk may have the best copy.
-        SiloMembership.View view = await membership.RefreshAsync(StoreAttempt.TimeMax);
+        SiloMembership.View view = (await membership.RefreshAsync(StoreAttempt.TimeMax)).Data;
         Dictionary<string, PolledCopy?> answers = [];
         CopyPoll?[] polled = await Task.WhenAll(view.Alive.Select(silo => AskAsync(shard, silo, LossAnswerTime)));
         foreach ((string silo, CopyPoll? poll) in view.Alive.Zip(polled))
@@ -84,7 +86,10 @@ internal sealed partial class ShardPolls(
         }
 
         LossPlan plan = LossPlan.Decide(stored.Record, answers, view.Alive);
-        string? problem = plan.Obstacle ?? (found is null ? await bootstrap.WhyNotYetAsync() : null) ?? WhyNotLost(shard, found?.Record);
+        string? problem = membership.Current.MissingData
+            ?? plan.Obstacle
+            ?? (found is null ? await bootstrap.WhyNotYetAsync() : null)
+            ?? WhyNotLost(shard, found?.Record);
         return (plan with { Obstacle = problem }, stored);
     }
 

@@ -21,7 +21,7 @@ internal sealed record UnusedSiloFolder(string Folder, int Port)
     /// <param name="own">The mark in the silo's own folder.</param>
     public static UnusedSiloFolder[] Find(GridOptions options, IPEndPoint silo, string clusterId, ClusterMark own)
     {
-        if (!Directory.Exists(options.DataDirectory))
+        if (!options.UsesDataDirectory || !Directory.Exists(options.DataDirectory))
             return [];
         return [.. Directory.EnumerateDirectories(options.DataDirectory, GridOptions.SiloFolderPrefix + "*", new EnumerationOptions())
             .Select(static folder => new UnusedSiloFolder(Path.GetFullPath(folder), PortOf(folder)))

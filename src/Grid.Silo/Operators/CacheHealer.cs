@@ -121,13 +121,17 @@ internal sealed partial class CacheHealer(
             await surveyor.ResolveAsync(stopping);
             if (recovery.IsCalm && !SuspectsLoss(surveyor.Listed, foundAtMs))
                 continue;
-            RecoverySurvey survey = await surveyor.SurveyAsync(set, membership.Current.Members, stopping);
+            RecoverySurvey survey = await surveyor.SurveyAsync(set, membership.Current.Members, membership.IsDataless, stopping);
             RenewalBasis basis = recovery.Observe(survey with { Exited = await FindExitedAsync(survey, stopping) }, time.NowMs);
             if (recovery.DueRaise != EpochRaise.None)
                 RaiseEpochs(recovery.DueRaise, set.Renewals);
             Volatile.Write(ref _agreedSet, recovery.AgreedSet);
             _isOutnumbered = recovery.IsOutnumbered;
-            if (basis != RenewalBasis.None)
+
+            // A silo without data renews only for a silo of the same cache that holds data and can take over the vote.
+            bool hasDataSilo = surveyor.Handshakes.Values
+                .Any(silo => silo is { IsDataless: false, Recovery: not null } && !own.IsForeign(silo));
+            if (basis != RenewalBasis.None && hasDataSilo)
                 await RenewAsync(own, survey.NewestSet, surveyor.Handshakes, basis);
         }
     }

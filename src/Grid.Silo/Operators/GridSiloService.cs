@@ -161,7 +161,7 @@ internal sealed class GridSiloService(
             Limited = LimitCensus.Of(host, operations, settings.Current),
             BackingStores = stores.Read() is { Length: > 0 } backing ? backing : null,
             ResourceWarnings = [.. resources.GetWarnings(diskStatus), .. conditions.Read()],
-            CapacityBytes = memory.GetCapacityBytes(),
+            CapacityBytes = membership.HoldsData ? memory.GetCapacityBytes() : 0,
             HeapLimitBytes = Heap.LimitBytes,
             CertificateExpiresAt = resources.CertificateExpiresAt,
         };
@@ -214,6 +214,8 @@ internal sealed class GridSiloService(
     {
         ArgumentOutOfRangeException.ThrowIfNegative(shard);
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(shard, settings.Current.ShardCount);
+        if (!membership.HoldsData)
+            return default;
 
         // Never replace a complete copy with an empty one.
         if (host.Find(shard) is { } there

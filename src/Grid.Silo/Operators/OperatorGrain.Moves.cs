@@ -32,6 +32,8 @@ internal sealed partial class OperatorGrain
         ShardStatus status = cluster.Shards[shard];
         if (status.Primary is null)
             return new MoveProgress(false, null, "the shard has no primary at the moment");
+        if (membership.IsDataless(silo))
+            return Stuck($"silo {silo} holds no data (Grid:HoldsData)");
         if (siloFacts.Of(silo).Draining)
             return Stuck($"silo {silo} is draining");
         if (Preflight.CheckMove(cluster, shard, silo) is { } harm)
@@ -119,7 +121,7 @@ internal sealed partial class OperatorGrain
         if (plan.Best is { } best)
             return best.Name;
         string[] draining = siloFacts.Draining;
-        IReadOnlyList<string> active = membership.Current.Active;
+        IReadOnlyList<string> active = membership.Current.Data.Active;
         IEnumerable<string> targets = active.Except(draining).Any() ? active.Except(draining) : active;
         foreach (string silo in Replication.Primary.ReplicaPlacement.Rank(shard, targets))
         {

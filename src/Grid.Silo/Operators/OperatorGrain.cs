@@ -58,6 +58,16 @@ internal sealed partial class OperatorGrain(
         List<ShardStatus> shards = StatusReport.MergeShards(answers, options.Value.ShardCount);
         await ExplainAsync(shards);
         RecordsStatus? kept = await asked;
+        string[] notes =
+        [
+            .. StatusReport.Suspensions(view),
+            .. RegisterWarnings.Of(kept),
+            .. StatusReport.Losses(bootstrap.Known, time.GetUtcNow()),
+            .. await promise.WarningsAsync(),
+        ];
+
+        // A silent silo without data hides no copies.
+        SiloAnswer[] relevant = Array.FindAll(answers, answer => answer.Copies is not null || !membership.IsDataless(answer.Silo));
         return new ClusterStatus
         {
             Silos = StatusReport.Silos(view, answers),
@@ -70,7 +80,7 @@ internal sealed partial class OperatorGrain(
             BackingStores = BackingStoreReport.Merge(answers),
             ResourceWarnings = Array.FindAll(StatusReport.ResourceWarnings(answers), static warning => !warning.IsNote),
             ResourceNotes = Array.FindAll(StatusReport.ResourceWarnings(answers), static warning => warning.IsNote),
-            Warnings = StatusReport.Warnings(settings.Current, [.. StatusReport.Suspensions(view), .. RegisterWarnings.Of(kept), .. StatusReport.Losses(bootstrap.Known, time.GetUtcNow()), .. await promise.WarningsAsync()], answers, shards),
+            Warnings = StatusReport.Warnings(settings.Current, notes, relevant, shards),
         };
     }
 

@@ -118,7 +118,11 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
         (VoterSet? last, VoterHandshake[] silos) = await InspectAsync(own).ConfigureAwait(false);
         if (last is null)
             return (new RenewalReport { Obstacle = "no reachable silo has any metadata, so there is nothing to renew; the first configured silo (Clustering:Silos) bootstraps a new cluster" }, null, []);
-        VoterHandshake best = silos.OrderByDescending(static silo => silo.VotesIn).ThenByDescending(silo => silo == own).First();
+        VoterHandshake best = silos
+            .OrderByDescending(static silo => silo.VotesIn)
+            .ThenBy(static silo => silo.IsDataless)
+            .ThenByDescending(silo => silo == own)
+            .First();
         if (best != own)
             return (new RenewalReport { Better = best.Voter.Address }, last, []);
 

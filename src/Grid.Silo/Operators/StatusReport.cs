@@ -35,12 +35,13 @@ internal static class StatusReport
         return [.. view.Members
             .Where(member => member.Status != Orleans.Runtime.SiloStatus.Dead)
             .Select(member => Silo(member, bySilo.GetValueOrDefault(member.SiloAddress.ToParsableString())))
+            .Select(silo => silo.State == "Active" && !view.Data.Joined.Contains(silo.Address) ? silo with { State = "NoData" } : silo)
             .Select(silo => view.Suspended.Contains(silo.Address) ? silo with { State = "Suspended" } : silo)
             .OrderBy(silo => silo.Name, StringComparer.Ordinal)];
     }
 
-    /// <summary>Returns a warning for each suspended silo.</summary>
-    public static IEnumerable<string> Suspensions(SiloMembership.View view) => view.Suspended.Select(static silo =>
+    /// <summary>Returns a warning for each suspended silo that holds data.</summary>
+    public static IEnumerable<string> Suspensions(SiloMembership.View view) => view.Data.Suspended.Select(static silo =>
         $"Silo {silo} is not responding and is suspended, so its copies are not shown. It resumes by itself once it responds again.");
 
     /// <summary>Returns the silo to read a shard from: a complete in-sync replica if possible, to spare the primary.</summary>
@@ -90,7 +91,7 @@ internal static class StatusReport
         if (IsDevelopmentSilo(options, answers))
             warnings.Add(ClusterStatus.DevelopmentNote);
         else
-            AddCopyWarnings(warnings, options, answers.Count, shards);
+            AddCopyWarnings(warnings, options, answers, shards);
         warnings.AddRange(promise);
         if (options.Profile == GridProfile.None && ProfileNotice.AreOnSeveralMachines(answers.Select(static answer => answer.Silo)))
             warnings.Add(ProfileNotice.Text);
@@ -116,12 +117,15 @@ internal static class StatusReport
     private static bool IsDevelopmentSilo(GridOptions options, IReadOnlyCollection<SiloAnswer> answers) =>
         options is { Profile: GridProfile.None, MinInSync: 0, Replicas: > 0 }
         && answers.Count == 1
+        && answers.First().Copies is not { Facts.IsDataless: true }
         && ProfileNotice.RemoteAddressOf(answers.First().Silo) is null;
 
-    private static void AddCopyWarnings(List<string> warnings, GridOptions options, int silos, IReadOnlyCollection<ShardStatus> shards)
+    private static void AddCopyWarnings(
+        List<string> warnings, GridOptions options, IReadOnlyCollection<SiloAnswer> answers, IReadOnlyCollection<ShardStatus> shards)
     {
+        int silos = answers.Count(static answer => answer.Copies is not { Facts.IsDataless: true });
         int wanted = options.Replicas + 1;
-        string size = silos == 1 ? "one silo" : $"{silos} silos";
+        string size = (silos == 1 ? "one silo" : $"{silos} silos") + (silos < answers.Count ? " with data" : "");
         IEnumerable<ShardStatus> underReplicated = shards.Where(shard => shard.Primary is not null && shard.InSync.Count < wanted);
         if (silos < wanted)
             warnings.Add($"Each shard should have {wanted} copies, but the cluster has {size}, so a failure can lose data. Add silos.");
@@ -174,7 +178,8 @@ internal static class StatusReport
         Replicas = copies?.Copies.Count(copy => !copy.IsPrimary) ?? 0,
         Zone = copies?.Facts.Zone ?? "",
         Weight = copies?.Facts.Weight ?? 0,
-        Draining = copies?.Facts is { Draining: true } facts && (facts.Leaving || facts.Slowness?.Cause != (int)DemotionCause.Memory),
+        Draining = copies?.Facts is { Draining: true } facts
+            && (facts.Leaving || (!facts.IsDataless && facts.Slowness?.Cause != (int)DemotionCause.Memory)),
         DemotionReason = copies?.Facts.Slowness?.DescribeDemotion(),
         Disk = copies?.Disk,
         CertificateExpiresAt = copies?.CertificateExpiresAt,

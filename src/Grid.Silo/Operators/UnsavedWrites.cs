@@ -103,7 +103,7 @@ internal sealed partial class UnsavedWrites(
     /// </summary>
     private async Task ObserveAsync()
     {
-        _hasPeers = membership.Current.Alive.Count > 1 || (role.Leaves && _hasPeers);
+        _hasPeers = membership.Current.Data.Alive.Count > 1 || (role.Leaves && _hasPeers);
         if (disk.Trouble is null)
         {
             _onOtherDisks = [];

@@ -149,7 +149,10 @@ internal sealed partial class Drainer(
 
         if (!hasRemainingSilos)
         {
-            LogNoSiloRemains(last.Length);
+            if (membership.Current.Active.Select(siloFacts.Of).Any(static silo => silo is { IsDataless: true, Leaving: false }))
+                LogOnlyDatalessRemain(last.Length);
+            else
+                LogNoSiloRemains(last.Length);
             return;
         }
 
@@ -210,13 +213,13 @@ internal sealed partial class Drainer(
     }
 
     /// <summary>Returns whether a silo is joining, because it can take the copies when no other silo is left.</summary>
-    private bool IsAnyJoining() => membership.Current.Members.Any(static member => member.Status is Orleans.Runtime.SiloStatus.Created or Orleans.Runtime.SiloStatus.Joining);
+    private bool IsAnyJoining() => membership.Current.Data.Members.Any(static member => member.Status is Orleans.Runtime.SiloStatus.Created or Orleans.Runtime.SiloStatus.Joining);
 
     /// <summary>Counts the in-sync copies on remaining silos for each shard with a copy on this silo.</summary>
     private async Task<IReadOnlyList<ShardCover>> CoverAsync(DrainExtension extension)
     {
         string[] targets = evacuation.Targets();
-        string[] paused = [.. membership.Current.Suspended.Where(silo => silo != host.Silo && !siloFacts.Draining.Contains(silo))];
+        string[] paused = [.. membership.Current.Data.Suspended.Where(silo => silo != host.Silo && !siloFacts.Draining.Contains(silo))];
         int wanted = settings.Current.Replicas + 1;
 
         // Copies that will return with this silo are not replaced, as long as the shard stays writable without them.
@@ -263,6 +266,11 @@ internal sealed partial class Drainer(
     [LoggerMessage(EventId = 2512, Level = LogLevel.Information,
         Message = "No other silo remains: the data of {Shards} shards is lost when the last silo stops. Run 'grid backup DIRECTORY' first, or set Grid:DataDirectory so that the silos restore their data from disk")]
     private partial void LogNoSiloRemains(int shards);
+
+    [LoggerMessage(EventId = 2591, Level = LogLevel.Error,
+        Message = "The data of {Shards} shards is lost with this silo, because all remaining silos have Grid:HoldsData=false. Keep silos " +
+            "that hold data running, or set Grid:DataDirectory on them")]
+    private partial void LogOnlyDatalessRemain(int shards);
 
     [LoggerMessage(
         EventId = 2513,

@@ -48,6 +48,8 @@ internal sealed partial class HeapWatch(
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
+        if (!membership.HoldsData)
+            return;
         pages.Memory.Exhausted = OnExhausted;
         role.MeasureApplicationHeap = () => (double)OtherBytes / Heap.LimitBytes;
         try

@@ -71,7 +71,7 @@ internal sealed partial class JoinPreparation(
     private Task StartAsync(CancellationToken cancellation)
     {
         string[] others = [.. membership.Current.Joined.Where(silo => silo != membership.Local)];
-        if (others.Length > 0 && process.Value.PrepareFirstSync)
+        if (others.Length > 0 && membership.HoldsData && process.Value.PrepareFirstSync)
             _preparing = Task.Run(() => PrepareAsync(others), CancellationToken.None);
         return Task.CompletedTask;
     }
@@ -94,7 +94,7 @@ internal sealed partial class JoinPreparation(
         {
             SiloFacts[] answers = await Task.WhenAll(others.Select(silo =>
                 silos.AskAsync(silo, static there => there.GetFactsAsync(), AnswerTime, static _ => default))).ConfigureAwait(false);
-            SiloFacts[] facts = [.. answers.Where(static silo => silo.Silo is not null)];
+            SiloFacts[] facts = [.. answers.Where(static silo => silo is { Silo: not null, IsDataless: false })];
 
             // Copies from the disk have their memory already.
             long bytes = ShareOf(facts, settings.Current) - pages.RentedBytes;

@@ -22,12 +22,12 @@ internal sealed class PlacementPoll
     /// <summary>Whether all active silos responded. A silo that is shutting down has no primaries and may not respond.</summary>
     public bool IsComplete { get; private set; } = true;
 
-    /// <summary>Polls all reachable silos.</summary>
+    /// <summary>Polls the reachable silos that hold data.</summary>
     public static async Task<PlacementPoll> RunAsync(SiloMembership.View view, SiloFactsCache siloFacts)
     {
         PlacementPoll poll = new();
-        SiloPlaces?[] answers = await Task.WhenAll(view.Reachable.Select(siloFacts.PlacesOfAsync));
-        foreach ((string silo, SiloPlaces? places) in view.Reachable.Zip(answers))
+        SiloPlaces?[] answers = await Task.WhenAll(view.Data.Reachable.Select(siloFacts.PlacesOfAsync));
+        foreach ((string silo, SiloPlaces? places) in view.Data.Reachable.Zip(answers))
         {
             if (places is null)
                 poll.IsComplete &= !view.Active.Contains(silo);

@@ -52,7 +52,7 @@ internal sealed partial class Rebalancer(
     private readonly WakeTimer _wake = new(AlignedTime.Of(time));
     private readonly RebalancePlan _plan = new();
     private readonly AffinityWatch _affinity = new(siloFacts, events, time);
-    private (MembershipVersion Members, long Suspensions) _seen;
+    private SiloMembership.View? _seen;
     private long _changedAtMs;
     private long _handingOverSinceMs;
     private RebalanceStatus? _status;
@@ -130,10 +130,12 @@ internal sealed partial class Rebalancer(
     /// <returns>The time until the next inspection.</returns>
     private async Task<TimeSpan> InspectAsync()
     {
-        SiloMembership.View view = membership.Current;
+        SiloMembership.View all = membership.Current;
+        SiloMembership.View view = all.Data;
         long nowMs = time.NowMs;
-        if ((view.Version, view.Suspensions.Version) != _seen)
-            (_seen, _changedAtMs) = ((view.Version, view.Suspensions.Version), nowMs);
+        if (HasChanged(all))
+            _changedAtMs = nowMs;
+        _seen = view;
         string? leader = FindLeader(view);
         if (leader != membership.Local)
         {
@@ -176,6 +178,16 @@ internal sealed partial class Rebalancer(
         if (isQuiet && !needsPolls)
             Volatile.Write(ref _settledOn, inputs);
         return isQuiet ? IdlePeriod : UntilDelayEnds(options);
+    }
+
+    /// <summary>Silos without data change the versions too, but replacing them all the time must not postpone balancing.</summary>
+    private bool HasChanged(SiloMembership.View view)
+    {
+        if (_seen is not { } seen)
+            return true;
+        return view.Dataless.IsEmpty
+            ? view.Version != seen.Version || view.Suspensions.Version != seen.Suspensions.Version
+            : !view.Data.Alive.SequenceEqual(seen.Alive) || !view.Data.Active.SequenceEqual(seen.Active);
     }
 
     /// <summary>No balancing starts during the delay, and each poll takes the lock of every primary while replicas sync.</summary>

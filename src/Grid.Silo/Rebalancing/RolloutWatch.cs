@@ -26,7 +26,7 @@ internal sealed class RolloutWatch(
     protected override async Task RunAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(Period, time);
-        while (readiness.Obstacle() is not null && await timer.WaitForNextTickAsync(stopping))
+        while (membership.HoldsData && readiness.Obstacle() is not null && await timer.WaitForNextTickAsync(stopping))
         {
             if (readiness.AwaitsPrimaries)
                 readiness.OnPrimariesPolled(await FindObstacleAsync());

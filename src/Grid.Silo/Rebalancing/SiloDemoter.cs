@@ -85,7 +85,7 @@ internal sealed partial class SiloDemoter(
             return;
         _windowEndsMs = nowMs + DemotionPolicy.WindowMs - EarlyMs;
         DemotionInputs inputs = ReadInputs();
-        delays.EndWindow(membership.Current.Alive, siloFacts.Demoted, inputs.ThresholdMs);
+        delays.EndWindow(membership.Current.Data.Alive, siloFacts.Demoted, inputs.ThresholdMs);
         disk.Flushes.LateMs = inputs.ThresholdMs;
         _policy.EndWindow(inputs, nowMs);
         heartbeat.Plan.SlowSilos = [.. _policy.Watched];
@@ -102,11 +102,11 @@ internal sealed partial class SiloDemoter(
     private DemotionInputs ReadInputs()
     {
         GridOptions options = settings.Current;
-        bool isAllowed = options is { DemoteSlowSilos: true, Replicas: > 0 };
+        bool isAllowed = membership.HoldsData && options is { DemoteSlowSilos: true, Replicas: > 0 };
         List<string> zones = [];
         int failingDisks = 1;
         _peers.Clear();
-        foreach (string silo in membership.Current.Active)
+        foreach (string silo in membership.Current.Data.Active)
         {
             if (silo == membership.Local)
                 continue;

@@ -77,7 +77,8 @@ internal sealed partial class SiloSuspender(
                 return;
             }
 
-            await TrySuspendAsync(silent);
+            if (membership.HoldsData)
+                await TrySuspendAsync(silent);
         }
         catch (Exception failure) when (!Stopping.IsCancellationRequested)
         {
@@ -90,16 +91,21 @@ internal sealed partial class SiloSuspender(
     {
         SiloMembership.View view = membership.Current;
         string[] candidates = suspicions.FindSilent(silent.Intersect(view.Active), view.Suspensions.Version);
-        string[] responsive = [.. view.Active.Except(candidates)];
+        string[] responsive = [.. view.Data.Active.Except(candidates)];
         if (candidates.Length == 0 || !IsProposer(responsive, candidates))
             return;
         Dictionary<string, List<string>> witnesses = await FindWitnessesAsync(view, responsive, candidates);
-        if (view.Suspensions.SuspendAll(witnesses, view.Joined) is not { } next || !await store.TryWriteAsync(next))
+        if (view.Suspensions.SuspendAll(witnesses, view.Joined, view.Data.Joined) is not { } next || !await store.TryWriteAsync(next))
             return;
         foreach (string silo in candidates.Where(next.Contains))
         {
-            LogSuspended(silo, heartbeat.SilenceMs(silo));
-            Report(EventKind.SiloSuspended, EventSeverity.Warning, silo, "is not responding and was suspended");
+            bool isDataless = membership.IsDataless(silo);
+            if (isDataless)
+                LogDatalessSuspended(silo, heartbeat.SilenceMs(silo));
+            else
+                LogSuspended(silo, heartbeat.SilenceMs(silo));
+            EventSeverity severity = isDataless ? EventSeverity.Info : EventSeverity.Warning;
+            Report(EventKind.SiloSuspended, severity, silo, "is not responding and was suspended");
         }
     }
 
@@ -119,7 +125,7 @@ internal sealed partial class SiloSuspender(
         Dictionary<Task<string[]>, string> asked = responsive
             .Where(silo => silo != membership.Local)
             .ToDictionary(silo => AskAsync(silo, candidates, view.Suspensions.Version));
-        int quorum = Suspensions.Quorum(view.Active.Count);
+        int quorum = Suspensions.Quorum(view.Data.Active.Count);
         while (asked.Count > 0 && witnesses.Values.Any(confirming => confirming.Count < quorum))
         {
             Task<string[]> answer = await Task.WhenAny(asked.Keys);
@@ -141,7 +147,8 @@ internal sealed partial class SiloSuspender(
         if (host.All.Any(static copy => copy.Primary is { IsDown: false }))
             return;
         SiloMembership.View view = membership.Current;
-        if (view.Suspensions.Resume(membership.Local, view.Active.Where(heartbeat.IsResponsive), view.Joined) is not { } next)
+        IEnumerable<string> accounted = view.Active.Where(silo => heartbeat.IsResponsive(silo) || membership.IsDataless(silo));
+        if (view.Suspensions.Resume(membership.Local, accounted, view.Joined) is not { } next)
             return;
 
         // The pause has had its consequence. It must not also delay the failover if this silo pauses again.
@@ -162,6 +169,10 @@ internal sealed partial class SiloSuspender(
         Message = "Silo {Silo} has not responded for {SilenceMs} ms and was suspended. Its primaries move to other silos; it keeps its "
             + "process and its copies if it responds again within Grid:MaxPauseMs")]
     private partial void LogSuspended(string silo, long silenceMs);
+
+    [LoggerMessage(EventId = 2590, Level = LogLevel.Information,
+        Message = "Silo {Silo}, which holds no data, has not responded for {SilenceMs} ms and was suspended")]
+    private partial void LogDatalessSuspended(string silo, long silenceMs);
 
     [LoggerMessage(EventId = 2521, Level = LogLevel.Warning,
         Message = "This silo was suspended while it was paused or unreachable. It has resumed, and its copies are catching up")]

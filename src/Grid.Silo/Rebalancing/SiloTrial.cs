@@ -43,7 +43,7 @@ internal sealed partial class SiloTrial : SiloLoop
         _logger = logger;
         _node = node;
         _applicationStarted = lifetime.ApplicationStarted;
-        _period = TimeSpan.FromMilliseconds(settings.Current.TrialPeriodMs);
+        _period = TimeSpan.FromMilliseconds(membership.HoldsData ? settings.Current.TrialPeriodMs : 0);
 
         // The other silos ask for this one's facts while it is still joining.
         role.HasTrial = _period > TimeSpan.Zero;

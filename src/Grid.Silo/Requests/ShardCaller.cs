@@ -4,6 +4,7 @@ using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;
 using Grid.Client.Routing;
+using Grid.Silo.Contracts;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Silo.Requests;
@@ -25,7 +26,9 @@ internal sealed class ShardCaller(IServiceProvider services, GridSettings settin
 
     public int ShardCount => settings.Current.ShardCount;
 
-    public bool HasDisks => !string.IsNullOrEmpty(settings.Current.DataDirectory);
+    /// <remarks>A silo without data needs no directory of its own, so it goes by the reports of the others.</remarks>
+    public bool HasDisks => !string.IsNullOrEmpty(settings.Current.DataDirectory)
+        || (!settings.Current.HoldsData && services.GetRequiredService<ISiloReports>().HasDisks);
 
     private NumberedShards Commands => field ??= new NumberedShards(_calls.Value, ShardCount);
 

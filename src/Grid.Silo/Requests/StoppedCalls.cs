@@ -13,7 +13,7 @@ internal sealed class StoppedCalls(ISiloStatusOracle status, SiloMembership memb
 
     /// <summary>While it shuts down, the silo can still call the others, which its grains need to save their state.</summary>
     private bool IsStopped => status.CurrentStatus == SiloStatus.Dead
-        || (_isLeaving && membership.Current.Active.All(silo => silo == membership.Local));
+        || (_isLeaving && membership.Current.Data.Active.All(silo => silo == membership.Local));
 
     /// <summary>The silo announces its shutdown in this stage. Its primaries can react before Orleans reports the status.</summary>
     public void Participate(ISiloLifecycle observer) =>

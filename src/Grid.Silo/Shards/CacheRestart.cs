@@ -65,7 +65,7 @@ internal sealed partial class CacheRestart(
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        if (settings.Current.Profile != GridProfile.Cache)
+        if (settings.Current is not { Profile: GridProfile.Cache, HoldsData: true })
             return;
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         ParallelOptions parallel = new() { MaxDegreeOfParallelism = MaxConcurrentShards, CancellationToken = stopping };

@@ -30,7 +30,7 @@ internal sealed class ClusterChanges(
     public CancellationToken SiloEnds => role.Ended;
 
     /// <summary>Whether the membership has changed since the last tick.</summary>
-    public bool HasNewView => !ReferenceEquals(membership.Current, _view);
+    public bool HasNewView => !ReferenceEquals(membership.Current.Data, _view);
 
     /// <summary>Why this silo must not have primaries, or null if it may.</summary>
     public string? WhyInactive => membership.Current switch
@@ -52,7 +52,7 @@ internal sealed class ClusterChanges(
     /// <summary>Starts a primary's term.</summary>
     public void Start(ShardPrimary primary, IPrimaryTurns turns)
     {
-        _view = membership.Current;
+        _view = membership.Current.Data;
         _avoided = [];
         primary.Targets.TenureOf = siloFacts.TenureOf;
         primary.Targets.LacksHeap = siloFacts.LacksHeap;
@@ -67,7 +67,7 @@ internal sealed class ClusterChanges(
     public void Tick(ShardPrimary primary, IPrimaryTurns turns)
     {
         // Read first: the primary must know that a silo is awaited before it learns that the silo is gone.
-        SiloMembership.View view = membership.Current;
+        SiloMembership.View view = membership.Current.Data;
         UpdateAwaited(primary, turns);
         if (!ReferenceEquals(view, _view))
         {

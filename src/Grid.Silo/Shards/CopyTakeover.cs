@@ -129,7 +129,7 @@ internal sealed class CopyTakeover(
     /// </summary>
     private async Task<TakeoverPlan?> ConfirmEmptyRestartAsync(int shard, ShardRecord record)
     {
-        SiloMembership.View view = membership.Current;
+        SiloMembership.View view = membership.Current.Data;
         CopyPoll?[] answers = await Task.WhenAll(view.Alive.Select(silo => polls.AskAsync(shard, silo, PollTime)));
         return answers.All(static answer => answer is not null) ? TakeoverPlan.Decide(record, [.. answers.Select(static answer => answer!.Value.ToPolled())], view.Alive, view.Active) : null;
     }

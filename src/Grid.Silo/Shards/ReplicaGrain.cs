@@ -88,7 +88,9 @@ internal sealed partial class ReplicaGrain(
     {
         if (primarySilo is not null)
             hints.Note(_shard, primarySilo);
-        if (need is null || admission.TryAdmit(_shard, need))
+
+        // A primary that lacks this silo's report may ask although the silo holds no data.
+        if (settings.Current.HoldsData && (need is null || admission.TryAdmit(_shard, need)))
             _host!.Follow(epoch, endedAttach);
         return Task.CompletedTask;
     }

@@ -41,7 +41,7 @@ internal sealed partial class ShardPlacementDirector(IServiceProvider services, 
         }
 
         // All silos choose the shard's supervisor, so that only one activation retries the takeover.
-        IReadOnlyList<string> active = services.GetRequiredService<SiloMembership>().Current.Active;
+        IReadOnlyList<string> active = services.GetRequiredService<SiloMembership>().Current.Data.Active;
         return ReplicaPlacement.Rank(shard, active).Select(SiloAddress.FromParsableString).FirstOrDefault(silos.Contains)
             ?? (silos.Contains(context.LocalSilo) ? context.LocalSilo : silos[0]);
     }

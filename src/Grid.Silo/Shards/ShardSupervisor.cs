@@ -132,7 +132,8 @@ internal sealed partial class ShardSupervisor(
 
     private Task EnsureMineAsync(Func<int, bool> isDue, CancellationToken stopping)
     {
-        IReadOnlyList<string> active = membership.Current.Active;
+        // A silo without data also takes the share that silos before version 0.8.0 leave to it. A second supervisor is harmless.
+        IReadOnlyList<string> active = membership.HoldsData ? membership.Current.Data.Active : membership.Current.Active;
         foreach ((int shard, _) in _problems)
         {
             if (!IsMine(shard))

@@ -108,7 +108,7 @@ internal sealed partial class ReadyReport(IHost host, ServerSettings settings, T
             ClusteringProvider.PostgreSql => $"PostgreSQL at {PostgreSqlStore.Server(settings.Clustering.ConnectionString)}",
             _ => null,
         },
-        Folder = settings.Grid.DataDirectory is { Length: > 0 } folder ? Path.GetFullPath(folder) : null,
+        Folder = settings.Grid.UsesDataDirectory ? Path.GetFullPath(settings.Grid.DataDirectory) : null,
         Settings = settings.Configuration.File,
         Command = $"{ToolName.Current} set hello world{Target()}",
         Encrypted = settings.Security.Certificate.Length > 0,

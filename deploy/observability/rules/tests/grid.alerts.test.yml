@@ -334,6 +334,18 @@ tests:
               runbook_url: "deploy/runbooks.md#gridsilodown"
 
   # A pod removed by scaling in: Prometheus drops the target without having scraped its "stopping" state.
+  - name: GridSiloDown is silent about a vanished silo without data
+    interval: 1m
+    input_series:
+      - series: 'grid_silo_ready{job="shop", instance="a"}'
+        values: '1x3'
+      - series: 'grid_silo_dataless{job="shop", instance="a"}'
+        values: '1x3'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: GridSiloDown
+        exp_alerts: []
+
   - name: GridSiloDown is silent about scraped silos that were taken away
     interval: 1m
     input_series:

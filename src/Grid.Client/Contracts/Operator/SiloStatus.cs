@@ -13,7 +13,7 @@ public sealed record SiloStatus
     /// <summary>The silo's configured name.</summary>
     [Id(1)] public required string Name { get; init; }
 
-    /// <summary>The membership status, such as Active, Joining, ShuttingDown or Dead.</summary>
+    /// <summary>The membership status, such as Active, Joining or ShuttingDown. An active silo that holds no data is NoData.</summary>
     [Id(2)] public required string State { get; init; }
 
     /// <summary>The data size of all copies, in bytes.</summary>

@@ -43,9 +43,10 @@ internal static class RecordChecks
         foreach (RecordKeeper failing in records.Keepers.Where(static voter => voter.State == VoterStates.Failing))
             findings.Error("records.disk", $"{failing.Address} {VoterStates.Word(failing)}: it cannot vote on the cluster metadata.",
                 "Free up space or repair the disk of its Grid:DataDirectory.");
-        if (all == 1 && status.Silos.Count > 1)
+        int candidates = status.Silos.Count(static silo => silo.State != "NoData");
+        if (all == 1 && candidates > 1)
             findings.Warn("records.few",
-                $"Only one of {status.Silos.Count} silos stores the cluster metadata ({records.Keepers[0].Address}). If it fails, shards " +
+                $"Only one of {candidates} silos stores the cluster metadata ({records.Keepers[0].Address}). If it fails, shards " +
                 "cannot fail over. A second voter would not help, because both would be needed for a quorum.",
                 "Start a third silo so that any one silo may fail.");
         if (voting >= records.Majority && records.Keepers.Any(static voter => voter is { Durable: false, State: VoterStates.Votes }))

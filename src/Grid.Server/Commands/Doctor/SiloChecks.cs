@@ -21,7 +21,7 @@ internal static class SiloChecks
     /// <summary>Settings that may differ between silos.</summary>
     private static readonly string[] OwnSettings =
     [
-        "Weight", "DataDirectory", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory",
+        "Weight", "HoldsData", "DataDirectory", "SnapshotDirectory", "MemoryMax", "MaxBacklogMemory",
         "RespAddress", "RespAdvertisedHost", "RespAdvertisedPortOffset",
     ];
 
@@ -95,8 +95,8 @@ internal static class SiloChecks
                 "It will run out of memory before it reaches that setting.",
                 "Set Grid:MemoryMax to a share such as 80%, or give the silo more memory.");
         long held = silo.DataBytes + silo.LogBytes;
-        int others = all.Length - 1;
-        double growth = others < 1 ? 1 : (double)all.Length / others;
+        int holders = all.Count(static one => one.Settings.GetValueOrDefault(nameof(GridOptions.HoldsData)) != bool.FalseString);
+        double growth = holders < 2 ? 1 : (double)holders / (holders - 1);
 
         // A silo has at most one copy of each shard.
         if (silo.Copies > 0 && int.TryParse(silo.Settings.GetValueOrDefault(nameof(GridOptions.ShardCount)), out int shards))

@@ -99,6 +99,7 @@ internal sealed class StatusView(bool all)
         { State: "Active", Draining: true } => "[yellow]Draining[/]",
         { State: "Active", DemotionReason: not null } => "[yellow]Demoted[/]",
         { State: "Active" } => "[green]Active[/]",
+        { State: "NoData" } => "[green]Active, no data[/]",
         _ => $"[yellow]{Markup.Escape(silo.State)}[/]",
     };
 

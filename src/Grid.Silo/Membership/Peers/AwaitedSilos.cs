@@ -61,14 +61,19 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
     {
         SiloAddress own = SiloAddress.FromParsableString(membership.Local);
         DateTime? awaitedSince = lastHere - TimeSpan.FromMilliseconds(settings.Current.NodeLeftDelayMs) - ClocksApart;
-        HashSet<SiloAddress> replaced = [.. (table?.Members ?? []).Select(static row => row.Item1).Where(row => DiedAt(row) < awaitedSince).Select(static row => row.SiloAddress)];
+        HashSet<SiloAddress> notAwaited =
+        [
+            .. (table?.Members ?? []).Select(static row => row.Item1)
+                .Where(row => DiedAt(row) < awaitedSince || DatalessRow.IsMarked(row))
+                .Select(static row => row.SiloAddress),
+        ];
         lock (_lock)
         {
             // Consider only the newest silo at each address.
-            foreach (IGrouping<System.Net.IPEndPoint, ClusterMember> there in membership.Current.Members.GroupBy(static member => member.SiloAddress.Endpoint).Where(there => !there.Key.Equals(own.Endpoint)))
+            foreach (IGrouping<System.Net.IPEndPoint, ClusterMember> there in membership.Current.Data.Members.GroupBy(static member => member.SiloAddress.Endpoint).Where(there => !there.Key.Equals(own.Endpoint)))
             {
                 SiloAddress newest = there.MaxBy(static member => member.SiloAddress.Generation)!.SiloAddress;
-                if (replaced.Contains(newest))
+                if (notAwaited.Contains(newest))
                     continue;
                 string last = newest.ToParsableString();
                 _withCopies.Add(last);
@@ -108,7 +113,7 @@ internal sealed partial class AwaitedSilos(SiloMembership membership, GridSettin
 
     private void Update(long nowMs)
     {
-        SiloMembership.View view = membership.Current;
+        SiloMembership.View view = membership.Current.Data;
         bool mayChange = _hasNews || _isAny || view.Suspended.Count > 0 || _suspended.AreAwaited(nowMs);
         if (!ReferenceEquals(view, _seen) || (mayChange && nowMs - _polledAtMs >= PollPeriodMs))
             Poll(view, nowMs);

@@ -111,7 +111,7 @@ internal sealed partial class CrashDetector(
         {
             if (await IsGoneAsync(address, SiloAddress.FromParsableString(membership.Local)).ConfigureAwait(false) && await IsWitnessedAsync(silo, address).ConfigureAwait(false) && membership.Current.Alive.Contains(silo))
             {
-                LogGone(silo);
+                LogGone(membership.IsDataless(address) ? LogLevel.Information : LogLevel.Warning, silo);
                 await cluster.TryKill(address).ConfigureAwait(false);
             }
         }
@@ -135,7 +135,13 @@ internal sealed partial class CrashDetector(
         // A drained silo is expected to exit. Its witnesses may have been killed with it, at the end of the same grace period.
         if (siloFacts.Find(silo) is { Leaving: true, Primaries: 0 })
             return true;
-        IReadOnlyList<string> active = membership.Current.Active;
+
+        // The silos with data decide while there are any, however many others there are.
+        SiloMembership.View view = membership.Current;
+        bool hasDataWitness = view.Data.Active.Any(other => other != silo);
+        if (hasDataWitness && !membership.HoldsData)
+            return false;
+        IReadOnlyList<string> active = hasDataWitness ? view.Data.Active : view.Active;
         List<Task<bool>> asked = [.. active.Where(other => other != silo && other != membership.Local).Select(other => silos.AskAsync(other, there => there.IsGoneAsync(address), WitnessTime, LogNoWitness))];
         if (asked.Count == 0)
             return true;
@@ -158,9 +164,9 @@ internal sealed partial class CrashDetector(
 
     private static bool SameAddress(IPAddress one, IPAddress other) => one.MapToIPv6().Equals(other.MapToIPv6());
 
-    [LoggerMessage(EventId = 2107, Level = LogLevel.Warning,
+    [LoggerMessage(EventId = 2107,
         Message = "Declaring silo {Silo} dead: its connections closed and its port refuses new ones, as confirmed by a quorum of silos")]
-    private partial void LogGone(string silo);
+    private partial void LogGone(LogLevel level, string silo);
 
     [LoggerMessage(EventId = 2108, Level = LogLevel.Warning,
         Message = "Silo {Silo} appears to have exited but could not be declared dead; falling back to probes")]

@@ -10,11 +10,12 @@ namespace Grid.Silo.Membership.Peers;
 /// </summary>
 /// <remarks>
 /// An unreachable silo without copies may be a healthy one without Grid, whose heartbeats are much rarer than Grid's. It is left to
-/// Orleans and to the application's options.
+/// Orleans and to the application's options. The check also exchanges which silos hold no data, before this one counts as a member.
 /// </remarks>
 internal sealed partial class JoinCheck(
     SiloMembership membership,
     IGridSiloServiceClient silos,
+    SiloFactsCache siloFacts,
     DeathVotes votes,
     SilenceLimits limits,
     TimeProvider time,
@@ -44,6 +45,10 @@ internal sealed partial class JoinCheck(
         HashSet<string> settled = [membership.Local];
         IReadOnlySet<string>? withGrid = null;
         bool isLogged = false;
+
+        // Of two silos that join together, at least one sees the other's row.
+        foreach (string silo in membership.Current.Joining.Except(settled))
+            RespondsAsync(silo).Ignore();
         while (time.GetElapsedTime(began) < maxWait)
         {
             string[] asked = [.. membership.Current.Joined.Except(settled)];
@@ -81,7 +86,11 @@ internal sealed partial class JoinCheck(
         if (facts is not { } report)
             return false;
         OutdatedSilos.CheckMember(report);
-        return true;
+        if (report.IsDataless)
+            membership.MarkDataless(silo);
+        return membership.HoldsData
+            || await silos.AnnounceAsync(silo, there => there.NoteFactsAsync(siloFacts.Report()), Timeout, static (_, _) => { })
+                .ConfigureAwait(false);
     }
 
     [LoggerMessage(EventId = 2112, Level = LogLevel.Information,

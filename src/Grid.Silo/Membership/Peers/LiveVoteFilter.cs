@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
@@ -45,7 +44,7 @@ internal sealed class LiveVoteFilter(
         {
             // Resolve lazily, because Suspicions depends on membership. Cache the results, because a silo that failed to start writes its
             // row after its services are disposed.
-            Lazy<IPEndPoint> own = new(() => provider.GetRequiredService<ILocalSiloDetails>().SiloAddress.Endpoint);
+            Lazy<SiloAddress> own = new(() => provider.GetRequiredService<ILocalSiloDetails>().SiloAddress);
             Lazy<Suspicions> suspicions = new(provider.GetRequiredService<Suspicions>);
             TimeProvider time = provider.GetRequiredService<TimeProvider>();
             HeartbeatTimes signs = provider.GetRequiredService<HeartbeatTimes>();
@@ -55,9 +54,10 @@ internal sealed class LiveVoteFilter(
                 provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value,
                 silo => excluded.Silos.Contains(silo) || excluded.Unknown.Contains(silo),
                 time);
+            bool holdsData = provider.GetRequiredService<IOptions<GridOptions>>().Value.HoldsData;
             return new LiveVoteFilter(
-                table(provider),
-                silo => silo.Endpoint.Equals(own.Value) || suspicions.Value.MayDeclareDead(silo.ToParsableString()),
+                holdsData ? table(provider) : new DatalessRow(table(provider), own),
+                silo => silo.Endpoint.Equals(own.Value.Endpoint) || suspicions.Value.MayDeclareDead(silo.ToParsableString()),
                 signs,
                 new FreshVotes(time, provider.GetRequiredService<IOptions<GridOptions>>().Value.VoteTime),
                 shared);

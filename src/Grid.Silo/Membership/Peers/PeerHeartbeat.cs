@@ -68,9 +68,9 @@ internal sealed partial class PeerHeartbeat(
     /// <summary>Whether the copies' clock starts the rounds, so that heartbeats share their writes with lease requests.</summary>
     private bool FollowsCopyClock => direct is not null && copies.IsRunning && Period.TotalMilliseconds == Ticks.RestMs;
 
-    /// <summary>Returns the latest time since which a majority of the silos, including this one, have responded.</summary>
+    /// <summary>Returns the latest time since which a majority of the silos with data, including this one, have responded.</summary>
     /// <remarks>In a large cluster, this time advances only after <see cref="KeepMajority"/>.</remarks>
-    public long MajorityAtMs(long nowMs) => _contacts.MajorityAtMs(membership.Current.Active, membership.Local, nowMs);
+    public long MajorityAtMs(long nowMs) => _contacts.MajorityAtMs(membership.Current.Data.Active, membership.Local, nowMs);
 
     /// <summary>Keeps <see cref="MajorityAtMs"/> current for a few seconds. Sends nothing on the calling thread.</summary>
     public void KeepMajority(long nowMs)

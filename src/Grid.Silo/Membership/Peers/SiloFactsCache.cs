@@ -70,7 +70,7 @@ internal sealed partial class SiloFactsCache(
                 host.Silo,
                 zone.Value.Zone,
                 settings.Current.Weight,
-                role.IsDraining || role.HeapShortage is not null,
+                role.IsDraining || role.HeapShortage is not null || !membership.HoldsData,
                 role.Leaves,
                 primaries,
                 (long)stalls.Longest(SiloStalls.Remembered).TotalMilliseconds,
@@ -85,6 +85,7 @@ internal sealed partial class SiloFactsCache(
                 Tenure = (int)role.Tenure,
                 IsDiskFailing = disk.Trouble is not null,
                 IsOnDisk = IsOnDisk,
+                IsDataless = !membership.HoldsData,
                 UsesApplicationDirectory = role.UsesApplicationDirectory,
                 AreReplicasUnread = !host.Reads.Any(time.NowMs),
             };
@@ -96,6 +97,10 @@ internal sealed partial class SiloFactsCache(
 
     /// <inheritdoc/>
     public long Changes => Volatile.Read(ref _changes);
+
+    /// <inheritdoc/>
+    public bool HasDisks =>
+        membership.Current.Data.Active.Any(silo => Find(silo) is not { IsOnDisk: false, Returns: false, IsDiskFailing: false });
 
     /// <summary>Whether this silo's copies are on disk and therefore survive a restart.</summary>
     public bool IsOnDisk => disk is { IsKept: true, Trouble: null };
@@ -145,8 +150,8 @@ internal sealed partial class SiloFactsCache(
     /// <summary>Returns the facts that another silo has reported, or null if it has not responded yet.</summary>
     public SiloFacts? Find(string silo) => _known.TryGetValue(silo, out SiloFacts facts) ? facts : null;
 
-    /// <summary>The facts about all active silos.</summary>
-    public SiloFacts[] Active => [.. membership.Current.Active.Select(Of)];
+    /// <summary>The facts about the active silos that hold data.</summary>
+    public SiloFacts[] Active => [.. membership.Current.Data.Active.Select(Of)];
 
     /// <summary>The silos that can receive copies.</summary>
     public string[] Staying => [.. LayoutSilo.Staying(Active.Select(static facts => facts.ToLayout())).Select(static silo => silo.Silo)];
@@ -176,7 +181,7 @@ internal sealed partial class SiloFactsCache(
     public TrafficSample[]? ReadTraffic()
     {
         List<TrafficSample> samples = [];
-        foreach (string silo in membership.Current.Active)
+        foreach (string silo in membership.Current.Data.Active)
         {
             if ((silo == host.Silo ? traffic.Read() : Find(silo)?.Traffic) is not { } counters)
                 return null;
@@ -190,6 +195,9 @@ internal sealed partial class SiloFactsCache(
     /// <returns>Whether the layout is affected.</returns>
     public bool Note(SiloFacts facts)
     {
+        if (facts.IsDataless)
+            membership.MarkDataless(facts.Silo);
+
         // A new silo's report can precede the membership change. It is polled once it is known.
         if (!membership.Current.Alive.Contains(facts.Silo))
             return false;
@@ -335,6 +343,8 @@ internal sealed partial class SiloFactsCache(
             return false;
         }
 
+        if (facts.IsDataless)
+            membership.MarkDataless(facts.Silo);
         SiloFacts? before;
         lock (_recording)
         {
@@ -362,7 +372,7 @@ internal sealed partial class SiloFactsCache(
     {
         lock (_recording)
         {
-            string[] draining = [.. membership.Current.Alive.Where(silo => Of(silo).Draining)];
+            string[] draining = [.. membership.Current.Data.Alive.Where(silo => Of(silo).Draining)];
             if (!draining.SequenceEqual(Draining))
                 Volatile.Write(ref _draining, draining);
             _areReplicasUnread = membership.Current.Alive.All(silo => silo == host.Silo || Of(silo).AreReplicasUnread);

@@ -93,6 +93,7 @@ internal static class RegisterClustering
             Folder = grid.FolderOf(address, "records"),
             Voters = options.Voters,
             ExpectedSilos = grid.BootstrapSilos,
+            IsDataless = !grid.HoldsData,
             IsCache = grid.Profile == GridProfile.Cache,
         };
     }

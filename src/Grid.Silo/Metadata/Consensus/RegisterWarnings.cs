@@ -1,12 +1,14 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Consensus;
 using Grid.Replication.Consensus;
+using Grid.Silo.Membership;
 using SiloStatus = Orleans.Runtime.SiloStatus;
 
 namespace Grid.Silo.Metadata.Consensus;
 
 /// <summary>Reports conditions that reduce the fault tolerance of the embedded metadata store.</summary>
-internal sealed class RegisterWarnings(RegisterNode? node, IClusterMembershipService membership) : IRecordStorageWarnings
+internal sealed class RegisterWarnings(RegisterNode? node, IClusterMembershipService membership, SiloMembership? grid = null)
+    : IRecordStorageWarnings
 {
     public ValueTask<IReadOnlyList<string>> CheckAsync(CancellationToken cancellation)
     {
@@ -22,7 +24,8 @@ internal sealed class RegisterWarnings(RegisterNode? node, IClusterMembershipSer
                 "If the two are meant to be one cluster, stop one of them. Otherwise, give each its own Grid:Installation.");
         }
 
-        int silos = membership.CurrentSnapshot.Members.Values.Count(static member => member.Status == SiloStatus.Active);
+        int silos = membership.CurrentSnapshot.Members.Values
+            .Count(member => member.Status == SiloStatus.Active && grid?.IsDataless(member.SiloAddress) is not true);
         if (silos > 1 && node.Set is { Voters.Length: 1 } alone)
             warnings.Add($"Only one silo, {Names(alone)}, stores the cluster metadata. If it fails, shards cannot move or fail over{(node.Voter.IsDurable ? " until it is back" : "")}. With three silos, any one can fail.");
         return new(warnings);

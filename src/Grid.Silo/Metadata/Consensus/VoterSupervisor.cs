@@ -74,7 +74,11 @@ internal sealed partial class VoterSupervisor(
     /// </summary>
     /// <remarks>Silos that share a voter id have copies of one disk. Neither knows what the other has promised, so neither is able.</remarks>
     internal static Voter[] Able(IReadOnlyCollection<VoterHandshake> silos) =>
-        [.. silos.Except(Duplicates(silos)).Where(static silo => silo is { IsLeaving: false, Trouble: null }).Select(static silo => silo.Voter)];
+    [
+        .. silos.Except(Duplicates(silos))
+            .Where(static silo => silo is { IsLeaving: false, Trouble: null, IsDataless: false })
+            .Select(static silo => silo.Voter),
+    ];
 
     protected override Task RunAsync(CancellationToken stopping)
     {
@@ -214,6 +218,7 @@ internal sealed partial class VoterSupervisor(
         _duplicates = duplicates;
         Voter[] able = Able(silos);
         HashSet<Guid> expected = [.. set.Voters.Where(voter => IsExpected(voter, able)).Select(static voter => voter.Id)];
+        expected.ExceptWith(silos.Where(static silo => silo.IsDataless).Select(static silo => silo.Voter.Id));
         Voter[] admitted = Admit(set, silos, expected.Count);
         if (VoterPlan.Next(set, admitted, expected, node.Settings.Voters) is { } next)
         {
