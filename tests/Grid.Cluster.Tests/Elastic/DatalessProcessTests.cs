@@ -31,6 +31,7 @@ public sealed class DatalessProcessTests
 
     /// <summary>The previous release runs the rebalancer and the primaries, and may plan the voters.</summary>
     [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
     public async Task Silos_of_the_previous_release_give_them_neither_copies_nor_votes() =>
         await RunAsync((await PreviousRelease.GetAsync()).Server, static _ => Task.CompletedTask);
 
@@ -95,21 +96,21 @@ public sealed class DatalessProcessTests
 
         async Task ExpectUnchangedAsync(int silos)
         {
-            await cluster.UntilAsync($"{silos} silos respond, and the rebalancer has seen them", Until.Limit, status =>
+            await cluster.UntilAsync($"{silos} silos respond", Until.Limit, status =>
                 status.Silos.Count == silos && status.Silos.All(static silo => silo is { State: "Active" or "NoData", Weight: > 0 }));
             int written = acknowledged.Count;
             await Until.TrueAsync("the application writes", () => acknowledged.Count > written + 100 || writing.IsCompleted);
             ClusterStatus now = await cluster.UntilAsync("the layout has settled", Until.Limit, static status =>
                 status.Rebalance?.State == "Settled" && status.Silos.All(static silo => silo.Weight > 0));
             Assert.Equal(Describe(before), Describe(now));
+            Assert.Equal(DataSilos, now.Silos.Count(static silo => silo.Primaries + silo.Replicas > 0));
             Assert.Empty(now.Warnings.Except(before.Warnings));
         }
     }
 
     private static string[] Describe(ClusterStatus status) =>
     [
-        .. status.Shards.Select(static shard =>
-            $"{shard.Epoch} {shard.Primary}: {string.Join(' ', shard.Copies.Select(static copy => copy.Silo))}"),
+        .. status.Shards.Select(static shard => $"{shard.Epoch} {shard.Primary}: {string.Join(' ', shard.InSync)}"),
         .. status.Records!.Keepers.Select(static voter => voter.Address),
     ];
 }
