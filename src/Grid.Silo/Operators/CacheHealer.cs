@@ -143,6 +143,7 @@ internal sealed partial class CacheHealer(
             return time.NowMs - foundAtMs >= JoinMs;
         return heartbeat.LongestSilenceMs >= limits.SuspendMs
             || voters is { IsQuorumLost: true }
+            || membership.Current.MissingData is not null
             || listed.Except(joined.Select(static silo => SiloAddress.FromParsableString(silo).Endpoint.ToString())).Any();
     }
 

@@ -83,7 +83,10 @@ public sealed class DatalessProcessTests
         Assert.Empty(failures);
         await inspect(cluster);
         EventKind[] moves = [EventKind.SyncBegan, EventKind.HandOver, EventKind.Failover, EventKind.InSyncChanged, EventKind.Move];
-        Assert.Empty((await cluster.Operator.GetEventsAsync(new EventQuery { After = began, Kinds = moves })).Events);
+        EventPage events = await cluster.Operator.GetEventsAsync(new EventQuery { After = began, Kinds = moves });
+
+        // A primary also reports its unchanged in-sync set when it records the copies on disk.
+        Assert.All(events.Events, static one => Assert.Equal((EventKind.InSyncChanged, EventSeverity.Info), (one.Kind, one.Severity)));
 
         // The copies of a silo that does hold data go to the other two.
         cluster.Silo(DataSilos - 1).Kill();
