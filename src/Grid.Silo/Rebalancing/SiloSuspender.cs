@@ -100,10 +100,11 @@ internal sealed partial class SiloSuspender(
         foreach (string silo in candidates.Where(next.Contains))
         {
             bool isDataless = membership.IsDataless(silo);
+            long silenceMs = heartbeat.SilenceMs(silo);
             if (isDataless)
-                LogDatalessSuspended(silo, heartbeat.SilenceMs(silo));
+                LogDatalessSuspended(silo, silenceMs);
             else
-                LogSuspended(silo, heartbeat.SilenceMs(silo));
+                LogSuspended(silo, silenceMs);
             EventSeverity severity = isDataless ? EventSeverity.Info : EventSeverity.Warning;
             Report(EventKind.SiloSuspended, severity, silo, "is not responding and was suspended");
         }
