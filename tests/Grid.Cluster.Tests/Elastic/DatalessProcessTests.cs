@@ -38,10 +38,13 @@ public sealed class DatalessProcessTests
     private static async Task RunAsync(string dataBinary, Func<GridProcesses, Task> inspect)
     {
         using TemporaryDirectory home = new();
+
+        // The previous release learns that a silo holds no data only after its join, so it needs the default delay.
+        int delayMs = dataBinary == GridBinary.Path ? 200 : 5000;
         string[] settings =
         [
             "--Clustering:Provider=Embedded", "--Clustering:Voters=5", $"--Grid:BootstrapSilos={DataSilos}", "--Grid:ShardCount=6",
-            "--Grid:Replicas=1", "--Grid:MinInSync=1", $"--Grid:DataDirectory={home.Sub("data")}", "--Grid:RebalanceDelayMs=200",
+            "--Grid:Replicas=1", "--Grid:MinInSync=1", $"--Grid:DataDirectory={home.Sub("data")}", $"--Grid:RebalanceDelayMs={delayMs}",
             "--Grid:DemoteSlowSilos=false", "--Grid:ReplicaTimeoutMs=20000", GridProcesses.NoFreezes,
         ];
         await using GridProcesses cluster =
