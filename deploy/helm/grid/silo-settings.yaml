@@ -130,6 +130,7 @@ Grid:Keyspaces:NAME:Eviction: reload
 Grid:Keyspaces:NAME:TimeToLiveMs: reload
 Grid:Keyspaces:NAME:IdleMs: reload
 Grid:Keyspaces:NAME:SingleShard: reload
+Grid:Keyspaces:NAME:LeasedCache: reload
 Telemetry:OtlpEndpoint: restart
 Telemetry:OtlpProtocol: restart
 Telemetry:OtlpHeaders: secret

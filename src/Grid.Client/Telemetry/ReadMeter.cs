@@ -33,12 +33,12 @@ internal sealed class ReadMeter
     {
         _remoteReads = meter?.CreateObservableCounter(
             "grid.client.remote.reads",
-            () => Measure(_remote, GridAttributes.Reason, Reasons),
+            () => Measure(_remote, Reasons),
             "{read}",
             "Linearizable reads of one key that left their silo, by reason.");
         _leasedReads = meter?.CreateObservableCounter(
             "grid.client.leased.reads",
-            () => Measure(_leased, GridAttributes.Outcome, Outcomes),
+            () => Measure(_leased, Outcomes),
             "{read}",
             "Reads of keyspaces with a leased cache that no copy in the process answered, by their outcome in the cache.");
     }
@@ -56,9 +56,10 @@ internal sealed class ReadMeter
     }
 
     /// <summary>A client that has no such reads reports nothing.</summary>
-    private static Measurement<long>[] Measure(StripedCounters counters, string attribute, string[] names)
+    private static Measurement<long>[] Measure(StripedCounters counters, string[] names)
     {
-        Measurement<long>[] all = [.. names.Select((name, i) => new Measurement<long>(counters.Sum(i), GridAttributes.Tag(attribute, name)))];
+        Measurement<long>[] all =
+            [.. names.Select((name, i) => new Measurement<long>(counters.Sum(i), GridAttributes.Tag(GridAttributes.Outcome, name)))];
         return Array.Exists(all, static one => one.Value > 0) ? all : [];
     }
 }

@@ -8,7 +8,6 @@ public static class GridAttributes
     public const string Operation = "grid.operation";
     public const string Keyspace = "grid.keyspace";
     public const string Outcome = "grid.outcome";
-    public const string Reason = "grid.reason";
     public const string CacheHolder = "grid.cache.holder";
     public const string Shard = "grid.shard";
     public const string Epoch = "grid.epoch";

@@ -135,7 +135,7 @@ public sealed class LeasedCacheTests(ZonedSilos silos)
         Assert.Contains("cannot be combined with IdleTime", error.Message, StringComparison.Ordinal);
     }
 
-    private static Task WriteOnAllShardsAsync(IKeyspace<string, string> keyspace, string value)
+    private static Task<GridBatchResult> WriteOnAllShardsAsync(IKeyspace<string, string> keyspace, string value)
     {
         GridBatch batch = new();
         foreach (string key in Enumerable.Range(0, 16).Select(static key => $"{key}").Append("k"))

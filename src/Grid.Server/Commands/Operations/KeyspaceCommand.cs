@@ -69,8 +69,8 @@ internal static class KeyspaceCommand
         {
             if (new Option[] { entries, bytes, eviction, ttl, idle, singleShard, leasedCache }.All(option => result.GetResult(option) is null))
             {
-                result.AddError(
-                    "Specify at least one setting: --entries-max, --bytes-max, --eviction, --ttl, --idle, --single-shard or --leased-cache.");
+                result.AddError("Specify at least one setting: --entries-max, --bytes-max, --eviction, --ttl, --idle or --single-shard. " +
+                    "To let clients cache the keyspace, specify --leased-cache.");
             }
         });
         set.SetAction(async (parsed, cancellation) =>
