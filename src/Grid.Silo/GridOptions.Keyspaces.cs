@@ -108,7 +108,8 @@ public sealed partial class GridOptions
         .OrderBy(static pair => pair.Key, StringComparer.Ordinal)
         .Select(pair => string.Create(CultureInfo.InvariantCulture, $"{pair.Key}: {pair.Value.EntriesMax} entries, {pair.Value.BytesMax} bytes, {ConfiguredLimitsOf(pair.Key).Eviction}{Times(pair.Value)}{Flags(pair.Value)}")));
 
-    private static string Flags(KeyspaceLimits limits) => (limits.SingleShard ? ", single shard" : "") + (limits.LeasedCache ? ", leased cache" : "");
+    private static string Flags(KeyspaceLimits limits) =>
+        (limits.SingleShard ? ", single shard" : "") + (limits.LeasedCache ? ", leased cache" : "");
 
     /// <summary>Returns an empty string if neither time is set, so that the text matches that of earlier versions.</summary>
     private static string Times(KeyspaceLimits limits) => (limits.TimeToLiveMs, limits.IdleMs) is (0, 0) ? "" : string.Create(CultureInfo.InvariantCulture, $", {limits.TimeToLiveMs} ms to live, {limits.IdleMs} ms idle");

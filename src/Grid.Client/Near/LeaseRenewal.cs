@@ -222,7 +222,7 @@ internal sealed class LeaseRenewal(LeasedCache cache, OperationDispatcher dispat
         return End();
     }
 
-    /// <summary>Renewals share their writes. An acknowledgement does not wait for the thread pool, which the application may be starving.</summary>
+    /// <summary>Renewals share their writes. An acknowledgement does not wait for the thread pool, which may be starved.</summary>
     private void Send(PooledBuffer batch, Request request)
     {
         ShardRouter router = dispatcher.Router;

@@ -36,5 +36,6 @@ internal sealed class LeasedFill : PendingOperation
 
     public override void Signal() => _caller.Signal();
 
-    protected override void SetCancelled(OperationCanceledException error) => throw new InvalidOperationException("Only the caller has a token.");
+    protected override void SetCancelled(OperationCanceledException error) =>
+        throw new InvalidOperationException("Only the caller has a token.");
 }

@@ -34,7 +34,7 @@ internal sealed class NearEntry(NearShard shard, byte[] key, int hash)
     /// <summary>Whether the entry has answered a read under a lease.</summary>
     public bool HasAnswered { get; set; }
 
-    /// <summary>When the primary last learned of a read of the entry, in seconds on the client's clock. Readers set this without the lock.</summary>
+    /// <summary>When a read of the entry was last reported, on the client's clock. Readers set this without the lock.</summary>
     public int ReportedAtSeconds { get; set; }
 
     public int Bytes { get; set; } = OverheadBytes + key.Length;

@@ -111,7 +111,7 @@ internal static class LeasedRead
         return ReadDecline.None;
     }
 
-    /// <summary>Does a linearizable <see cref="Lookup"/>. Returns the status of the result, or <see cref="DirectReadReader.Declined"/>.</summary>
+    /// <summary>Does a linearizable <see cref="Lookup"/>. Returns the status, or <see cref="DirectReadReader.Declined"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static OperationStatus Find(
         ShardCopy copy, Keyspace? keyspace, BackedKeyspace? backed, scoped ReadOnlySpan<byte> key, ulong hash, Instant now,

@@ -14,7 +14,8 @@ internal static class CacheCensus
 
     /// <summary>Returns the number of clients that have a session with any of the primaries.</summary>
     public static int CountHolders(CopyHost host) =>
-        Collect(host, static leases => leases.Holders.Select(static holder => holder.Client).ToArray()).SelectMany(static ids => ids).Distinct().Count();
+        Collect(host, static leases => leases.Holders.Select(static holder => holder.Client).ToArray())
+            .SelectMany(static clients => clients).Distinct().Count();
 
     public static LeasedCacheStatus Of(CopyHost host, string keyspace) =>
         Collect(host, leases => Of(leases, keyspace)).Aggregate(new LeasedCacheStatus(), Sum);

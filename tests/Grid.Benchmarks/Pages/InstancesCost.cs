@@ -61,7 +61,8 @@ internal sealed class InstancesCost(PageSetup setup, TimeSpan duration, BenchRun
             throw new CommandException(ExitCode.Failed, $"{load.Failed} requests for /{route} failed with {name}: {error}");
         LatencyHistogram latencies = load.Calls.Latencies;
         double cores = Math.Round(cost.Servers!.Value / cost.Elapsed, 4);
-        _rounds.Add(new Round(name, label ?? route, latencies.Percentile(50) / 1000, latencies.Percentile(99) / 1000, latencies.Max / 1000, cores));
+        _rounds.Add(new Round(
+            name, label ?? route, latencies.Percentile(50) / 1000, latencies.Percentile(99) / 1000, latencies.Max / 1000, cores));
         run.LiveOutput.WriteLine(_rounds[^1]);
     }
 

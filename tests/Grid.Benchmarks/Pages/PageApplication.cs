@@ -55,7 +55,8 @@ internal static class PageApplication
         app.MapGet("/write/{id:int}", static (int id, IDistributedCache cache) => WriteAsync(cache, id, Random.Shared.Next(EntriesPerPage)));
         app.MapGet("/grain/{id:int}", static (int id, [FromServices] IGrainFactory grains) => grains.GetGrain<IVisitsGrain>(id).AddAsync());
         app.MapGet(
-            "/placed-grain/{id:int}", static (int id, [FromServices] IGrainFactory grains) => grains.GetGrain<IPlacedVisitsGrain>(id).AddAsync());
+            "/placed-grain/{id:int}",
+            static (int id, [FromServices] IGrainFactory grains) => grains.GetGrain<IPlacedVisitsGrain>(id).AddAsync());
         await app.StartAsync();
         Console.WriteLine(Started);
         await app.WaitForShutdownAsync();

@@ -25,7 +25,7 @@ internal sealed class HolderNetwork(ChaosNetwork network, string folder) : IAsyn
 
     public HistoryClock Clock { get; } = new();
 
-    private static string Gateways => string.Join(',', Enumerable.Range(0, Silos).Select(static silo => $"{ChaosNetwork.AddressOf(silo)}:30000"));
+    private static IEnumerable<string> Gateways => Enumerable.Range(0, Silos).Select(static silo => $"{ChaosNetwork.AddressOf(silo)}:30000");
 
     public static async Task<HolderNetwork> CreateAsync(string folder) => new(await ChaosNetwork.CreateAsync(Healthy + 1), folder);
 
@@ -79,7 +79,8 @@ internal sealed class HolderNetwork(ChaosNetwork network, string folder) : IAsyn
 
     public ChildProcess StartClient(int node, string role)
     {
-        _clients.Add(Start(node, GridBinary.Harness, CacheClient.Command, role, $"{Clock.Origin}", $"ConnectionStrings:grid={Gateways}"));
+        string connection = $"ConnectionStrings:grid={string.Join(',', Gateways)}";
+        _clients.Add(Start(node, GridBinary.Harness, CacheClient.Command, role, $"{Clock.Origin}", connection));
         return _clients[^1];
     }
 
@@ -95,7 +96,7 @@ internal sealed class HolderNetwork(ChaosNetwork network, string folder) : IAsyn
 
     public async Task<CommandOutcome> RunAsync(params string[] arguments)
     {
-        await using ChildProcess tool = Start(Healthy, GridBinary.Path, [.. arguments, .. Gateways.Split(',').Select(static one => $"--gateway={one}")]);
+        await using ChildProcess tool = Start(Healthy, GridBinary.Path, [.. arguments, .. Gateways.Select(static one => $"--gateway={one}")]);
         return new CommandOutcome(await tool.ExitAsync(Until.Limit), tool.Output, tool.Errors);
     }
 

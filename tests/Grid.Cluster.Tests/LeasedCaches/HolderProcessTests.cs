@@ -62,7 +62,8 @@ public sealed class HolderProcessTests(ITestOutputHelper output)
         HistoryOperation[] restored = await RestoreAsync(network, writer, healthy, home.Sub("backups"));
         await HolderNetwork.StopAsync(healthy);
         History history = new(0, [.. network.AllCalls(), .. restored]);
-        Assert.All(LinearizabilityChecker.Check(history), static key => Assert.True(key.Verdict == LinearizabilityVerdict.Linearizable, key.Excerpt));
+        Assert.All(
+            LinearizabilityChecker.Check(history), static key => Assert.True(key.Verdict == LinearizabilityVerdict.Linearizable, key.Excerpt));
         output.WriteLine($"{history.Operations.Count} calls are linearizable. The healthy reader had {HolderNetwork.HitsOf(healthy, 0)} hits.");
     }
 
@@ -73,7 +74,8 @@ public sealed class HolderProcessTests(ITestOutputHelper output)
     private static async Task UntilHittingAsync(HolderNetwork network, ChildProcess reader)
     {
         long fromUs = network.Clock.NowUs;
-        await Until.TrueAsync(() => HolderNetwork.HitsOf(reader, fromUs) > 10 * CacheClient.Keys, () => $"the reader has too few hits: {reader.Errors}");
+        await Until.TrueAsync(
+            () => HolderNetwork.HitsOf(reader, fromUs) > 10 * CacheClient.Keys, () => $"the reader has too few hits: {reader.Errors}");
     }
 
     /// <summary>Restores the values of a backup while a reader has cached newer ones. Returns that as writes of the history.</summary>
@@ -91,16 +93,18 @@ public sealed class HolderProcessTests(ITestOutputHelper output)
         (await network.RunAsync("restore", folder, "-k", CacheClient.Keyspace, "--overwrite")).Expect(0);
         long toUs = network.Clock.NowUs;
         await UntilHittingAsync(network, reader);
-        return [.. saved.Select(read => read with { Action = HistoryAction.Set, Value = read.Found!, Found = null, CallUs = fromUs, ReturnUs = toUs })];
+        return Array.ConvertAll(
+            saved, read => read with { Action = HistoryAction.Set, Value = read.Found!, Found = null, CallUs = fromUs, ReturnUs = toUs });
     }
 
     private static async Task<HistoryOperation[]> ReadAllKeysAsync(HolderNetwork network, ChildProcess reader)
     {
         long fromUs = network.Clock.NowUs;
-        HistoryOperation[] reads = [];
-        await Until.TrueAsync("every key is read", () =>
-            (reads = [.. HolderNetwork.CallsOf(reader).Where(read => read.CallUs > fromUs).DistinctBy(static read => read.Key)]).Length == CacheClient.Keys);
-        return reads;
+        await Until.TrueAsync("every key is read", () => ReadsSince().Length == CacheClient.Keys);
+        return ReadsSince();
+
+        HistoryOperation[] ReadsSince() =>
+            [.. HolderNetwork.CallsOf(reader).Where(read => read.CallUs > fromUs).DistinctBy(static read => read.Key)];
     }
 
     /// <summary>Injects a fault while a new reader hits its cache, and returns that reader's hits during the fault.</summary>
@@ -117,7 +121,8 @@ public sealed class HolderProcessTests(ITestOutputHelper output)
         HistoryOperation[] writes = [.. HolderNetwork.CallsOf(writer).Where(write => write.CallUs > fromUs && write.ReturnUs < toUs)];
         Assert.True(writes.Length > 0, $"No write succeeded during {name}.");
         long hits = HolderNetwork.HitsOf(reader, fromUs, toUs);
-        output.WriteLine($"During {name}: {hits} hits, {writes.Length} writes, the longest of {writes.Max(static one => one.ReturnUs - one.CallUs) / 1000} ms.");
+        long? longestMs = writes.Max(static write => write.ReturnUs - write.CallUs) / 1000;
+        output.WriteLine($"During {name}: {hits} hits, and {writes.Length} writes of at most {longestMs} ms.");
         return hits;
     }
 }

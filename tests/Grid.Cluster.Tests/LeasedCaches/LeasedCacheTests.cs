@@ -3,7 +3,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.ReplicaReads;
 using Grid.Cluster.Tests.Resp;
-using Grid.Formats.Operations;
 using Xunit;
 
 namespace Grid.Cluster.Tests.LeasedCaches;
@@ -112,8 +111,8 @@ public sealed class LeasedCacheTests(ZonedSilos silos)
         Assert.Equal(0, (await StatusOfAsync("leased-denied")).Hits);
 
         await silos.SetUserAsync("holder", isNew: false, "leased-denied=read");
-        await Task.Delay(CacheLease.MaxDurationMs, TestContext.Current.CancellationToken);
-        await Assert.ThrowsAsync<GridAccessDeniedException>(async () => await allowed.GetAsync("k"));
+        await Until.AnswersAsync(
+            "the read is denied", async () => await Record.ExceptionAsync(async () => await allowed.GetAsync("k")) is GridAccessDeniedException);
     }
 
     [Fact]
@@ -131,7 +130,8 @@ public sealed class LeasedCacheTests(ZonedSilos silos)
     public async Task The_setting_is_rejected_with_an_idle_time()
     {
         KeyspaceSettings both = Leased with { IdleTime = TimeSpan.FromHours(1) };
-        ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(async () => await Grid.ConfigureKeyspaceAsync("leased-idle", both));
+        ArgumentException error =
+            await Assert.ThrowsAsync<ArgumentException>(async () => await Grid.ConfigureKeyspaceAsync("leased-idle", both));
         Assert.Contains("cannot be combined with IdleTime", error.Message, StringComparison.Ordinal);
     }
 

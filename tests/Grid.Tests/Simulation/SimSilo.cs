@@ -65,7 +65,7 @@ internal sealed class SimSilo
         Control = world.ControlPlane.Create(this);
     }
 
-    /// <summary>Creates the machine of a client. It can pause, be cut off and drift like that of a silo, but is not part of the cluster.</summary>
+    /// <summary>Creates the machine of a client. It can pause, be cut off and drift, but is not part of the cluster.</summary>
     private SimSilo(World world, int client)
     {
         World = world;

@@ -34,7 +34,7 @@ internal sealed class CacheInvalidator(PrimaryTerm term, CachedKeyspaces keyspac
         return true;
     }
 
-    /// <summary>Queues the invalidations for the mutations that were appended, and the keyspaces that were closed, since the last call.</summary>
+    /// <summary>Queues the invalidations for the new mutations, and for the keyspaces that have been closed.</summary>
     public void CatchUp(Instant now)
     {
         _nowMs = now.MonotonicMs;
@@ -92,7 +92,7 @@ internal sealed class CacheInvalidator(PrimaryTerm term, CachedKeyspaces keyspac
             OnChange(KeyChange.Read(ref changes));
     }
 
-    /// <summary>A prepare record counts as a change of its keys, because its home can commit and reply before they are written (rule C5).</summary>
+    /// <summary>A prepare record counts as a change, because its home can reply before its keys are written (rule C5).</summary>
     private void OnChange(in KeyChange change)
     {
         if (change.Keyspace != term.Copy.Store.Staging?.Id)
