@@ -27,7 +27,7 @@ public enum Degradations
 }
 
 /// <summary>Four silo processes from <c>grid init</c>, each with a disk of its own, and a record of their acknowledged writes.</summary>
-internal sealed class DegradedCluster(Degradations state) : IAsyncDisposable
+internal sealed class DegradedCluster(Degradations state, ApplicationData application) : IAsyncDisposable
 {
     /// <summary>The silo that is small, failing or down.</summary>
     public const string Weakest = "127.0.0.4";
@@ -57,10 +57,11 @@ internal sealed class DegradedCluster(Degradations state) : IAsyncDisposable
         string data = Path.Combine(_machine.Folder, "grid-cluster", "data");
         foreach (string folder in Directory.GetDirectories(data).Order(StringComparer.Ordinal))
             _disks.Add(new SmallDisk(folder, megabytes: 192));
-        await ExpectAsync("grid cluster start");
+        await ExpectAsync($"{application.WriteProgram("application")}; grid cluster start --program application");
         _connection = await _machine.ConnectAsync();
         await WriteAsync(Durability.Persisted);
         await ExpectAsync("grid backup backups $ADMIN");
+        await application.WriteAsync(_connection.Grid);
         await FillAsync(state switch { Degradations.NearlyFull => 33, Degradations.UnequalSilos => 24, _ => 1 });
         await WaitAsync("the layout settles", static status => status.Rebalance?.State == "Settled" && GridProcesses.IsWhole(status, 3));
         await DegradeAsync();
@@ -111,12 +112,14 @@ internal sealed class DegradedCluster(Degradations state) : IAsyncDisposable
 
     public async Task ExpectAsync(string command) => (await RunAsync(command)).Expect(0);
 
-    /// <summary>Returns the name of a silo to which the primary of shard 0 could move.</summary>
-    public async Task<string> FindReplicaAsync()
+    /// <summary>Defines <c>$REPLICA</c>, to which the primary of shard 0 could move, and <c>$HOLDER</c>, a replica of shard 1.</summary>
+    public async Task<string> DefineSilosAsync()
     {
         ClusterStatus status = await GetStatusAsync();
-        return status.Silos.Where(silo => silo.Address != status.Shards[0].Primary && silo.Name != Weakest)
-            .OrderByDescending(silo => status.Shards[0].InSync.Contains(silo.Address))
+        return $"REPLICA={FindReplica(status.Shards[0])}; HOLDER={FindReplica(status.Shards[1])}";
+
+        string FindReplica(ShardStatus shard) => status.Silos.Where(silo => silo.Address != shard.Primary && silo.Name != Weakest)
+            .OrderByDescending(silo => shard.InSync.Contains(silo.Address))
             .First().Name;
     }
 

@@ -1,4 +1,5 @@
 using Grid.Cluster.Tests.Server;
+using Grid.Cluster.Tests.WorkQueues;
 using Grid.Server;
 using Xunit;
 using static Grid.Cluster.Tests.Capacity.Degradations;
@@ -22,9 +23,13 @@ public sealed class HarmlessCommandTests
         awk 'BEGIN { for (i = 1; i < 500; i++) t = t "," i;
             for (i = 0; i < 500; i++) printf "{\"id\":\"%0200dx\",\"tags\":[0%s]}\n", i, t }' >tagged.jsonl
         echo '{"reader":{"grants":["ledger=read"]}}' >users.json
+        echo a-password >password
         """;
 
-    /// <summary>The queue and the backing store do not exist, so their commands must fail without an effect.</summary>
+    private const string Subscription = $"scans {StuckSubscription.Id}";
+    private const string Store = ApplicationData.Store;
+
+    /// <summary>The upgrade installs the plain server, which registers no backing store.</summary>
     private static readonly Step[] Steps =
     [
         new("set", "k v"),
@@ -33,50 +38,55 @@ public sealed class HarmlessCommandTests
         new("import", "tagged.jsonl --key id -k tagged"),
         new("import", "large.csv --key id -k imported") { RefusedIn = Always },
         new("restore", "backups -k ledger --map ledger=restored"),
-        new("index create", "id:text -k tagged"),
-        new("index drop", "id -k tagged"),
+        new("index create", "id:text -k tagged") { FailsIn = AllDisksFail },
+        new("index drop", "id -k tagged") { FailsIn = AllDisksFail },
         new("index create", "'tags[]' -k tagged") { RefusedIn = Always },
-        new("keyspace set", "limited --entries-max 5"),
-        new("keyspace reset", "limited"),
-        new("keyspace route", "routed --cancel"),
-        new("queue replay", "jobs --all"),
-        new("queue discard", "jobs --all"),
-        new("queue skip", "events 1"),
-        new("queue rewind", "events 1 --to 2026-01-31T10:00Z"),
-        new("queue unsubscribe", "events 1"),
-        new("queue retire", "events type"),
-        new("queue cancel", "jobs 1"),
-        new("queue trigger", "jobs nightly"),
-        new("queue unschedule", "jobs nightly"),
-        new("queue pause", "jobs"),
-        new("queue resume", "jobs"),
-        new("store retry", "ledger"),
-        new("store discard", "ledger 1"),
-        new("store evict", "ledger 1"),
-        new("store remove", "ledger"),
-        new("user add", "app ledger=read --certificate"),
-        new("user grant", "app ledger=read --add"),
-        new("user revoke", "app ledger=read"),
-        new("user password", "app --remove-old"),
-        new("user remove", "app"),
-        new("user apply", "users.json"),
-        new("records move", ""),
-        new("records renew", "--yes"),
+        new("keyspace set", "limited --entries-max 5") { FailsIn = AllDisksFail },
+        new("keyspace reset", "limited") { FailsIn = AllDisksFail },
+        new("keyspace route", "routed --add jobs:{}:") { FailsIn = AllDisksFail },
+        new("queue replay", "post --all") { Prints = "Replayed 1" },
+        new("queue discard", "mail --all") { Prints = "Discarded 1" },
+        new("queue skip", Subscription),
+        new("queue rewind", $"{Subscription} --to 2020-01-01"),
+        new("queue unsubscribe", Subscription),
+        new("queue retire", $"scans {StuckSubscription.DeletedType}"),
+        new("queue pause", "post"),
+        new("queue cancel", "post order-1"),
+        new("queue trigger", "post report") { Prints = "Added a job" },
+        new("queue unschedule", "post report"),
+        new("queue resume", "post"),
+        new("store discard", $"{Store} 1") { Prints = "1 discarded" },
+        new("store retry", Store) { Prepare = static application => application.AcceptRowsAsync(), Prints = "is flushed" },
+        new("store evict", $"{Store} 2") { Prints = "1 evicted" },
+        new("user add", "app ledger=read --certificate") { FailsIn = AllDisksFail },
+        new("user grant", "app tagged=read --add") { FailsIn = AllDisksFail },
+        new("user revoke", "app ledger=read") { FailsIn = AllDisksFail },
+        new("user password", "app <password") { FailsIn = AllDisksFail },
+        new("user remove", "app") { FailsIn = AllDisksFail },
+        new("user apply", "users.json") { FailsIn = AllDisksFail },
+
+        // The cluster has no other metadata store, and has lost nothing.
+        new("records move", "") { FailsIn = Always },
+        new("records renew", "--yes") { FailsIn = Always },
         new("shard accept-loss", "all --yes"),
         new("shard move", "0 $REPLICA") { RefusedIn = AllDisksFail },
         new("shard release", "0"),
-        new("drop", "1 127.0.0.3") { RefusedIn = AllDisksFail },
-        new("drain", "127.0.0.1") { RefusedIn = NoSpareSilo | FailingDisk, Undo = "grid drain 127.0.0.1 --cancel $ADMIN" },
+        new("drop", "1 $HOLDER") { RefusedIn = AllDisksFail },
+        new("drain", "127.0.0.1")
+        {
+            RefusedIn = NoSpareSilo | FailingDisk, FailsIn = OneSiloDown, Undo = "grid drain 127.0.0.1 --cancel $ADMIN",
+        },
         new("cluster apply", "--set Grid:Replicas=3") { RefusedIn = NoSpareSilo, OnlyIn = NoSpareSilo },
         new("cluster apply", "--set Grid:MemoryMax=17MiB") { RefusedIn = NoSpareSilo, OnlyIn = NoSpareSilo },
-        new("cluster apply", "--set Grid:MovesMax=3"),
-        new("cluster renew", ""),
-        new("cluster backup", "$PWD/continuous --backup-port $BACKUP_PORT"),
-        new("cluster remove", "127.0.0.1") { RefusedIn = NoSpareSilo | FailingDisk },
-        new("cluster restart", "") { RefusedIn = AllDisksFail },
-        new("cluster upgrade", "") { RefusedIn = AllDisksFail },
-        new("cluster start", ""),
-        new("cluster add", "127.0.0.5"),
+        new("cluster apply", "--set Grid:MovesMax=3") { FailsIn = FailingDisk },
+        new("cluster renew", "") { FailsIn = FailingDisk | OneSiloDown },
+        new("cluster backup", "$PWD/continuous --backup-port $BACKUP_PORT") { FailsIn = AllDisksFail },
+        new("cluster remove", "127.0.0.1") { RefusedIn = NoSpareSilo | FailingDisk, FailsIn = OneSiloDown },
+        new("cluster restart", "") { RefusedIn = AllDisksFail, FailsIn = OneDiskFails },
+        new("cluster upgrade", "") { RefusedIn = AllDisksFail, FailsIn = OneDiskFails },
+        new("store remove", Store) { FailsIn = FailingDisk, Prints = "is removed" },
+        new("cluster start", "") { FailsIn = FailingDisk },
+        new("cluster add", "127.0.0.5") { FailsIn = FailingDisk | OneSiloDown },
         new("cluster stop", "") { RefusedIn = AllDisksFail, Undo = "rm -f grid-cluster/data/*/filler; grid cluster start" },
     ];
 
@@ -93,31 +103,26 @@ public sealed class HarmlessCommandTests
     [InlineData(OneSiloDown)]
     public async Task No_command_harms_the_cluster(Degradations state)
     {
-        await using DegradedCluster cluster = new(state);
+        await using ApplicationData application = await ApplicationData.StartAsync();
+        await using DegradedCluster cluster = new(state, application);
         await cluster.StartAsync();
         await cluster.ExpectAsync(WriteFiles);
+        List<string> surprises = [];
         foreach (Step step in Steps.Where(step => step.OnlyIn.HasFlag(state)))
         {
-            bool mustRefuse = step.RefusedIn.HasFlag(state);
-            string? before = mustRefuse ? await cluster.DescribeAsync() : null;
-            CommandOutcome outcome = await cluster.RunAsync($"REPLICA={await cluster.FindReplicaAsync()}; {step.Line}");
-            Assert.DoesNotContain("--help", outcome.Errors);
-            if (mustRefuse)
+            await step.Prepare(application);
+            if (await RunAsync(cluster, step, state) is { } surprise)
             {
-                // Without a working disk, a command can fail earlier, because it cannot read the metadata.
-                bool hasReason = outcome.Errors.Contains(" would ") || state == AllDisksFail;
-                Assert.True(outcome.ExitCode != ExitCode.Done && hasReason, $"{step.Line}: {outcome.Output}{outcome.Errors}");
-                Assert.Equal(before, await cluster.DescribeAsync());
-            }
-            else
-            {
-                Assert.DoesNotContain("--force", outcome.Errors);
-                await (step.Undo is null ? Task.CompletedTask : cluster.ExpectAsync(step.Undo));
+                TestContext.Current.TestOutputHelper?.WriteLine($"Unexpected: {surprise}");
+                surprises.Add(surprise);
             }
 
-            await cluster.ExpectIntactAsync(step.Line);
+            await cluster.ExpectIntactAsync(step.Command);
             await cluster.DegradeAsync();
         }
+
+        Assert.True(surprises.Count == 0, string.Join('\n', surprises));
+        Assert.Equal(["retried"], await application.ReadRowsAsync());
 
         // Once the harm is gone, the refused stop works, and loses nothing.
         if (state == AllDisksFail)
@@ -128,18 +133,53 @@ public sealed class HarmlessCommandTests
         }
     }
 
+    /// <summary>Returns how the outcome of a step differs from the table, or null.</summary>
+    private static async Task<string?> RunAsync(DegradedCluster cluster, Step step, Degradations state)
+    {
+        string? before = step.RefusedIn.HasFlag(state) ? await cluster.DescribeAsync() : null;
+        CommandOutcome outcome = await cluster.RunAsync($"{await cluster.DefineSilosAsync()}; {step.LineIn(state)}");
+        string surprise = $"'{step.LineIn(state)}' exited with {outcome.ExitCode}: {outcome.Output}{outcome.Errors}";
+        if (outcome.ExitCode == ExitCode.Usage)
+            return surprise;
+        if (before is not null)
+        {
+            // Without a working disk, a command can fail earlier, because it cannot read the metadata.
+            bool hasReason = outcome.Errors.Contains(" would ") || state == AllDisksFail;
+            string after = await cluster.DescribeAsync();
+            return outcome.ExitCode == ExitCode.Done || !hasReason ? surprise
+                : after != before ? $"{surprise} It changed {before} to {after}."
+                : null;
+        }
+
+        await (step.Undo is null ? Task.CompletedTask : cluster.ExpectAsync(step.Undo));
+        bool isExpected = outcome.ExitCode == ExitCode.Done
+            ? outcome.Output.Contains(step.Prints, StringComparison.Ordinal)
+            : step.FailsIn.HasFlag(state) && !outcome.Errors.Contains("refused:");
+        return isExpected ? null : surprise;
+    }
+
+    /// <summary>A command that must succeed, unless the state is one of <see cref="RefusedIn"/> and <see cref="FailsIn"/>.</summary>
     private sealed record Step(string Command, string Arguments)
     {
         /// <summary>The states in which the command is known to do harm.</summary>
         public Degradations RefusedIn { get; init; }
 
+        /// <summary>The states in which it does no harm, but may be unable to finish.</summary>
+        public Degradations FailsIn { get; init; }
+
         public Degradations OnlyIn { get; init; } = Always;
+
+        /// <summary>Output that proves that a command which succeeds has had an effect.</summary>
+        public string Prints { get; init; } = "";
+
+        public Func<ApplicationData, Task> Prepare { get; init; } = static _ => Task.CompletedTask;
 
         /// <summary>A command that lets the test continue.</summary>
         public string? Undo { get; init; }
 
-        /// <summary>A rollout that waits for a healthy cluster stops after the time of <c>--wait</c>.</summary>
-        public string Line =>
-            $"grid {Command} {Arguments} {(Command.StartsWith("cluster", StringComparison.Ordinal) ? "--wait 20" : "$ADMIN")}";
+        /// <summary>A rollout that cannot finish stops after the time of <c>--wait</c>.</summary>
+        public string LineIn(Degradations state) => Command.StartsWith("cluster", StringComparison.Ordinal)
+            ? $"grid {Command} {Arguments} --wait {(FailsIn.HasFlag(state) ? 20 : 180)}"
+            : $"grid {Command} {Arguments} $ADMIN";
     }
 }
