@@ -67,7 +67,7 @@ public sealed class HarmlessCommandTests
 
         // The cluster has no other metadata store, and has lost nothing.
         new("records move", "") { FailsIn = Always },
-        new("records renew", "--yes") { FailsIn = Always },
+        new("records renew", "--yes --config grid-cluster/silos/127.0.0.1/silo.json") { FailsIn = Always },
         new("shard accept-loss", "all --yes"),
         new("shard move", "0 $REPLICA") { RefusedIn = AllDisksFail },
         new("shard release", "0"),
@@ -80,7 +80,7 @@ public sealed class HarmlessCommandTests
         new("cluster apply", "--set Grid:MemoryMax=17MiB") { RefusedIn = NoSpareSilo, OnlyIn = NoSpareSilo },
         new("cluster apply", "--set Grid:MovesMax=3") { FailsIn = FailingDisk },
         new("cluster renew", "") { FailsIn = FailingDisk | OneSiloDown },
-        new("cluster backup", "$PWD/continuous --backup-port $BACKUP_PORT") { FailsIn = AllDisksFail },
+        new("cluster backup", "\"$PWD/continuous\" --backup-port $BACKUP_PORT") { FailsIn = AllDisksFail },
         new("cluster remove", "127.0.0.1") { RefusedIn = NoSpareSilo | FailingDisk, FailsIn = OneSiloDown },
         new("cluster restart", "") { RefusedIn = AllDisksFail, FailsIn = OneDiskFails },
         new("cluster upgrade", "") { RefusedIn = AllDisksFail, FailsIn = OneDiskFails },
@@ -180,6 +180,6 @@ public sealed class HarmlessCommandTests
         /// <summary>A rollout that cannot finish stops after the time of <c>--wait</c>.</summary>
         public string LineIn(Degradations state) => Command.StartsWith("cluster", StringComparison.Ordinal)
             ? $"grid {Command} {Arguments} --wait {(FailsIn.HasFlag(state) ? 20 : 180)}"
-            : $"grid {Command} {Arguments} $ADMIN";
+            : $"grid {Command} {Arguments} {(Arguments.Contains("--config") ? "" : "$ADMIN")}";
     }
 }
