@@ -52,7 +52,7 @@ internal static class HostedSilo
             KeyRingPreload.MoveBehind(services, typeof(SiloService));
             services.AddSingleton<IPostConfigureOptions<GridOptions>>(static provider => provider.GetRequiredService<TestDataDirectory>());
             services.AddSingleton<TestDataDirectory>();
-            services.AddLoop<DevelopmentRestart>();
+            services.AddSingleton<DevelopmentRestart>();
             StartupLog.AddTo(services, setup);
             services.AddSingleton<IConfigurationValidator, SafeguardValidator>();
             services.AddSingleton<SetupWarnings>();
@@ -95,6 +95,7 @@ internal static class HostedSilo
         if (!setup.HadClustering)
             RegisterClustering.AddTo(services, GridConstants.RecordStorage, () => setup.UsesEmbeddedStore);
         GridSiloExtensions.AddServices(silo);
+        services.AddLoop<SiloHistoryWatch>();
         setup.Complete();
 
         // Clustering that is added later replaces the wrapped table, which then must not be created.

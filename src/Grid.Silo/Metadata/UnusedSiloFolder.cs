@@ -29,25 +29,6 @@ internal sealed record UnusedSiloFolder(string Folder, int Port)
             .OrderBy(static found => found.Port)];
     }
 
-    /// <summary>Returns whether the data directory shows that a silo's cluster had other silos, whose copies may be newer.</summary>
-    public static bool SharesCluster(GridOptions options, IPEndPoint silo)
-    {
-        try
-        {
-            string own = FoundingAt(silo.Port);
-            return Directory.EnumerateDirectories(options.DataDirectory, GridOptions.SiloFolderPrefix + "*")
-                .Select(PortOf)
-                .Any(port => port > 0 && port != silo.Port && FoundingAt(port) == own);
-        }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or OrleansConfigurationException)
-        {
-            // Leave the decision to the operator.
-            return true;
-        }
-
-        string FoundingAt(int port) => new ClusterMark(options, SiloAddress.New(silo.Address, port, 0)).Founding;
-    }
-
     /// <summary>Tells the operator what was found and how to get its data back.</summary>
     /// <param name="ownFolder">The folder that this silo uses instead.</param>
     public string Describe(string ownFolder) => string.Create(

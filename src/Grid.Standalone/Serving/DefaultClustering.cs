@@ -41,9 +41,21 @@ internal sealed class DefaultClustering(ServerSettings settings)
         if (!settings.IsFirst)
             await FollowFirstSiloAsync();
         else if (HasCopiesWithoutMetadata())
-            settings.ResumesWithoutMetadata = !UnusedSiloFolder.SharesCluster(settings.Grid, _own);
+            ResumeIfAlone();
         else if (DefaultSeed() is { } seed)
             await JoinIfRunningAsync(seed);
+    }
+
+    /// <summary>A folder without a history resumes as it did before version 0.8.0.</summary>
+    private void ResumeIfAlone()
+    {
+        PeerHistory history = new SiloHistory(settings.Grid, _own).Read();
+        settings.ResumesWithoutMetadata = history != PeerHistory.HadPeers;
+        if (history == PeerHistory.Unknown)
+        {
+            settings.Warnings.Add("The data directory has no cluster metadata, and does not record whether the cluster had other silos. " +
+                "This silo continues with its own copies. If other silos had data directories, theirs may have newer writes.");
+        }
     }
 
     /// <summary>Returns the silo that the file describes, if this one is the same cluster's silo on another port.</summary>
