@@ -113,7 +113,6 @@ public static partial class GridClientExtensions
         DiagnosingRetryFilter.AddTo(services);
 
         services.PostConfigure<GatewayOptions>(ShortenGatewayRefresh);
-        services.PostConfigure<ConnectionOptions>(ShortenConnectTimeout);
         return services;
     }
 
@@ -158,16 +157,6 @@ public static partial class GridClientExtensions
     {
         if (gateways.GatewayListRefreshPeriod == new GatewayOptions().GatewayListRefreshPeriod)
             gateways.GatewayListRefreshPeriod = TimeSpan.FromSeconds(5);
-    }
-
-    /// <summary>
-    /// Lowers the connection timeout from 5 s to 2 s, which still allows one retransmission. A host that has vanished neither accepts nor
-    /// refuses connections, and messages wait for the timeout.
-    /// </summary>
-    private static void ShortenConnectTimeout(ConnectionOptions connections)
-    {
-        if (connections.OpenConnectionTimeout == ConnectionOptions.DEFAULT_OPENCONNECTION_TIMEOUT)
-            connections.OpenConnectionTimeout = TimeSpan.FromSeconds(2);
     }
 
     private static void ReadSecurity(GridSecurityOptions security, IConfiguration? configuration)

@@ -22,6 +22,9 @@ internal sealed class FirstManifestFilter(IServiceProvider services, Action? res
 
     private static readonly TimeSpan HedgeDelay = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>While Orleans regards a slow gateway as dead, it sends its request through another one, which may stall.</summary>
+    private static readonly TimeSpan RepeatDelay = TimeSpan.FromSeconds(3);
+
     /// <summary>The waits grow, so that gateways that are only slow get the time that they need.</summary>
     private static readonly Backoff Silence = Backoff.FromMilliseconds(3000, 60_000);
 
@@ -64,11 +67,18 @@ internal sealed class FirstManifestFilter(IServiceProvider services, Action? res
             // A gateway replies on the client's connection that it registered last, which can be one that the client has abandoned.
             if (round > 1)
                 resetConnections!();
-            requests.AddRange(await AskAllAsync(context).ConfigureAwait(false));
-            answered = await FirstSuccessAsync(requests, Task.Delay(Silence.GetDelay(round), time)).ConfigureAwait(false);
+            Task silence = Task.Delay(Silence.GetDelay(round), time);
+            do
+            {
+                requests.RemoveAll(static request => request.IsFaulted);
+                requests.AddRange(await AskAllAsync(context).ConfigureAwait(false));
+                answered = await FirstSuccessAsync(requests, Task.WhenAny(silence, Task.Delay(RepeatDelay, time))).ConfigureAwait(false);
+            }
+            while (answered is null && !silence.IsCompleted && !original.IsCompleted);
         }
 
         Volatile.Write(ref _hasBegun, answered is not null);
+        services.GetRequiredService<ConnectTimeout>().SetStarting(answered is null);
         context.Response = Response.FromResult(await (answered ?? original).ConfigureAwait(false));
     }
 

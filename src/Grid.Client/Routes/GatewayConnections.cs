@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Net;
+using Grid.Client.OrleansInternals;
 using Microsoft.AspNetCore.Connections;
 
 namespace Grid.Client.Routes;
@@ -107,6 +108,9 @@ internal sealed class GatewayConnection(ConnectionContext context) : PipeReader,
 
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
+        if (_reads == 0)
+            context.Features.Get<ConnectTimeout.Handshake>()?.Complete();
+
         // The count stays positive when it wraps.
         Volatile.Write(ref _reads, (_reads % int.MaxValue) + 1);
         _transport.Input.AdvanceTo(consumed, examined);

@@ -33,6 +33,9 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
     /// </summary>
     public required TimeSpan ReconnectAfter { get; init; }
 
+    /// <summary>Receives the result of each probe, or null.</summary>
+    public ConnectTimeout? ConnectTimeout { get; init; }
+
     /// <summary>Adds the watch and its connection middleware to an Orleans client.</summary>
     public static void AddTo(IServiceCollection services)
     {
@@ -41,6 +44,7 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
             provider.GetRequiredService<GatewayConnections>(), provider.GetRequiredService<IGrainFactory>, TimeOf(provider))
         {
             ReconnectAfter = provider.GetRequiredService<IOptions<ClientMessagingOptions>>().Value.ResponseTimeout,
+            ConnectTimeout = provider.GetRequiredService<ConnectTimeout>(),
         });
         ClientConnectionHooks.AddLast(services, static builder =>
         {
@@ -52,9 +56,15 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
 
         // A silo has the manifest itself, and its calls should not pay for a filter.
         if (!services.Any(static service => service.ServiceType == typeof(ILocalSiloDetails)))
+            services.AddSingleton<IOutgoingGrainCallFilter>(CreateFilter);
+
+        // Orleans creates its filters before it connects.
+        static FirstManifestFilter CreateFilter(IServiceProvider provider)
         {
-            services.AddSingleton<IOutgoingGrainCallFilter>(static provider => new FirstManifestFilter(
-                provider, IsOff(provider) ? null : provider.GetRequiredService<GatewayConnections>().ResetAll, TimeOf(provider)));
+            if (IsOff(provider))
+                return new FirstManifestFilter(provider, resetConnections: null, TimeOf(provider));
+            provider.GetRequiredService<ConnectTimeout>().SetStarting(isStarting: true);
+            return new FirstManifestFilter(provider, provider.GetRequiredService<GatewayConnections>().ResetAll, TimeOf(provider));
         }
 
         static TimeProvider TimeOf(IServiceProvider provider) => provider.GetService<TimeProvider>() ?? TimeProvider.System;
@@ -120,6 +130,7 @@ internal sealed class GatewayWatch(GatewayConnections connections, Func<IGrainFa
 
         GatewayConnection[] silent = FindSilent();
         bool hasResponse = connections.GetEstablished().Except(silent).Any();
+        ConnectTimeout?.OnProbed(hasResponse);
 
         // If every probe was answered, a silent gateway only received none.
         if (!hasResponse)

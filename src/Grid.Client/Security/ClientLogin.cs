@@ -7,7 +7,7 @@ namespace Grid.Client.Security;
 /// <summary>Authenticates the client on each connection that it opens to a silo.</summary>
 internal static class ClientLogin
 {
-    /// <summary>Longer than the Orleans connection timeout, and shorter than the time a silo waits for a login.</summary>
+    /// <summary>Longer than the usual connection timeout, and shorter than the time a silo waits for a login.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(8);
 
     /// <summary>Adds the login step to the connection pipeline. Call this after adding encryption.</summary>

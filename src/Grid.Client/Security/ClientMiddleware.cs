@@ -13,7 +13,12 @@ internal static class ClientMiddleware
     /// <summary>Adds Grid's middleware to an Orleans client.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        ClientConnectionHooks.AddFirst(services, EncryptedTransport.Connect);
+        ConnectTimeout.AddTo(services);
+        ClientConnectionHooks.AddFirst(services, static connections =>
+        {
+            ConnectTimeout.Connect(connections);
+            EncryptedTransport.Connect(connections);
+        });
         ClientConnectionHooks.AddLast(services, ClientLogin.Connect);
         services.TryAddSingleton<GatewayIdentityCheck>();
         ClientConnectionHooks.AddLast(services, GatewayIdentityCheck.Connect);

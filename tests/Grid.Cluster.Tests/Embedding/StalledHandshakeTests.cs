@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Client;
+using Grid.Client.OrleansInternals;
 using Grid.Cluster.Tests.Deploy;
 using Grid.Cluster.Tests.Server;
 using Microsoft.Extensions.Configuration;
@@ -42,6 +43,14 @@ public sealed class StalledHandshakeTests
         {
             using StallingGateway slow = new(gateways[0], connection => connection == 0 ? passing : int.MaxValue);
             using IHost client = await StartAsync(cluster, [slow.Address], preferred: 0, $"a first connection of {passing} steps");
+        }));
+
+        // The healthy gateways always exceed the first connection timeout, as they can on a busy machine.
+        await Task.WhenAll(Enumerable.Range(0, Steps).Select(async passing =>
+        {
+            using StallingGateway stalled = new(gateways[0], _ => passing);
+            using StallingGateway slow = new(gateways[1], static _ => int.MaxValue, delay: 1.25 * ConnectTimeout.Min);
+            await UseAsync(cluster, [stalled.Address, slow.Address], preferred: 1, $"a slow gateway, and a stall after {passing} steps");
         }));
     }
 

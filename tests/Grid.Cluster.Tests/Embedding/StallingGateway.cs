@@ -11,11 +11,14 @@ internal sealed class StallingGateway : IDisposable
     private readonly CancellationTokenSource _closed = new();
     private readonly IPEndPoint _gateway;
     private readonly Func<int, int> _stepsOf;
+    private readonly TimeSpan _delay;
 
     /// <param name="gateway">The real gateway.</param>
     /// <param name="stepsOf">Returns the number of steps that pass, for the number of a connection from 0.</param>
-    public StallingGateway(IPEndPoint gateway, Func<int, int> stepsOf)
+    /// <param name="delay">The time before each connection reaches the gateway.</param>
+    public StallingGateway(IPEndPoint gateway, Func<int, int> stepsOf, TimeSpan delay = default)
     {
+        _delay = delay;
         _gateway = gateway;
         _stepsOf = stepsOf;
         _listener.Start();
@@ -51,6 +54,7 @@ internal sealed class StallingGateway : IDisposable
     {
         using TcpClient client = accepted, silo = new() { NoDelay = true };
         client.NoDelay = true;
+        await Task.Delay(_delay, closed);
         await silo.ConnectAsync(_gateway, closed);
         int step = 0;
         bool isNextStep = true;
