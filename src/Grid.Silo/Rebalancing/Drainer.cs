@@ -149,7 +149,9 @@ internal sealed partial class Drainer(
 
         if (!hasRemainingSilos)
         {
-            if (membership.Current.Active.Select(siloFacts.Of).Any(static silo => silo is { IsDataless: true, Leaving: false }))
+            if (settings.Current.UsesDataDirectory)
+                LogLastOnFailedDisk(last.Length);
+            else if (membership.Current.Active.Select(siloFacts.Of).Any(static silo => silo is { IsDataless: true, Leaving: false }))
                 LogOnlyDatalessRemain(last.Length);
             else
                 LogNoSiloRemains(last.Length);
@@ -271,6 +273,11 @@ internal sealed partial class Drainer(
         Message = "The data of {Shards} shards is lost with this silo, because all remaining silos have Grid:HoldsData=false. Keep silos " +
             "that hold data running, or set Grid:DataDirectory on them")]
     private partial void LogOnlyDatalessRemain(int shards);
+
+    [LoggerMessage(EventId = 2539, Level = LogLevel.Warning,
+        Message = "No other silo with data remains, and this silo cannot write to its disk: the latest writes of {Shards} shards are " +
+            "lost unless another silo has saved them. Free up space or repair the disk before the next start")]
+    private partial void LogLastOnFailedDisk(int shards);
 
     [LoggerMessage(
         EventId = 2513,

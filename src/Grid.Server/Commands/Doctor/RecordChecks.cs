@@ -3,6 +3,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Node.Files;
 using Grid.Server.Configuration;
+using Grid.Silo.Metadata.Consensus;
 
 namespace Grid.Server.Commands.Doctor;
 
@@ -36,8 +37,8 @@ internal static class RecordChecks
         if (voting < records.Majority)
             findings.Error("records.majority",
                 $"{voting} of the {all} metadata voters can vote, but {records.Majority} are required. " +
-                $"Shards cannot fail over and silos cannot join ({missing}).",
-                "Start the unavailable silos. If too many have permanently lost their state, run 'grid records renew'.");
+                $"Shards cannot fail over and silos cannot join{(missing.Length > 0 ? $" ({missing})" : "")}.",
+                RegisterWarnings.AdviceFor(records));
         else if (missing.Length > 0)
             findings.Warn("records.away", $"{voting} of the {all} metadata voters can vote ({missing}).", "Restart or replace the silo.");
         foreach (RecordKeeper failing in records.Keepers.Where(static voter => voter.State == VoterStates.Failing))

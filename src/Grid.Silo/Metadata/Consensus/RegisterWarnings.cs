@@ -38,10 +38,38 @@ internal sealed class RegisterWarnings(RegisterNode? node, IClusterMembershipSer
             yield break;
         int all = records.Keepers.Count, voting = VoterStates.CountVoting(records);
         string missing = string.Join(", ", records.Keepers.Where(static keeper => keeper.State is not (VoterStates.Votes or VoterStates.Behind)).Select(static keeper => $"{keeper.Address} ({VoterStates.Word(keeper)})"));
+        string count = $"{voting} of the {all} metadata voters can vote";
         if (voting < records.Majority)
-            yield return $"{voting} of the {all} metadata voters can vote, and {records.Majority} are needed. Takeovers, joins and in-sync set changes are blocked; reads and writes continue. Missing: {missing}. Restart them. If a majority has permanently lost its state, run 'grid records renew' to rebuild the metadata from what remains.";
+        {
+            yield return $"{count}, and {records.Majority} are needed. Takeovers, joins and in-sync set changes are blocked; reads and " +
+                $"writes continue. Missing: {missing}. {AdviceFor(records)}";
+        }
         else if (voting == records.Majority)
-            yield return $"{voting} of the {all} metadata voters can vote. If one more fails, no shard can fail over. Missing: {missing}. Restart it, or start another silo to replace it.";
+        {
+            yield return $"{count}. If one more fails, no shard can fail over. Missing: {missing}. {AdviceFor(records)}";
+        }
+    }
+
+    /// <summary>Returns how to restore the voters that cannot vote. A restart repairs no disk, and loses what is not on it.</summary>
+    public static string AdviceFor(RecordsStatus records)
+    {
+        string[] failing = AddressesOf(static state => state is VoterStates.Failing);
+        string[] absent = AddressesOf(static state => state is not (VoterStates.Failing or VoterStates.Votes or VoterStates.Behind));
+        List<string> steps = [];
+        if (failing.Length > 0)
+        {
+            steps.Add($"Free up space or repair the disk of {string.Join(", ", failing)}. " +
+                "A voter then recovers by itself, and a restart before that can lose writes.");
+        }
+
+        if (absent.Length > 0)
+            steps.Add($"Start or replace {string.Join(", ", absent)}.");
+        if (records.Keepers.Count - absent.Length < records.Majority)
+            steps.Add("If a majority has permanently lost its state, run 'grid records renew' to rebuild the metadata from what remains.");
+        return string.Join(' ', steps);
+
+        string[] AddressesOf(Func<string, bool> hasState) =>
+            [.. records.Keepers.Where(voter => hasState(voter.State)).Select(static voter => voter.Address)];
     }
 
     private static string Names(VoterSet set) => string.Join(", ", set.Voters.Select(static voter => voter.Address));
