@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Contracts.Operator;
+using Grid.Silo.Contracts;
 using Grid.Silo.Operators;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -47,7 +48,7 @@ internal sealed partial class AdminActions(AdminApi api, ILogger logger, AdminAu
     private static async Task<ActionAnswer> DrainAsync(IGridOperatorGrain grid, DrainRequest request) =>
         request is { Draining: true, Force: false } && Preflight.CheckDrain(await grid.GetStatusAsync(), [request.Silo]) is { } harm
             ? new ActionAnswer($"refused: {harm}") { CanForce = true }
-            : new ActionAnswer(await grid.SetDrainingAsync(request.Silo, request.Draining));
+            : new ActionAnswer(await ForcedCalls.RunAsync(request.Force, () => grid.SetDrainingAsync(request.Silo, request.Draining)));
 
     private static string? Missing(int? shard) => shard is null ? "shard is missing" : null;
 

@@ -19,6 +19,10 @@ internal sealed partial class OperatorGrain
     {
         if (UnknownSilo(silo) is { } unknown)
             return unknown;
+
+        // A tool before version 0.8.0 checks nothing, and would wait without end for copies that cannot move.
+        if (draining && !ForcedCalls.IsForced && Preflight.CheckDrainEnds(await GetStatusAsync(), silo) is { } shortage)
+            return $"the drain was refused: {shortage}. From version 0.8.0 on, 'grid drain --force' starts it anyway";
         return await silos.At(silo).SetDrainingAsync(draining);
     }
 
@@ -36,7 +40,7 @@ internal sealed partial class OperatorGrain
             return Stuck($"silo {silo} holds no data (Grid:HoldsData)");
         if (siloFacts.Of(silo).Draining)
             return Stuck($"silo {silo} is draining");
-        if (Preflight.CheckMove(cluster, shard, silo) is { } harm)
+        if (Preflight.CheckMove(cluster, shard, silo, ForcedCalls.IsForced) is { } harm)
             return Stuck(harm);
         IShardReplicationGrain grain = GrainFactory.GetGrain<IShardReplicationGrain>(shard);
         string[] others = OthersOf(status, silo);

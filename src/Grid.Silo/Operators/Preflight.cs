@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Buffers;
 using Grid.Replication.Layout;
 using static Grid.Silo.Copies.MemoryText;
 using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
@@ -40,6 +41,22 @@ internal static class Preflight
     public static string? CheckDrain(ClusterStatus status, IReadOnlyCollection<string> addresses) =>
         CheckMetadata(status) ?? CheckOtherDisks(status, addresses) ?? CheckCopiesFit(status, status.Replicas, addresses);
 
+    /// <summary>Checks that the copies of a drained silo can move. The only copy of a shard always can.</summary>
+    public static string? CheckDrainEnds(ClusterStatus status, string address) =>
+        status.Replicas > 0 ? CheckCopiesFit(status, status.Replicas, [address]) : null;
+
+    /// <summary>Checks that silos can be drained and then leave for good.</summary>
+    public static string? CheckLeave(ClusterStatus status, IReadOnlyCollection<string> addresses) =>
+        addresses.Count > 0 && !Staying(status, addresses).Any()
+            ? "no silo would remain to take the copies. Add silos or cancel a drain first"
+            : CheckDrain(status, addresses);
+
+    /// <summary>Returns a warning, without the final period, if the checks cannot know the memory of some silos. Otherwise null.</summary>
+    public static string? FindUncheckedMemory(ClusterStatus status) =>
+        Active(status).Where(static silo => silo.CapacityBytes == 0).Select(static silo => silo.Name).ToArray() is { Length: > 0 } names
+            ? $"the memory of {string.Join(", ", names)} was not checked. Only a responding silo of version 0.8.0 or later reports it"
+            : null;
+
     /// <summary>Checks a new value of <c>Grid:Replicas</c>.</summary>
     public static string? CheckReplicas(ClusterStatus status, int replicas) =>
         replicas > status.Replicas ? CheckCopiesFit(status, replicas, leaving: []) : null;
@@ -62,15 +79,19 @@ internal static class Preflight
     }
 
     /// <summary>Checks the move of a primary to a silo, which may need a copy first.</summary>
-    public static string? CheckMove(ClusterStatus status, int shard, string address)
+    /// <remarks>A forced move may exceed <c>Grid:MemoryMax</c>, but its copy must fit the heap.</remarks>
+    public static string? CheckMove(ClusterStatus status, int shard, string address, bool isForced = false)
     {
         ShardStatus moved = status.Shards[shard];
         if (moved.Primary == address)
             return null;
         SiloStatus? target = status.Silos.FirstOrDefault(silo => silo.Address == address);
+        if (isForced && target is not null)
+            target = target with { CapacityBytes = target.HeapLimitBytes - Heap.HeadroomOf(target.HeapLimitBytes) };
         bool needsCopy = moved.NonEvictableBytes > 0 && !HoldersOf(moved).Contains(address);
         return needsCopy && target is { CapacityBytes: > 0 } && FreeBytesOf(status, target) is var free && moved.NonEvictableBytes > free
             ? $"its copy needs {MiB(moved.NonEvictableBytes)}, and {target.Name} has {MiB(Math.Max(free, 0))} free. {MoreMemory}"
+            : isForced ? null
             : CheckMetadata(status);
     }
 
@@ -80,7 +101,11 @@ internal static class Preflight
         if (status.Records is not { } records)
             return null;
         if (VoterStates.CountVoting(records) < records.Majority)
-            return "its shards would go offline, because the metadata store has no quorum. Restore the missing voters first";
+        {
+            bool hasFailingDisk = records.Keepers.Any(static voter => voter.State == VoterStates.Failing);
+            return "its shards would go offline, because the metadata store has no quorum. " +
+                (hasFailingDisk ? "Free up space or repair the disks of the voters first" : "Restore the missing voters first");
+        }
 
         // A voter notices a full disk only with its next write.
         return 2 * FailingDisks(status).Count() > Active(status).Count()
@@ -112,8 +137,7 @@ internal static class Preflight
     /// <summary>Plans the layout as the rebalancer would, and looks for the copies that it leaves out.</summary>
     public static string? CheckCopiesFit(ClusterStatus status, int replicas, IReadOnlyCollection<string> leaving)
     {
-        LayoutSilo[] staying = [.. Active(status)
-            .Where(silo => !silo.Draining && !leaving.Contains(silo.Address))
+        LayoutSilo[] staying = [.. Staying(status, leaving)
             .Select(static silo =>
                 new LayoutSilo(silo.Address, silo.Zone, Math.Max(silo.Weight, 1), Draining: false) { CapacityBytes = silo.CapacityBytes })];
         if (staying.Length == 0)
@@ -149,6 +173,9 @@ internal static class Preflight
             : null;
 
     private static IEnumerable<SiloStatus> Active(ClusterStatus status) => status.Silos.Where(static silo => silo.State == "Active");
+
+    private static IEnumerable<SiloStatus> Staying(ClusterStatus status, IReadOnlyCollection<string> leaving) =>
+        Active(status).Where(silo => !silo.Draining && !leaving.Contains(silo.Address));
 
     private static IEnumerable<SiloStatus> FailingDisks(ClusterStatus status) =>
         Active(status).Where(static silo => silo.Disk?.Trouble is not null);

@@ -126,7 +126,7 @@ internal sealed partial class ShardGrain : IShardOwner
         try
         {
             IReplicaGrain replica = GrainFactory.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(_shard, silo));
-            await replica.FollowAsync(epoch, endedAttach, takeover.Silo, admission.GetNeed(_hosted!));
+            await replica.FollowAsync(epoch, endedAttach, takeover.Silo, admission.GetNeed(_hosted!, _forcedSilos.Contains(silo)));
         }
         catch (Exception failure)
         {

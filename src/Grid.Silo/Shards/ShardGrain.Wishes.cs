@@ -1,4 +1,5 @@
 using Grid.Node.Time;
+using Grid.Silo.Contracts;
 
 namespace Grid.Silo.Grains;
 
@@ -8,6 +9,9 @@ internal sealed partial class ShardGrain
     private const int OperatorWordMs = 30_000;
 
     private long _operatorRequestAtMs = long.MinValue / 2;
+
+    /// <summary>The silos of a forced move, which take a copy even if it leaves no memory for writes.</summary>
+    private string[] _forcedSilos = [];
 
     /// <inheritdoc/>
     public async ValueTask<string?> WantAsync(string[] silos, bool byOperator)
@@ -19,6 +23,7 @@ internal sealed partial class ShardGrain
             _operatorRequestAtMs = nowMs;
         else if (nowMs - _operatorRequestAtMs < OperatorWordMs && !(_primary is { } primary && cluster.WouldBeLost(primary)))
             return $"Shard {_shard} is being moved by an operator.";
+        _forcedSilos = byOperator && ForcedCalls.IsForced ? silos : [];
         Run(static (primary, wanted, now) => primary.Want(wanted, now), silos);
         return null;
     }

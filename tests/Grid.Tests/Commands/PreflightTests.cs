@@ -70,6 +70,36 @@ public sealed class PreflightTests
         Assert.Contains("1 copies of it need 120 MiB", Preflight.CheckDrain(status, ["a", "b", "c"]));
     }
 
+    [Fact]
+    public void The_last_silos_that_accept_copies_cannot_leave()
+    {
+        ClusterStatus status = With(Cluster(10), ["c", "d"], static silo => silo with { Draining = true });
+
+        Assert.Null(Preflight.CheckLeave(status, ["a"]));
+        Assert.Contains("no silo would remain", Preflight.CheckLeave(status, ["a", "b"]));
+        Assert.Contains("no silo would remain", Preflight.CheckLeave(Cluster(10), Names));
+    }
+
+    [Fact]
+    public void A_forced_move_is_limited_only_by_the_heap()
+    {
+        ClusterStatus full = Cluster(27) with { Records = new RecordsStatus { Keepers = [], Majority = 2 } };
+
+        Assert.Null(Preflight.CheckMove(WithHeap(1000), shard: 0, "d", isForced: true));
+        Assert.Contains("its copy needs 27 MiB", Preflight.CheckMove(WithHeap(110), shard: 0, "d", isForced: true));
+
+        ClusterStatus WithHeap(long mebibytes) => With(full, Names, silo => silo with { HeapLimitBytes = mebibytes * MiB });
+    }
+
+    [Fact]
+    public void Silos_that_do_not_report_their_memory_are_named()
+    {
+        ClusterStatus mixed = With(Cluster(10), ["b", "d"], static silo => silo with { CapacityBytes = 0 });
+
+        Assert.Null(Preflight.FindUncheckedMemory(Cluster(10)));
+        Assert.StartsWith("the memory of b, d was not checked", Preflight.FindUncheckedMemory(mixed));
+    }
+
     private static SiloStatus Fail(SiloStatus silo) => silo with { Disk = silo.Disk! with { Trouble = "No space left on device." } };
 
     private static ClusterStatus With(ClusterStatus status, string[] names, Func<SiloStatus, SiloStatus> change) =>

@@ -5,6 +5,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.BackingStores;
 using Grid.Server.Terminals;
+using Grid.Silo.Contracts;
 using Grid.Silo.Operators;
 
 namespace Grid.Server.Commands.Operations;
@@ -60,9 +61,14 @@ internal static class DrainCommand
             string address = SiloNames.Find(status, parsed.GetValue(silos)![0]);
             string name = SiloNames.Of(status, address);
             bool draining = !parsed.GetValue(cancel);
-            if (draining && !parsed.GetValue(force))
+            bool isForced = parsed.GetValue(force);
+            if (draining && !isForced)
+            {
+                UncheckedMemory.Warn(status, Terminal.Note);
                 Refusal.ThrowIf(Preflight.CheckDrain(status, [address]));
-            if (await cluster.Operator.SetDrainingAsync(address, draining) is { } problem)
+            }
+
+            if (await ForcedCalls.RunAsync(isForced, () => cluster.Operator.SetDrainingAsync(address, draining)) is { } problem)
                 throw new CommandException(ExitCode.Failed, $"{problem}.");
             if (!draining)
                 await Console.Out.WriteLineAsync($"{name} accepts shard copies again.");
@@ -140,7 +146,8 @@ internal static class DrainCommand
         string[] members = [.. silos.Where(silo => SiloNames.IsKnown(status, silo))];
         foreach (string absent in silos.Except(members))
             Terminal.Note($"warning: '{absent}' is not in the cluster.");
-        if (Preflight.CheckDrain(status, [.. members.Select(silo => SiloNames.Find(status, silo))]) is { } harm)
+        UncheckedMemory.Warn(status, Terminal.Note);
+        if (Preflight.CheckLeave(status, [.. members.Select(silo => SiloNames.Find(status, silo))]) is { } harm)
             throw new CommandException(ExitCode.No, $"the drain would be refused: {harm}.");
         await Console.Out.WriteLineAsync("No check objects to the drain. Nothing was changed.");
         return ExitCode.Done;

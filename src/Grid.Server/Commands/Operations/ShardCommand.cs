@@ -2,6 +2,8 @@ using System.CommandLine;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Terminals;
+using Grid.Silo.Contracts;
+using Grid.Silo.Operators;
 
 namespace Grid.Server.Commands.Operations;
 
@@ -18,11 +20,12 @@ internal static class ShardCommand
     {
         Argument<string> shard = new("SHARD") { Description = "The shard number." };
         Argument<string> silo = new("SILO") { Description = "The name or address of the target silo." };
+        Option<bool> force = new("--force") { Description = Refusal.ForceDescription };
         ConnectOptions connect = new();
         Command move = new("move",
             "Move a shard's primary to a silo without client errors, creating a copy there first if needed. The primary is pinned there " +
             "until the silo drains, stops or fails, or until another move or 'grid shard release'.")
-        { shard, silo };
+        { shard, silo, force };
         connect.AddTo(move);
         move.SetAction(async (parsed, cancellation) =>
         {
@@ -30,7 +33,15 @@ internal static class ShardCommand
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
             int number = SiloNames.Shard(status, parsed.GetValue(shard)!);
             string address = SiloNames.Find(status, parsed.GetValue(silo)!);
-            await MoveAsync(cluster.Operator, number, address, cancellation);
+            bool isForced = parsed.GetValue(force);
+            if (!isForced)
+            {
+                if (!status.Shards[number].InSync.Contains(address))
+                    UncheckedMemory.Warn(status, Terminal.Note);
+                Refusal.ThrowIf(Preflight.CheckMove(status, number, address));
+            }
+
+            await MoveAsync(cluster.Operator, number, address, isForced, cancellation);
             await Console.Out.WriteLineAsync($"The primary of shard {number} is on {SiloNames.Of(status, address)}.");
             return ExitCode.Done;
         });
@@ -55,12 +66,12 @@ internal static class ShardCommand
         return release;
     }
 
-    private static async Task MoveAsync(IGridOperatorGrain grid, int shard, string address, CancellationToken cancellation)
+    private static async Task MoveAsync(IGridOperatorGrain grid, int shard, string address, bool isForced, CancellationToken cancellation)
     {
         string reported = "";
         while (true)
         {
-            MoveProgress progress = await grid.MoveShardAsync(shard, address);
+            MoveProgress progress = await ForcedCalls.RunAsync(isForced, () => grid.MoveShardAsync(shard, address));
             if (progress.Problem is { } problem)
                 throw new CommandException(ExitCode.Failed, $"cannot move shard {shard}: {problem}.");
             if (progress.Done)

@@ -18,8 +18,13 @@ internal static class ClusterCommand
 {
     private const string Renew = "renew";
     private const string ForceName = "--force";
+    private const string SkipPreflightName = "--skip-preflight";
+    private const string DryRunName = "--dry-run";
     private const string SkipsHealthChecks =
         "Skip all health checks, to repair a cluster that is down. Calls can fail, and data can be lost.";
+
+    /// <summary>A dry run also works while the cluster is stopped, and should not take long then.</summary>
+    private static readonly TimeSpan DryRunTimeout = TimeSpan.FromSeconds(10);
 
     private delegate Task Work(ParseResult parsed, Rollout rollout, Docker docker);
 
@@ -88,18 +93,20 @@ internal static class ClusterCommand
     {
         Option<string[]> set = new("--set") { Description = "Change a setting of every silo. Can be repeated.", HelpName = "KEY=VALUE" };
         Option<string[]> unset = new("--unset") { Description = "Return a setting to its default. Can be repeated.", HelpName = "KEY" };
-        Option<bool> dryRun = new("--dry-run") { Description = "Validate and list the changes, without applying them." };
+        Option<bool> dryRun = new(DryRunName)
+        {
+            Description = "Validate and list the changes, without applying them. Exits with code 4 if a running cluster would refuse them.",
+        };
         Option<bool> overwrite = new("--overwrite") { Description = "Discard edits that were made on the hosts." };
         Command apply = new("apply", "Apply the settings in the directory's silos/HOST/silo.json. Restarts a silo only if necessary.")
         {
-            set, unset, dryRun, overwrite, Force(SkipsHealthChecks),
+            set, unset, dryRun, overwrite, SkipPreflight(), Force(SkipsHealthChecks),
         };
         return Define(apply, async (parsed, rollout, _) =>
         {
             Dictionary<string, string?> edits = ParseEdits(parsed.GetValue(set) ?? [], parsed.GetValue(unset) ?? []);
             List<SiloChange> changes = await new SettingsRollout(rollout, edits, parsed.GetValue(overwrite)).PlanAsync();
-            if (!parsed.GetValue(dryRun))
-                await rollout.RunAsync(changes);
+            await (parsed.GetValue(dryRun) ? rollout.DryRunAsync(changes) : rollout.RunAsync(changes));
         });
     }
 
@@ -110,7 +117,10 @@ internal static class ClusterCommand
             Description = "A directory with grid.dll, a release archive, or an image for Compose. Default: this tool's version.",
             HelpName = "PATH",
         };
-        Command upgrade = new("upgrade", "Install this version of Grid on every silo.") { requested, Force(SkipsHealthChecks) };
+        Command upgrade = new("upgrade", "Install this version of Grid on every silo.")
+        {
+            requested, SkipPreflight(), Force(SkipsHealthChecks),
+        };
         return Define(upgrade, async (parsed, rollout, docker) =>
         {
             (string program, string fingerprint) =
@@ -132,7 +142,10 @@ internal static class ClusterCommand
     }
 
     private static Command CreateRestart() => Define(
-        new Command("restart", "Restart every silo, for example after an update of the .NET runtime.") { Force(SkipsHealthChecks) },
+        new Command("restart", "Restart every silo, for example after an update of the .NET runtime.")
+        {
+            SkipPreflight(), Force(SkipsHealthChecks),
+        },
         static (_, rollout, _) => rollout.RunAsync([.. rollout.Cluster.Silos.Select(static silo => new SiloChange(silo, Restarts: true))]));
 
     private static Command CreateBackup()
@@ -148,6 +161,15 @@ internal static class ClusterCommand
     }
 
     private static Option<bool> Force(string description) => new(ForceName) { Description = description };
+
+    private static Option<bool> SkipPreflight() => new(SkipPreflightName)
+    {
+        Description = "Start even if this is known to lose data or stop writes. Each step still waits until the cluster is healthy.",
+    };
+
+    /// <summary>Returns false if the command lacks the option.</summary>
+    private static bool IsSet(ParseResult parsed, string flag) =>
+        parsed.CommandResult.Command.Options.Any(option => option.Name == flag) && parsed.GetValue<bool>(flag);
 
     private static Dictionary<string, string?> ParseEdits(string[] assignments, string[] removals)
     {
@@ -216,12 +238,16 @@ internal static class ClusterCommand
         HostFactory hosts = new(new ProgramRunner(root, cancellation), root, Terminal.Note, askPassword);
         await using IClusterControl control = cluster.Runner == SiloRunner.Compose
             ? new ComposeControl(hosts.Docker)
-            : new GatewayControl(cluster.PathOf(ClusterFiles.Administrator, ServerConfiguration.FileName), Terminal.Note, cancellation);
+            : new GatewayControl(cluster.PathOf(ClusterFiles.Administrator, ServerConfiguration.FileName), Terminal.Note, cancellation)
+            {
+                Timeout = IsSet(parsed, DryRunName) ? DryRunTimeout : GatewayControl.DefaultTimeout,
+            };
         Rollout rollout = new(cluster, control, hosts.Create, Console.Out)
         {
             MaxWait = maxWait,
-            IsForced = parsed.CommandResult.Command.Options.Any(static option => option.Name == ForceName)
-                && parsed.GetValue<bool>(ForceName),
+            IsForced = IsSet(parsed, ForceName),
+            SkipsPreflight = IsSet(parsed, SkipPreflightName),
+            Warn = Terminal.Note,
             Time = TimeProvider.System,
             Pause = () => Task.Delay(TimeSpan.FromSeconds(1), cancellation),
         };

@@ -1,6 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Node.Files;
+using Grid.Server.Clusters;
 using Grid.Server.Configuration;
 using Grid.Server.Installation.Hosts;
 using Grid.Silo.Operators;
@@ -60,6 +61,8 @@ internal sealed class HostRemoval(Rollout rollout)
             throw Invalid($"the cluster needs {required} silos, but only {others.Length} would remain. Run 'grid cluster add' first.");
         if (!isLost)
             await ExpectOwnHostAsync(silo);
+        if (address is not null && !rollout.IsForced)
+            UncheckedMemory.Warn(status, rollout.Warn);
         await rollout.ExpectSafeAsync(now => address is null ? Preflight.CheckMetadata(now) : Preflight.CheckDrain(now, [address]));
         if (address is not null)
         {

@@ -4,6 +4,7 @@ using Grid.Server.Clusters;
 using Grid.Server.Configuration;
 using Grid.Server.Installation.Hosts;
 using Grid.Server.Installation.Programs;
+using Grid.Silo.Contracts;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Installation.Rollouts;
@@ -13,7 +14,7 @@ internal interface IClusterControl : IAsyncDisposable
 {
     Task<ClusterStatus> GetStatusAsync();
 
-    /// <summary>Starts to drain the silo with an address.</summary>
+    /// <summary>Starts to drain the silo with an address. The caller has checked the consequences.</summary>
     Task DrainAsync(string address);
 
     /// <summary>Adds permissions to a user. A missing user is created, and authenticates with a certificate.</summary>
@@ -25,15 +26,18 @@ internal sealed class GatewayControl(string settingsFile, Action<string> note, C
 {
     private const string Advice = "Unless the silos are still starting, check their logs and the firewall.";
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
     private ClusterConnection? _connection;
+
+    public TimeSpan Timeout { get; init; } = DefaultTimeout;
 
     public async Task<ClusterStatus> GetStatusAsync() => await (await ConnectAsync()).Operator.AskStatusAsync(cancellation);
 
     public async Task DrainAsync(string address)
     {
-        if (await (await ConnectAsync()).Operator.SetDrainingAsync(address, true) is { } problem)
+        IGridOperatorGrain grid = (await ConnectAsync()).Operator;
+        if (await ForcedCalls.RunAsync(isForced: true, () => grid.SetDrainingAsync(address, true)) is { } problem)
             throw new CommandException(ExitCode.Failed, $"{problem}.");
     }
 

@@ -17,6 +17,9 @@ internal sealed record SiloChange(PlannedSilo Silo, bool Restarts)
     /// <summary>Returns the harm that the change itself would do to a cluster, or null.</summary>
     public Func<ClusterStatus, string?> Check { get; init; } = static _ => null;
 
+    /// <summary>Whether <see cref="Check"/> needs the memory of the silos.</summary>
+    public bool AffectsMemory { get; init; }
+
     /// <summary>Installs the change, before any restart.</summary>
     public Func<Task> Install { get; init; } = static () => Task.CompletedTask;
 
@@ -37,7 +40,7 @@ internal sealed class Rollout(
 
     private const int SamplesPerReport = 10;
 
-    private const string ForceLosesData =
+    private const string SafeOverride = "To continue anyway, silo by silo, add --skip-preflight. " +
         "Don't use --force without a backup: it restarts all silos without waiting for their copies, so data that is on no disk is lost.";
 
     public ClusterDirectory Cluster { get; set; } = cluster;
@@ -52,8 +55,14 @@ internal sealed class Rollout(
     /// <summary>Waits a second between two samples of the status.</summary>
     public required Func<Task> Pause { get; init; }
 
+    /// <summary>Receives the warnings, which are not part of the output.</summary>
+    public Action<string> Warn { get; init; } = static _ => { };
+
     /// <summary>Whether the operator has accepted the loss of data or of writes.</summary>
     public bool IsForced { get; init; }
+
+    /// <summary>Whether to start changes that <see cref="Preflight"/> objects to. Each step still waits for a healthy cluster.</summary>
+    public bool SkipsPreflight { get; init; }
 
     /// <summary>Two concurrent rollouts could each stop a silo. The operating system releases the lock of a killed command.</summary>
     public static FileStream LockDirectory(string root)
@@ -88,10 +97,22 @@ internal sealed class Rollout(
     /// <param name="begin">Called before the first change, once they are not refused.</param>
     public async Task RunAsync(IReadOnlyList<SiloChange> changes, Action? begin = null)
     {
-        if (!IsForced)
-            Refusal.ThrowIf(FindHarm(await control.GetStatusAsync(), changes), ForceLosesData);
+        if (!IsForced && !SkipsPreflight)
+            ExpectHarmless(await control.GetStatusAsync(), changes);
         begin?.Invoke();
         await (IsForced ? ForceAsync(changes) : RollAsync(changes));
+    }
+
+    /// <summary>Refuses the changes that <see cref="RunAsync"/> would refuse. It only warns if the cluster does not respond.</summary>
+    public async Task DryRunAsync(IReadOnlyList<SiloChange> changes)
+    {
+        if (IsForced || SkipsPreflight || changes.Count == 0)
+            return;
+        (ClusterStatus? status, string? obstacle) = await SampleAsync(static _ => null);
+        if (status is null)
+            Warn($"warning: the consequences were not checked: {obstacle}.");
+        else
+            ExpectHarmless(status, changes);
     }
 
     /// <summary>Waits until a check has found no obstacle several times in a row, and returns the last status.</summary>
@@ -153,12 +174,15 @@ internal sealed class Rollout(
         }
     }
 
-    private static string? FindHarm(ClusterStatus status, IReadOnlyList<SiloChange> changes)
+    private void ExpectHarmless(ClusterStatus status, IReadOnlyList<SiloChange> changes)
     {
+        if (changes.Any(static change => change.AffectsMemory))
+            UncheckedMemory.Warn(status, Warn);
         IEnumerable<string?> restarting =
             changes.Where(static one => one.Restarts).Select(one => RolloutHealth.Find(status, one.Silo.Name)?.Address);
-        return changes.Select(change => change.Check(status)).OfType<string>().FirstOrDefault()
+        string? harm = changes.Select(change => change.Check(status)).OfType<string>().FirstOrDefault()
             ?? Preflight.CheckRestart(status, [.. restarting.OfType<string>()]);
+        Refusal.ThrowIf(harm, SafeOverride);
     }
 
     private async Task RollAsync(IReadOnlyList<SiloChange> changes)

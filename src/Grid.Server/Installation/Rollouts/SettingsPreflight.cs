@@ -21,6 +21,9 @@ internal static class SettingsPreflight
         ?? (IsRaised(MinInSyncKey, current, desired) ? Preflight.CheckMinInSync(status, desired.NumberOf(MinInSyncKey)) : null)
         ?? (desired[MemoryMaxKey] is { } amount && amount != current[MemoryMaxKey] ? CheckMemory(status, name, amount) : null);
 
+    public static bool AffectsMemory(SettingsText current, SettingsText desired) =>
+        IsRaised(ReplicasKey, current, desired) || desired[MemoryMaxKey] != current[MemoryMaxKey];
+
     private static bool IsRaised(string key, SettingsText current, SettingsText desired) =>
         desired[key] != current[key] && desired.NumberOf(key) > current.NumberOf(key);
 

@@ -108,6 +108,7 @@ internal sealed class SettingsRollout(Rollout rollout, IReadOnlyDictionary<strin
         return new SiloChange(silo, restarts)
         {
             Check = status => SettingsPreflight.Check(status, silo.Name, current, desired),
+            AffectsMemory = SettingsPreflight.AffectsMemory(current, desired),
             Install = () =>
             {
                 NewFiles.Replace(silo.SettingsFile, desired.Text);
