@@ -103,8 +103,9 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     }
 
     private GridException Dropped(IndexDefinition definition) => new(
-        $"The unique index '{definition.Name}' of keyspace '{_calls.Name}' was not created. Another caller has dropped it or has found " +
-        "duplicates, or a link has begun to follow into the keyspace. Create it again.")
+        $"The unique index '{definition.Name}' of keyspace '{_calls.Name}' was not created. A silo that has no memory for it has " +
+        "dropped it, which 'grid doctor' reports. Or another caller has dropped it or has found duplicates, or a link has begun to " +
+        "follow into the keyspace. Create it again.")
     { Keyspace = _calls.Name };
 
     private async ValueTask<KeyspaceIndex> BuildAsync(IndexDefinition definition, CancellationToken token)

@@ -167,8 +167,9 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
     private async ValueTask CheckAsync(ImportGuard guard)
     {
         await FlushAsync();
+        long bytes = _uncheckedBytes;
         _uncheckedBytes = 0;
-        await guard.CheckAsync();
+        await guard.CheckAsync(bytes);
     }
 
     private void Begin(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, WriteKind kind)

@@ -51,7 +51,7 @@ internal sealed class FileImport(IGrid? grid, ImportSettings settings, IReporter
 
     /// <summary>Returns the target that writes to the cluster, or null in a dry run.</summary>
     public IImportTarget? CreateTarget(DefinitionRestorer? definitions = null) =>
-        grid is null ? null : new GridTarget(grid, settings.Durability, definitions);
+        grid is null ? null : new GridTarget(grid, settings.Durability, definitions) { Undo = settings.Guard?.Undo };
 
     /// <summary>Runs the writes of an import, and returns their duration.</summary>
     /// <exception cref="CommandException">The import stopped.</exception>
@@ -87,7 +87,14 @@ internal sealed class FileImport(IGrid? grid, ImportSettings settings, IReporter
                 $"a write failed: {failure.Message} When 'grid status' shows the shards online, run the same command again; rewriting the " +
                 $"imported entries is harmless.", failure);
         }
-        catch (Exception invalid) when (invalid is ArgumentException or RowException or ClusterFullException)
+        catch (ClusterFullException full)
+        {
+            reporter.Note("the import does not fit; undoing it.");
+            throw Stopped(
+                $"{full.Message} {await settings.Guard!.Undo.RunAsync()} Add silos, raise Grid:MemoryMax, or delete entries, and run the " +
+                "same command again. With --force, it fills the memory.", full);
+        }
+        catch (Exception invalid) when (invalid is ArgumentException or RowException)
         {
             throw Stopped(invalid.Message, invalid);
         }

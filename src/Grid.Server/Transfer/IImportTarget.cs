@@ -42,20 +42,28 @@ internal class GridTarget(IGrid grid, Durability? durability, DefinitionRestorer
 {
     private readonly Dictionary<string, IKeyspace> _keyspaces = new(StringComparer.Ordinal);
 
+    /// <summary>Receives the acknowledged entries, or null.</summary>
+    public ImportUndo? Undo { get; init; }
+
     protected CallOptions Options { get; } = new() { Durability = durability };
 
     public virtual ValueTask SetAsync(
         string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, DateTimeOffset? expiry, CancellationToken cancellation)
     {
         IKeyspace target = Keyspace(keyspace);
-        ValueTask write = Done(target.SetAsync(key, value, expiry is { } at ? SetOptions.ExpireAt(at) : default, Options, cancellation));
+        SetOptions options = expiry is { } at ? SetOptions.ExpireAt(at) : default;
+        ValueTask write = Undo is null
+            ? Done(target.SetAsync(key, value, options, Options, cancellation))
+            : Undo.RecordString(keyspace, key, target.SetAsync(key, value, options, Options, cancellation));
         return expiry is null && HasDefaultTimeToLive(keyspace) ? PersistAfterAsync(write, target, key.ToArray(), cancellation) : write;
     }
 
     public virtual ValueTask LoadAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> piece, CancellationToken cancellation)
     {
         IKeyspace target = Keyspace(keyspace);
-        ValueTask write = Done(target.LoadPieceAsync(key, piece, Options, cancellation));
+        ValueTask write = Undo is not null && CollectionPiece.Read(piece).IsLast
+            ? Undo.RecordCollectionAsync(keyspace, target.LoadPieceAsync(key, piece, Options, cancellation))
+            : Done(target.LoadPieceAsync(key, piece, Options, cancellation));
         return HasDefaultTimeToLive(keyspace) && CollectionPiece.Read(piece) is { IsLast: true, ExpiryUnixMs: 0 }
             ? PersistAfterAsync(write, target, key.ToArray(), cancellation)
             : write;

@@ -19,7 +19,7 @@ internal sealed class ImportGuard
     /// <summary>A file is measured before the import only if it might fill the cluster when it expands this much.</summary>
     private const int MaxExpansion = 16;
 
-    /// <summary>The memory is checked again after 1/N of the free part was written, which allows for indexes and uneven shards.</summary>
+    /// <summary>The memory is checked again after 1/N of the free part was filled, which allows for uneven entries and shards.</summary>
     private const int StepPart = 4;
 
     /// <summary>Growth below 1/N of a silo's capacity is ignored, so that a full cluster can repeat an import.</summary>
@@ -29,6 +29,7 @@ internal sealed class ImportGuard
     private readonly ClusterStatus _atStart;
     private readonly long _freeBytes;
     private readonly CancellationToken _cancellation;
+    private long _writtenBytes;
 
     private ImportGuard(ClusterConnection cluster, ClusterStatus atStart, long freeBytes, CancellationToken cancellation)
     {
@@ -36,17 +37,27 @@ internal sealed class ImportGuard
         _atStart = atStart;
         _freeBytes = freeBytes;
         _cancellation = cancellation;
-        StepBytes = StepOf(atStart);
+        StepBytes = Sized(atStart).Min(NegligibleBytesOf) / StepPart;
     }
 
     /// <summary>The bytes that can be written before the next <see cref="CheckAsync"/>.</summary>
+    /// <remarks>The first step is short, because only a check shows how much memory the entries and their indexes take.</remarks>
     public long StepBytes { get; private set; }
 
+    /// <summary>Records the writes that can be undone if the import must stop.</summary>
+    public required ImportUndo Undo { get; init; }
+
     /// <summary>Returns a guard, or null if the user may not see the status or the silos do not report their memory.</summary>
-    public static async Task<ImportGuard?> CreateAsync(ClusterConnection cluster, CancellationToken cancellation) =>
-        await TryGetStatusAsync(cluster, cancellation) is { } status && Preflight.FindFreeBytes(status) is { } freeBytes
-            ? new ImportGuard(cluster, status, freeBytes, cancellation)
-            : null;
+    public static async Task<ImportGuard?> CreateAsync(ClusterConnection cluster, Action<string> note, CancellationToken cancellation)
+    {
+        if (await OptionalStatus.ReadAsync(cluster, cancellation) is not { } status)
+            return null;
+        UncheckedMemory.Warn(status, note);
+        if (Preflight.FindFreeBytes(status) is not { } freeBytes)
+            return null;
+        KeyspacePage? keyspaces = await OptionalStatus.ReadKeyspacesAsync(cluster, cancellation);
+        return new ImportGuard(cluster, status, freeBytes, cancellation) { Undo = new ImportUndo(cluster.Grid, status, keyspaces) };
+    }
 
     /// <summary>Returns whether a file is large enough to be worth an extra pass for <see cref="ExpectRoomAsync"/>.</summary>
     public bool ShouldMeasure(long fileBytes) => fileBytes > _freeBytes / MaxExpansion;
@@ -62,7 +73,7 @@ internal sealed class ImportGuard
         KeyspacePage stored = await OperatorCalls.ReadAsync(() => _cluster.Operator.GetKeyspacesAsync(null), _cancellation);
         foreach (string keyspace in keyspaces)
         {
-            if ((await _cluster.Grid.GetKeyspaceSettingsAsync(keyspace, _cancellation)).Eviction != KeyspaceEviction.None)
+            if (await MayEvictAsync(keyspace))
                 return;
             bytes -= stored.Keyspaces.FirstOrDefault(one => one.Name == keyspace)?.MemoryBytes ?? 0;
         }
@@ -75,11 +86,14 @@ internal sealed class ImportGuard
     }
 
     /// <summary>Checks the memory of the silos after the writes so far have completed.</summary>
+    /// <param name="bytes">The size of the writes since the last check.</param>
     /// <exception cref="ClusterFullException">The import must stop.</exception>
-    public async Task CheckAsync()
+    public async Task CheckAsync(long bytes)
     {
-        if (await TryGetStatusAsync(_cluster, _cancellation) is not { } status || !Sized(status).Any())
+        _writtenBytes += bytes;
+        if (await OptionalStatus.ReadAsync(_cluster, _cancellation) is not { } status || !Sized(status).Any())
             return;
+        long stepBytes = StepPart * Math.Max(StepBytes, 1);
         foreach (SiloStatus silo in Sized(status))
         {
             SiloStatus? before = Sized(_atStart).FirstOrDefault(earlier => earlier.Address == silo.Address);
@@ -87,34 +101,33 @@ internal sealed class ImportGuard
                 Preflight.NonEvictableBytesOn(status, silo) - (before is null ? 0 : Preflight.NonEvictableBytesOn(_atStart, before));
             if (Preflight.FreeBytesOf(status, silo) <= 0 && growth > NegligibleBytesOf(silo))
             {
-                throw new ClusterFullException($"{silo.Name} has only enough memory left for the writes of other clients. " +
-                    "Add silos, raise Grid:MemoryMax, or delete entries, and run the same command again. " +
-                    "With --force, it fills the memory.");
+                throw new ClusterFullException($"{silo.Name} has only enough memory left for the writes of other clients.");
             }
+
+            double expansion = Math.Max((double)growth / Math.Max(_writtenBytes, 1), 1);
+            long allowedBytes = Math.Max(Preflight.FreeBytesOf(status, silo) / StepPart, NegligibleBytesOf(silo));
+            stepBytes = Math.Min(stepBytes, (long)(allowedBytes / expansion));
         }
 
-        StepBytes = StepOf(status);
+        StepBytes = stepBytes;
+    }
+
+    /// <summary>An import needs no metadata store, so it must not fail without one.</summary>
+    private async Task<bool> MayEvictAsync(string keyspace)
+    {
+        try
+        {
+            return (await _cluster.Grid.GetKeyspaceSettingsAsync(keyspace, _cancellation)).Eviction != KeyspaceEviction.None;
+        }
+        catch (GridException)
+        {
+            return true;
+        }
     }
 
     private static IEnumerable<SiloStatus> Sized(ClusterStatus status) => status.Silos.Where(static silo => silo.CapacityBytes > 0);
 
     private static long NegligibleBytesOf(SiloStatus silo) => silo.CapacityBytes / NegligiblePart;
-
-    private static long StepOf(ClusterStatus status) =>
-        Sized(status).Min(silo => Math.Max(Preflight.FreeBytesOf(status, silo) / StepPart, NegligibleBytesOf(silo)));
-
-    /// <summary>An import survives a failover, so a missing status must not end it.</summary>
-    private static async Task<ClusterStatus?> TryGetStatusAsync(ClusterConnection cluster, CancellationToken cancellation)
-    {
-        try
-        {
-            return await cluster.Operator.GetStatusAsync().WaitAsync(cancellation);
-        }
-        catch (Exception failure) when (failure is GridException or OrleansException or TimeoutException)
-        {
-            return null;
-        }
-    }
 }
 
 /// <summary>An import has filled a silo as far as it may.</summary>

@@ -56,6 +56,10 @@ internal interface IGridSiloService : IGrainService
     [Alias("BeginIndexTrial")]
     ValueTask<string?> BeginIndexTrialAsync(string keyspace, byte[] definition, bool isForced);
 
+    /// <summary>Drops a new unique index if it does not fit, and returns whether that is so. Requires version 0.8.0.</summary>
+    [Alias("DecideIndexTrial")]
+    ValueTask<bool> DecideIndexTrialAsync(string keyspace, string name);
+
     /// <summary>Returns whether another silo's port refuses connections from this silo.</summary>
     [Alias("IsGone")]
     ValueTask<bool> IsGoneAsync(SiloAddress silo);

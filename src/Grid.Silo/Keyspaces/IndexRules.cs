@@ -57,7 +57,8 @@ internal static class IndexRules
         }
 
         return Array.Find(Decode(state).GetValueOrDefault(keyspace, []), index => index.Name == name && index.Unique is not null)
-            ?? throw Rejection(keyspace, $"the unique index '{name}' was dropped while it was being created");
+            ?? throw Rejection(keyspace, $"the unique index '{name}' was dropped while it was being created. 'grid doctor' reports it " +
+                "if a silo had no memory for it");
     }
 
     /// <summary>Returns the settings after a verification has ended, or null if the index is verified or no longer has the ID.</summary>

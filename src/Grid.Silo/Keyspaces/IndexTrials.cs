@@ -19,8 +19,8 @@ namespace Grid.Silo.Keyspaces;
 /// Keeps a new index from stopping this silo's writes. It estimates the index first, and drops one that turns out not to fit.
 /// </summary>
 /// <remarks>
-/// An index is on trial from its check until this silo has built it once. No other index is ever dropped, because applications may rely on
-/// it. Thread-safe.
+/// An index is on trial from its check until this silo has built it once, or until its uniqueness is verified. No other index is ever
+/// dropped, because applications may rely on it. Thread-safe.
 /// </remarks>
 internal sealed partial class IndexTrials(
     ClusterKeyspaces keyspaces,
@@ -73,38 +73,60 @@ internal sealed partial class IndexTrials(
     {
         foreach (((string keyspace, string name) trial, (bool isForced, _)) in _trials)
         {
-            if (Find(definitions, trial) is not { Unique: null } definition || !IsOversized(trial.keyspace, definition, isForced))
+            if (Find(definitions, trial) is not { } definition || !IsProvisional(definition))
                 continue;
-            try
-            {
-                if (await keyspaces.ChangeIndexesAsync(state => DropIfPlain(state, trial)))
-                    Report(trial.keyspace, trial.name);
-                _trials.TryRemove(trial, out _);
-            }
-            catch (Exception failure) when (failure is not OutOfMemoryException)
-            {
-                // Each storage provider has its own exception types.
-                LogNotDropped(failure, trial.name, trial.keyspace);
-            }
-
+            if (!IsOversized(trial.keyspace, definition, extrapolates: !isForced))
+                continue;
+            await DropAsync(trial);
             return true;
         }
 
         return false;
     }
 
+    /// <summary>
+    /// Decides the trial of a unique index before applications can rely on it, although a replica here may still be building it.
+    /// </summary>
+    /// <returns>Whether the index does not fit. It is dropped then, unless the metadata store has failed.</returns>
+    public async Task<bool> DecideAsync(string keyspace, string name)
+    {
+        (string, string) trial = (keyspace, name);
+        if (!_trials.ContainsKey(trial) || Find(IndexRules.Decode(keyspaces.State), trial) is not { } definition)
+            return false;
+        if (!IsOversized(keyspace, definition, extrapolates: true))
+            return false;
+        await DropAsync(trial);
+        return true;
+    }
+
+    /// <summary>A unique index promises nothing until it is verified.</summary>
+    private static bool IsProvisional(IndexDefinition definition) => definition.Unique is not { IsVerified: true };
+
     private static IndexDefinition? Find(Dictionary<string, IndexDefinition[]> definitions, (string Keyspace, string Name) index) =>
         Array.Find(definitions.GetValueOrDefault(index.Keyspace, []), definition => definition.Name == index.Name);
 
-    private static KeyspacesState? DropIfPlain(KeyspacesState state, (string Keyspace, string Name) index) =>
-        Find(IndexRules.Decode(state), index) is { Unique: null }
+    private static KeyspacesState? DropIfProvisional(KeyspacesState state, (string Keyspace, string Name) index) =>
+        Find(IndexRules.Decode(state), index) is { } definition && IsProvisional(definition)
             ? IndexRules.Change(state, index.Keyspace, index.Name, definition: null)
             : null;
 
-    /// <summary>
-    /// Unless the index was forced, its growth so far is extrapolated, so that it is dropped before it has displaced the caches.
-    /// </summary>
-    private bool IsOversized(string keyspace, IndexDefinition definition, bool isForced)
+    private async Task DropAsync((string Keyspace, string Name) trial)
+    {
+        try
+        {
+            if (await keyspaces.ChangeIndexesAsync(state => DropIfProvisional(state, trial)))
+                Report(trial.Keyspace, trial.Name);
+            _trials.TryRemove(trial, out _);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            // Each storage provider has its own exception types.
+            LogNotDropped(failure, trial.Name, trial.Keyspace);
+        }
+    }
+
+    /// <summary>Extrapolating its growth so far drops an index before it has displaced the caches.</summary>
+    private bool IsOversized(string keyspace, IndexDefinition definition, bool extrapolates)
     {
         double coveredEntries = 0, entries = 0;
         long bytes = SumNonEvictable(keyspace, (_, data) =>
@@ -116,7 +138,7 @@ internal sealed partial class IndexTrials(
         });
         if (bytes <= NegligibleBytes)
             return false;
-        bool hasSample = !isForced && coveredEntries >= Math.Max(entries / 16, 256);
+        bool hasSample = extrapolates && coveredEntries >= Math.Max(entries / 16, 256);
         double missingBytes = hasSample ? bytes * ((entries / coveredEntries) - 1) : 0;
         return memory.UsedBytes + missingBytes > CopySize.MaxFill * memory.LimitBytes && missingBytes > memory.MeasureFreeBytes();
     }

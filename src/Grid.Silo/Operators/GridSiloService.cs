@@ -182,6 +182,9 @@ internal sealed class GridSiloService(
     public ValueTask<string?> BeginIndexTrialAsync(string keyspace, byte[] definition, bool isForced) =>
         OffTurn(() => indexTrials.Begin(keyspace, IndexDefinition.Decode(definition), isForced));
 
+    public ValueTask<bool> DecideIndexTrialAsync(string keyspace, string name) =>
+        new(Task.Run(() => indexTrials.DecideAsync(keyspace, name)));
+
     public ValueTask<TransactionReport> GetTransactionsAsync(TransactionQuery query) =>
         OffTurn(() => TransactionCensus.WithoutRuled(TransactionCensus.Of(host, query, time.Now), settings.Current.Routing));
 

@@ -73,8 +73,16 @@ internal sealed class IndexGrain(
         { Keyspace = keyspace };
     }
 
-    public Task<bool> EndVerificationAsync(string keyspace, string name, long id, bool isVerified) =>
-        keyspaces.ChangeIndexesAsync(state => IndexRules.Conclude(state, keyspace, name, id, isVerified));
+    public async Task<bool> EndVerificationAsync(string keyspace, string name, long id, bool isVerified)
+    {
+        // The caller has waited only for the primaries, and no silo drops an index once it is verified.
+        if (isVerified && (await Task.WhenAll(membership.Current.Active.Select(DecideAsync))).Contains(true))
+            isVerified = false;
+        return await keyspaces.ChangeIndexesAsync(state => IndexRules.Conclude(state, keyspace, name, id, isVerified));
+
+        Task<bool> DecideAsync(string silo) =>
+            silos.AskAsync(silo, there => there.DecideIndexTrialAsync(keyspace, name), EstimateTime, static _ => false);
+    }
 
     /// <exception cref="GridException">The definition is rejected for another reason.</exception>
     private bool IsNew(string keyspace, string name, IndexDefinition index) =>

@@ -24,12 +24,16 @@ internal sealed class EntryOptions
     }
 
     /// <summary>Connects and runs <paramref name="work"/> on the keyspace.</summary>
-    public async Task<int> RunAsync(ParseResult parsed, Func<IKeyspace, Task<int>> work, CancellationToken cancellation)
+    public Task<int> RunAsync(ParseResult parsed, Func<IKeyspace, Task<int>> work, CancellationToken cancellation) =>
+        RunAsync(parsed, (_, keyspace) => work(keyspace), cancellation);
+
+    /// <summary>Connects and runs <paramref name="work"/> on the connection and the keyspace.</summary>
+    public async Task<int> RunAsync(ParseResult parsed, Func<ClusterConnection, IKeyspace, Task<int>> work, CancellationToken cancellation)
     {
         await using ClusterConnection cluster = await _connect.OpenAsync(parsed, cancellation);
         try
         {
-            return await work(cluster.Grid.GetKeyspace(parsed.GetValue(_keyspace)!));
+            return await work(cluster, cluster.Grid.GetKeyspace(parsed.GetValue(_keyspace)!));
         }
         catch (ArgumentException outside)
         {

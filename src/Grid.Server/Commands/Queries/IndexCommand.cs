@@ -4,6 +4,7 @@ using Grid.Admin.Data;
 using Grid.Client;
 using Grid.Client.Queries;
 using Grid.Formats.Queries;
+using Grid.Server.Clusters;
 using Grid.Server.Commands.Entries;
 using Grid.Server.Terminals;
 
@@ -50,7 +51,8 @@ internal static class IndexCommand
                 KeyspaceIndexes indexes = new(keyspace) { IsForced = parsed.GetValue(force) };
                 Print(await indexes.CreateAsync(definition, cancellation), json);
                 return ExitCode.Done;
-            });
+            },
+            warnsOfMemory: true);
     }
 
     private static Command Drop()
@@ -67,12 +69,20 @@ internal static class IndexCommand
             });
     }
 
-    private static Command WithAction(Command command, Func<IKeyspace, ParseResult, bool, CancellationToken, Task<int>> action)
+    private static Command WithAction(
+        Command command, Func<IKeyspace, ParseResult, bool, CancellationToken, Task<int>> action, bool warnsOfMemory = false)
     {
         EntryOptions entry = new();
         entry.AddTo(command);
-        command.SetAction((parsed, cancellation) =>
-            entry.RunAsync(parsed, keyspace => action(keyspace, parsed, parsed.GetValue(entry.Json), cancellation), cancellation));
+        command.SetAction((parsed, cancellation) => entry.RunAsync(
+            parsed,
+            async (cluster, keyspace) =>
+            {
+                if (warnsOfMemory && await OptionalStatus.ReadAsync(cluster, cancellation) is { } status)
+                    UncheckedMemory.Warn(status, Terminal.Note);
+                return await action(keyspace, parsed, parsed.GetValue(entry.Json), cancellation);
+            },
+            cancellation));
         return command;
     }
 

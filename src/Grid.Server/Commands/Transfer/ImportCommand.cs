@@ -104,7 +104,7 @@ internal static class ImportCommand
         }
 
         async Task<ImportGuard?> GuardAsync(ClusterConnection? cluster, ParseResult parsed, CancellationToken cancellation) =>
-            cluster is null || parsed.GetValue(force) ? null : await ImportGuard.CreateAsync(cluster, cancellation);
+            cluster is null || parsed.GetValue(force) ? null : await ImportGuard.CreateAsync(cluster, Terminal.Note, cancellation);
 
         Task ImportRowsAsync(ParseResult parsed, FileFormat format, CancellationToken cancellation)
         {
