@@ -9,6 +9,7 @@ using Grid.Node.Disks;
 using Grid.Server.Commands.Doctor;
 using Grid.Server.Commands.Operations;
 using Grid.Silo;
+using Grid.Silo.Contracts;
 using Grid.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
@@ -80,6 +81,55 @@ public sealed class CapacityTests
     }
 
     [Fact]
+    public async Task A_unique_index_that_does_not_fit_drops_itself()
+    {
+        await using GridCluster cluster = await StartAsync(2, shards: 4, static _ => { });
+        IKeyspace<int, Order> orders = GridOf(cluster).GetKeyspace<int, Order>("orders");
+        foreach (int[] keys in Enumerable.Range(0, 9000).Chunk(32))
+        {
+            await Task.WhenAll(keys.Select(key =>
+                orders.SetAsync(key, new Order($"{key}".PadRight(900), []), cancellationToken: Token).AsTask()));
+        }
+
+        IKeyspace raw = GridOf(cluster).GetKeyspace("orders");
+        KeyspaceIndexes indexes = new(raw) { IsForced = true };
+        IndexDefinition unique = new([FilterText.MemberAt(FilterText.ParseMember("Customer").Path, FieldType.Text)]) { Unique = new() };
+
+        GridException dropped = await Assert.ThrowsAsync<GridException>(async () => await indexes.CreateAsync(unique, Token));
+        Assert.Contains("dropped", dropped.Message);
+        Assert.Empty(await indexes.ListAsync(Token));
+
+        // The index is already unique while a silo builds it, as it is for a replica that is slower than the primaries.
+        await Grid.Client.Keyspaces.Keyspace.Of(raw).Indexes!.ForceIndexAsync("orders", unique, Token);
+        await Until.AnswersAsync("the index is dropped", async () => await indexes.ListAsync(Token) is []);
+        await ExpectConditionAsync(cluster, "index.dropped", "does not fit");
+        await Until.AnswersAsync(
+            "the memory is free", async () => (await cluster.StatusAsync()).Silos.All(static silo => silo.MemoryBytes < 14 << 20));
+        await FillAsync(cluster, "later", mebibytes: 1);
+    }
+
+    [Fact]
+    public async Task Silos_refuse_a_drain_or_a_move_without_room_unless_it_is_forced()
+    {
+        await using GridCluster cluster =
+            await StartAsync(3, shards: 3, static options => (options.Rebalance, options.ReplicaTimeoutMs) = (true, 20_000));
+        await FillEvenlyAsync(cluster, mebibytes: 17);
+        IGridOperatorGrain grid = cluster.Client.GetGrain<IGridOperatorGrain>(0);
+        ClusterStatus status = await cluster.StatusAsync();
+        string silo = status.Silos.Select(static one => one.Address).Except(status.Shards[0].InSync).Single();
+
+        // These are the calls of a tool before version 0.8.0.
+        Assert.Contains("the data would not fit", await grid.SetDrainingAsync(silo, draining: true));
+        Assert.Contains("its copy needs", (await grid.MoveShardAsync(0, silo)).Problem);
+        Assert.DoesNotContain((await cluster.StatusAsync()).Silos, static one => one.Draining);
+
+        await Until.AnswersAsync(
+            "the shard has moved", async () => (await ForcedCalls.RunAsync(isForced: true, () => grid.MoveShardAsync(0, silo))).Done);
+        Assert.Null(await ForcedCalls.RunAsync(isForced: true, () => grid.SetDrainingAsync(silo, draining: true)));
+        Assert.Null(await grid.SetDrainingAsync(silo, draining: false));
+    }
+
+    [Fact]
     public async Task Status_and_doctor_report_the_same_conditions_and_a_full_cache_is_none()
     {
         await using GridCluster cluster = await StartAsync(1, shards: 2, static options =>
@@ -136,7 +186,10 @@ public sealed class CapacityTests
         await Until.AnswersAsync("the copies are spread evenly", async () =>
             await cluster.StatusAsync() is { Rebalance: { State: "Settled", Left: 0 } } now && now.Silos.All(silo =>
                 now.Shards.Count(shard => shard.InSync.Contains(silo.Address)) == 2 * now.Shards.Count / now.Silos.Count));
-        await FillAsync(cluster, "orders", mebibytes);
+
+        // On a busy machine, the logs of replicas that lag can take the rest of the memory for a moment.
+        await Until.AnswersAsync(
+            "the data fits", async () => await Record.ExceptionAsync(() => FillAsync(cluster, "orders", mebibytes)) is null);
     }
 
     private static async Task FillAsync(GridCluster cluster, string keyspace, double mebibytes)

@@ -72,10 +72,7 @@ internal sealed class DegradedCluster(Degradations state, ApplicationData applic
     {
         if (state == Degradations.OneSiloDown)
         {
-            await WaitAsync("the cluster can lose a silo", static status => GridProcesses.IsWhole(status, 3));
-            _machine.Kill(Weakest);
-            await WaitAsync("the others replace the silo", static status =>
-                status.Silos.All(static silo => silo.Name != Weakest) && GridProcesses.IsWhole(status, 3));
+            await LoseSiloAsync();
         }
         else if (state is Degradations.OneDiskFails or Degradations.AllDisksFail)
         {
@@ -94,6 +91,15 @@ internal sealed class DegradedCluster(Degradations state, ApplicationData applic
                 return false;
             });
         }
+    }
+
+    /// <summary>Kills <see cref="Weakest"/>, and waits until the others have replaced its copies.</summary>
+    public async Task LoseSiloAsync()
+    {
+        await WaitAsync("the cluster can lose a silo", static status => GridProcesses.IsWhole(status, 3));
+        _machine.Kill(Weakest);
+        await WaitAsync("the others replace the silo", static status =>
+            status.Silos.All(static silo => silo.Name != Weakest) && GridProcesses.IsWhole(status, 3));
     }
 
     /// <summary>Gives the disks their space back, and waits until the running silos have saved everything.</summary>
@@ -160,6 +166,11 @@ internal sealed class DegradedCluster(Degradations state, ApplicationData applic
                 return false;
             }
         }, () => failure);
+        await ExpectNoLossAsync(after);
+    }
+
+    public async Task ExpectNoLossAsync(string after)
+    {
         GridValue<int>[] found =
             await Task.WhenAll(Enumerable.Range(0, _written).Select(key => Ledger.GetAsync(key, cancellationToken: Token).AsTask()));
         Assert.True(found.Select(static entry => entry.TryGet(out int value) ? value : -1).SequenceEqual(Enumerable.Range(0, _written)),

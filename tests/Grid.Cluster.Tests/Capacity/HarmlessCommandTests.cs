@@ -17,9 +17,9 @@ public sealed class HarmlessCommandTests
     private const Degradations FailingDisk = OneDiskFails | AllDisksFail;
     private const Degradations NoSpareSilo = NearlyFull | UnequalSilos;
 
-    /// <summary>A file of 80 MB, and entries whose index would need more than 100 MB.</summary>
+    /// <summary>A file of 96 MB, and entries whose index would need more than 100 MB.</summary>
     private const string WriteFiles = """
-        awk 'BEGIN { print "id,text"; for (i = 0; i < 10000; i++) printf "%d,%08000d\n", i, 1 }' >large.csv
+        awk 'BEGIN { print "id,text"; for (i = 0; i < 12000; i++) printf "%d,%08000d\n", i, 1 }' >large.csv
         awk 'BEGIN { for (i = 1; i < 500; i++) t = t "," i;
             for (i = 0; i < 500; i++) printf "{\"id\":\"%0200dx\",\"tags\":[0%s]}\n", i, t }' >tagged.jsonl
         echo '{"reader":{"grants":["ledger=read"]}}' >users.json
@@ -37,7 +37,7 @@ public sealed class HarmlessCommandTests
         new("del", "k"),
         new("import", "tagged.jsonl --key id -k tagged"),
         new("import", "large.csv --key id -k imported") { RefusedIn = Always },
-        new("restore", "backups -k ledger --map ledger=restored"),
+        new("restore", "backups -k ledger --map ledger=restored") { FailsIn = AllDisksFail },
         new("index create", "id:text -k tagged") { FailsIn = AllDisksFail },
         new("index drop", "id -k tagged") { FailsIn = AllDisksFail },
         new("index create", "'tags[]' -k tagged") { RefusedIn = Always },
@@ -124,13 +124,31 @@ public sealed class HarmlessCommandTests
         Assert.True(surprises.Count == 0, string.Join('\n', surprises));
         Assert.Equal(["retried"], await application.ReadRowsAsync());
 
-        // Once the harm is gone, the refused stop works, and loses nothing.
+        // Both remedies that the refused stop names work.
         if (state == AllDisksFail)
         {
+            await cluster.ExpectAsync("grid backup rescued $ADMIN");
             await cluster.RepairDisksAsync();
             await cluster.ExpectAsync("grid cluster stop; grid cluster start");
             await cluster.ExpectIntactAsync("a stop with repaired disks");
         }
+    }
+
+    /// <summary>The host is already gone, so its removal makes nothing worse, although the data no longer fits.</summary>
+    [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
+    public async Task A_lost_host_can_be_removed_from_a_full_cluster()
+    {
+        await using ApplicationData application = await ApplicationData.StartAsync();
+        await using DegradedCluster cluster = new(NearlyFull, application);
+        await cluster.StartAsync();
+        (await cluster.RunAsync($"grid cluster remove {DegradedCluster.Weakest}")).Expect(ExitCode.No);
+        await cluster.LoseSiloAsync();
+
+        await cluster.ExpectAsync($"grid cluster remove {DegradedCluster.Weakest} --lost --wait 120");
+
+        await cluster.ExpectAsync($"test ! -e grid-cluster/silos/{DegradedCluster.Weakest}");
+        await cluster.ExpectNoLossAsync("the removal");
     }
 
     /// <summary>Returns how the outcome of a step differs from the table, or null.</summary>
