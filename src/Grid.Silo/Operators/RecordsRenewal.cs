@@ -129,12 +129,8 @@ internal sealed partial class RecordsRenewal(RegisterNode node, VoterStatus vote
         // A set that has handed over decides nothing, however many of its voters answer.
         VoterSet deciding = node.Successor is { } next && next.Number > last.Number ? next : last;
         RecordsStatus status = await voters.AskAsync(deciding, CancellationToken.None).ConfigureAwait(false);
-        int voting = VoterStates.CountVoting(status);
         Register[] left = await CopyAsync(last, silos.Where(silo => silo.VotesIn > 0 && silo.VotesIn == best.VotesIn)).ConfigureAwait(false);
-        RenewalReport report = new() { Keepers = status };
-        return voting >= deciding.Majority
-            ? (report with { Obstacle = $"{voting} of the {deciding.Voters.Length} metadata voters are reachable with their state intact, which is a quorum: nothing is lost" }, last, left)
-            : (report, last, left);
+        return (new RenewalReport { Keepers = status, Obstacle = RenewalRules.WhyUnnecessary(status) }, last, left);
     }
 
     /// <summary>Contacts every silo that may know the voters, until none reports a newer voter set.</summary>
