@@ -91,6 +91,31 @@ public sealed class ApplicationAccidentTests
         await host.StopAsync(Token);
     }
 
+    [Fact]
+    public async Task A_member_whose_last_report_hides_its_death_is_seen_as_dead()
+    {
+        using IHost host = await EmbeddedHost.StartSiloAsync("Grid:ProbeTimeoutMs=650");
+        using Socket gone = EmbeddedHost.BindRefused();
+        SiloAddress silo = SiloAddress.New((IPEndPoint)gone.LocalEndPoint!, 1);
+        IMembershipTable table = host.Services.GetRequiredService<IMembershipTable>();
+        IClusterMembershipService members = host.Services.GetRequiredService<IClusterMembershipService>();
+        MembershipEntry row = new() { SiloAddress = silo, Status = SiloStatus.Stopping, SiloName = "gone", HostName = "gone" };
+        await Until.AnswersAsync("the row is written", async () =>
+            await table.InsertRowAsync(row, (await table.ReadAllAsync(Token)).Version.Next(), Token));
+        await members.Refresh(cancellationToken: Token);
+
+        // The table and the view now disagree in one version, as they do after the report of a host that was only disposed of.
+        row.Status = SiloStatus.Dead;
+        await Until.AnswersAsync("the row is dead", async () =>
+        {
+            MembershipTableData read = await table.ReadAllAsync(Token);
+            return await table.UpdateRowAsync(row, read.TryGet(silo)!.Item2, read.Version, Token);
+        });
+
+        await Until.TrueAsync("it is dead", () => members.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Dead);
+        await host.StopAsync(Token);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

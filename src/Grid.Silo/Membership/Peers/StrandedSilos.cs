@@ -3,6 +3,7 @@ using Grid.Node.Time;
 using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
 using Grid.Silo.Time;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -18,6 +19,7 @@ namespace Grid.Silo.Membership.Peers;
 internal sealed partial class StrandedSilos(
     SiloMembership membership,
     IClusterMembershipService cluster,
+    IServiceProvider services,
     IGridSiloServiceClient silos,
     SiloFactsCache siloFacts,
     SilenceLimits limits,
@@ -26,6 +28,7 @@ internal sealed partial class StrandedSilos(
     ILogger<StrandedSilos> logger) : SiloLoop
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TableTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SilenceClock _silence = new();
 
@@ -106,7 +109,26 @@ internal sealed partial class StrandedSilos(
             return;
         SiloStatus status = cluster.CurrentSnapshot.GetSiloStatus(address);
         LogStranded(silo, status, evidence.SilenceMs);
-        await cluster.TryKill(address).ConfigureAwait(false);
+        using CancellationTokenSource timeout = new(TableTimeout, time);
+        await DeclareDeadAsync(address, timeout.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Writes the row even if it is dead already, which Orleans does not. A silo that stops without a drain sends the others its last
+    /// table version with its earlier status, and only a later version corrects their views.
+    /// </summary>
+    private async Task DeclareDeadAsync(SiloAddress silo, CancellationToken cancellation)
+    {
+        IMembershipTable table = services.GetRequiredService<IMembershipTable>();
+        MembershipTableData read = await table.ReadAllAsync(cancellation).ConfigureAwait(false);
+        SiloAddress own = SiloAddress.FromParsableString(membership.Local);
+        if (read.TryGet(own)?.Item1.Status != SiloStatus.Active || read.TryGet(silo) is not { Item1.Status: not SiloStatus.Active } row)
+            return;
+        MembershipEntry dead = HeartbeatTimes.Copy(row.Item1);
+        dead.Status = SiloStatus.Dead;
+        dead.SuspectTimes = [Tuple.Create(own, time.GetUtcNow().UtcDateTime)];
+        if (await table.UpdateRowAsync(dead, row.Item2, read.Version.Next(), cancellation).ConfigureAwait(false))
+            await cluster.Refresh(new MembershipVersion(read.Version.Version + 1), cancellation).ConfigureAwait(false);
     }
 
     [LoggerMessage(EventId = 2116, Level = LogLevel.Warning,
