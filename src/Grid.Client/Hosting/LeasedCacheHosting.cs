@@ -15,6 +15,7 @@ internal static partial class LeasedCacheHosting
         LeasedCache cache = new(dispatcher, near.Store, near.Clock)
         {
             OnDenied = logger is null ? null : keyspace => LogDenied(logger, keyspace),
+            OnBarStarted = logger is null ? null : duration => LogBarred(logger, (int)Math.Ceiling(duration.TotalSeconds)),
         };
 
         // The connections close before the client is disposed, so the leases are returned when the host begins to stop.
@@ -23,6 +24,11 @@ internal static partial class LeasedCacheHosting
     }
 
     [LoggerMessage(EventId = 1291, Level = LogLevel.Warning, Message = "Reads of keyspace '{Keyspace}' are not cached, because this " +
-        "client's user has neither the lease nor the write permission for it. An administrator can grant one with `grid user grant --add`.")]
+        "client's user has neither the lease nor the write permission for it. An administrator can grant one with `grid user grant --add`. " +
+        "The client asks again once a minute.")]
     private static partial void LogDenied(ILogger logger, string keyspace);
+
+    [LoggerMessage(EventId = 1292, Level = LogLevel.Warning, Message = "The leased cache is off for {Seconds} s, because a write had to " +
+        "wait for this process. Check for long garbage collections, a starved thread pool and network failures.")]
+    private static partial void LogBarred(ILogger logger, int seconds);
 }

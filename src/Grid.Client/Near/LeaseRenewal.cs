@@ -172,7 +172,7 @@ internal sealed class LeaseRenewal(LeasedCache cache, OperationDispatcher dispat
 
         next?.Send();
         if (barredMs > 0)
-            cache.OnBarred(nowMs + barredMs);
+            cache.OnBarred(nowMs, barredMs);
     }
 
     private Request? OnResponse(Request request, ReadOnlySpan<byte> reply, long nowMs, out int barredMs)

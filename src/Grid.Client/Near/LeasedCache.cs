@@ -44,6 +44,9 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     /// <summary>Receives the name of a keyspace that the client's user may not cache.</summary>
     public Action<string>? OnDenied { get; init; }
 
+    /// <summary>Receives the duration of a bar, once for all shards.</summary>
+    public Action<TimeSpan>? OnBarStarted { get; init; }
+
     /// <summary>A keyspace for a request that needs none.</summary>
     public LeasedKeyspace AnyKeyspace => _all[0];
 
@@ -130,11 +133,18 @@ internal sealed class LeasedCache(OperationDispatcher dispatcher, NearStore stor
     }
 
     /// <summary>Returns all leases, because whatever made this client late at one shard would delay the writes of the others too.</summary>
-    public void OnBarred(long untilMs)
+    public void OnBarred(long nowMs, int durationMs)
     {
+        bool isNew;
         lock (_lock)
-            Volatile.Write(ref _barredUntilMs, Math.Max(_barredUntilMs, untilMs));
+        {
+            isNew = nowMs >= _barredUntilMs;
+            Volatile.Write(ref _barredUntilMs, Math.Max(_barredUntilMs, nowMs + durationMs));
+        }
+
         _ = ReturnAllAsync(_renewals);
+        if (isNew)
+            OnBarStarted?.Invoke(TimeSpan.FromMilliseconds(durationMs));
     }
 
     public void EnsureTicking()

@@ -14,7 +14,7 @@ internal static class LeasedCacheView
         Table table = new Table().Border(TableBorder.Simple).AddColumn("Leased cache");
         foreach (string number in (string[])["Holders", "Reads", "Hits"])
             table.AddColumn(new TableColumn(number).RightAligned());
-        table.AddColumn("Writes last waited for");
+        table.AddColumn("Last holder that delayed a write");
         foreach (LimitedKeyspace keyspace in keyspaces)
         {
             if (keyspace.LeasedCache is not { } cache)

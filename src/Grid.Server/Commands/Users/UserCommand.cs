@@ -219,7 +219,8 @@ internal static class UserCommand
     {
         Arity = arity,
         Description = "Permissions on a keyspace, on a prefix ('orders*') or on all keyspaces ('*'): read, write, delete, scan, or data " +
-            "for all four. Only with '*': view, export, administer, or all for everything. Example: orders=read,write.",
+            "for all four; lease lets a reader use the leased cache. Only with '*': view, export, administer, or all for everything. " +
+            "Example: orders=read,write.",
     };
 
     /// <exception cref="CommandException">A grant is malformed.</exception>
