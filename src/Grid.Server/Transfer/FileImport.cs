@@ -81,18 +81,18 @@ internal sealed class FileImport(IGrid? grid, ImportSettings settings, IReporter
         {
             throw Stopped($"{duplicate.Message} Change the other entry or drop the index, and run the same command again.", duplicate);
         }
+        catch (Exception full) when (settings.Guard is { } guard && ImportGuard.MeansFull(full))
+        {
+            reporter.Note("the import does not fit; undoing it.");
+            throw Stopped(
+                $"{full.Message} {await guard.Undo.RunAsync()} Add silos, raise Grid:MemoryMax, or delete entries, and run the " +
+                "same command again. With --force, it fills the memory.", full);
+        }
         catch (GridException failure)
         {
             throw Stopped(
                 $"a write failed: {failure.Message} When 'grid status' shows the shards online, run the same command again; rewriting the " +
                 $"imported entries is harmless.", failure);
-        }
-        catch (ClusterFullException full)
-        {
-            reporter.Note("the import does not fit; undoing it.");
-            throw Stopped(
-                $"{full.Message} {await settings.Guard!.Undo.RunAsync()} Add silos, raise Grid:MemoryMax, or delete entries, and run the " +
-                "same command again. With --force, it fills the memory.", full);
         }
         catch (Exception invalid) when (invalid is ArgumentException or RowException)
         {

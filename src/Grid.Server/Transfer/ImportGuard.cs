@@ -59,6 +59,11 @@ internal sealed class ImportGuard
         return new ImportGuard(cluster, status, freeBytes, cancellation) { Undo = new ImportUndo(cluster.Grid, status, keyspaces) };
     }
 
+    /// <summary>Returns whether an import has ended because a silo is full.</summary>
+    /// <remarks>A silo can reach its limit between two checks, because its logs and other clients use memory too.</remarks>
+    public static bool MeansFull(Exception failure) => failure is ClusterFullException
+        || (failure is GridOverloadedException && failure.Message.Contains("Grid:MemoryMax", StringComparison.Ordinal));
+
     /// <summary>Returns whether a file is large enough to be worth an extra pass for <see cref="ExpectRoomAsync"/>.</summary>
     public bool ShouldMeasure(long fileBytes) => fileBytes > _freeBytes / MaxExpansion;
 

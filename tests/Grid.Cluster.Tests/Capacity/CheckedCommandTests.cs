@@ -55,6 +55,7 @@ public sealed class CheckedCommandTests(CheckedCommandTests.SharedCluster shared
 
         string errors = (await Secure.RunAsync("import", "tagged.jsonl", "--key", "id", "-k", name)).Expect(ExitCode.Failed).Errors;
 
+        TestContext.Current.TestOutputHelper!.WriteLine(errors);
         long entries = (await keyspace.GetStatisticsAsync(cancellationToken: Token)).Entries;
         if (name == "new")
         {
