@@ -187,8 +187,9 @@ internal sealed partial class GridHybridCache
         }
     }
 
-    /// <summary>An outage fails every kind of call, and is still one event.</summary>
-    private LogLevel LevelOf(Exception failure) => _failures.LevelOf(0, failure is GridException { IsOutage: true } ? null : failure);
+    /// <summary>An outage fails every kind of call, also the writes that were in flight, and is still one event.</summary>
+    private LogLevel LevelOf(Exception failure) =>
+        _failures.LevelOf(0, failure is GridException { IsOutage: true } or GridIndeterminateException ? null : failure);
 
     [LoggerMessage(EventId = 1102,
         Message = "Failed to read or write cache entry '{Key}' in the grid; the factory's result is not shared")]
