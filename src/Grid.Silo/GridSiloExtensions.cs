@@ -34,6 +34,7 @@ using Grid.Silo.Security.Users;
 using Grid.Silo.Services;
 using Grid.Silo.Shards;
 using Grid.Silo.Stores;
+using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Grid.Silo.Topics;
 using Grid.Storage;
@@ -112,6 +113,9 @@ public static class GridSiloExtensions
         services.AddSingleton<ClusterBootstrap>();
         services.AddSingleton<DevelopmentTable>();
         services.AddSingleton<ShardPolls>();
+        services.AddSingleton<ExpectedHandOvers>();
+        services.AddSingleton<HandOverSender>();
+        services.AddSingleton<HandOverReceiver>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DuplicateCopyCheck>();
         services.AddSingleton<CopyTakeover>();
         services.AddSingleton<PrimaryReports>();
@@ -137,6 +141,8 @@ public static class GridSiloExtensions
         services.AddSingleton<ISiloReports>(static sp => sp.GetRequiredService<SiloFactsCache>());
         services.AddSingleton<HandOvers>();
         services.AddLoop<Rebalancer>();
+        services.AddSingleton<SiloPhases>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<SiloPhases>());
         services.AddSingleton<Drainer>();
         services.AddSingleton<DiskRecording>();
         services.AddLoop<CopyCheck>();

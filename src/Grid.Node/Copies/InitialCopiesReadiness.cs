@@ -7,30 +7,46 @@ namespace Grid.Node.Copies;
 /// Tracks whether the copies that a silo receives on joining are in sync. A rolling restart must wait until they are. The result is
 /// latched, because a later full sync of one copy does not make the silo unready.
 /// </summary>
-/// <remarks>Thread-safe. The host evaluates it periodically, and polls the primaries, because a replica does not know
-/// whether it is in sync.</remarks>
+/// <remarks>Thread-safe. The host polls the primaries, because a replica does not know whether it is in sync.</remarks>
 internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
 {
     private const string Waiting = "the silo is waiting for its initial copies";
 
-    /// <summary>How long all copies must have been serving. Primaries assign copies to a new silo in less time.</summary>
+    /// <summary>
+    /// How long all copies must have been serving if the primaries do not confirm that no more will follow. A primary of version 0.7.0
+    /// cannot, and neither can a shard without a primary.
+    /// </summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a silo without copies waits to receive one.</summary>
+    /// <summary>How long a silo without copies waits to receive one from the rebalancer.</summary>
     private static readonly TimeSpan EmptyTime = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
     private long _quietSince;
     private string? _primariesObstacle = Waiting;
 
+    /// <summary>Occurs on any thread when a copy may have begun to serve. Handlers must not block.</summary>
+    public event Action? CopyChanged;
+
     /// <summary>Whether all copies were serving at the last evaluation, so that only the primaries' confirmation is missing.</summary>
     public bool AwaitsPrimaries { get; private set; }
 
-    /// <summary>Records why the primaries' in-sync sets keep the silo from being ready. Null makes it ready.</summary>
-    public void OnPrimariesPolled(string? obstacle)
+    /// <summary>Raises <see cref="CopyChanged"/>.</summary>
+    public void OnCopyChanged() => CopyChanged?.Invoke();
+
+    /// <summary>Records the result of a poll of the primaries.</summary>
+    /// <param name="obstacle">Why their in-sync sets keep the silo from being ready, or null.</param>
+    /// <param name="hasAllCopies">Whether they have confirmed that the silo gets no further copy.</param>
+    public void OnPrimariesPolled(string? obstacle, bool hasAllCopies)
     {
         lock (_lock)
-            _primariesObstacle = obstacle;
+        {
+            // A copy can have arrived during the poll.
+            if (Obstacle() is null || !AwaitsPrimaries)
+                return;
+            bool isComplete = hasAllCopies || time.GetElapsedTime(_quietSince) >= QuietTime;
+            _primariesObstacle = obstacle ?? (isComplete ? null : Waiting);
+        }
     }
 
     /// <summary>Evaluates the state and returns the reason why the silo is not ready, or null.</summary>
@@ -45,7 +61,7 @@ internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
             foreach (HostedCopy hosted in host.All)
             {
                 all++;
-                if (hosted.Copy.State == CopyState.Complete && (hosted.Primary is { IsDown: false } || hosted.Replica is { Phase: ReplicaPhase.Following }))
+                if (IsServing(hosted))
                     serving++;
             }
 
@@ -59,8 +75,11 @@ internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
             long now = time.GetTimestamp();
             if (_quietSince == 0)
                 _quietSince = now;
-            AwaitsPrimaries = time.GetElapsedTime(_quietSince, now) >= (all == 0 ? EmptyTime : QuietTime);
+            AwaitsPrimaries = all > 0 || time.GetElapsedTime(_quietSince, now) >= EmptyTime;
             return AwaitsPrimaries ? _primariesObstacle : Waiting;
         }
     }
+
+    private static bool IsServing(HostedCopy hosted) => hosted.Copy.State == CopyState.Complete
+        && (hosted.Primary is { IsDown: false } || hosted.Replica is { Phase: ReplicaPhase.Following });
 }

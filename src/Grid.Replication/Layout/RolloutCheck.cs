@@ -19,6 +19,16 @@ internal readonly record struct RolloutCheck(string Silo, int Replicas)
         return waiting == 0 ? null : $"{waiting} shards have too few in-sync copies for another silo to stop";
     }
 
+    /// <summary>Returns whether no primary is about to give the silo another copy.</summary>
+    /// <param name="shards">The shards that have a primary.</param>
+    /// <param name="shardCount">The number of shards in the cluster.</param>
+    /// <param name="version">A membership version in which the silo is active.</param>
+    public bool HasAllCopies(IReadOnlyCollection<ShardPresent> shards, int shardCount, long version)
+    {
+        string silo = Silo;
+        return shards.Count == shardCount && shards.All(shard => shard.PlannedVersion >= version && !shard.Expected.Contains(silo));
+    }
+
     private bool NeedsSilo(ShardPresent shard)
     {
         if (shard.InSync.Count > Replicas || shard.InSync.Contains(Silo))

@@ -15,6 +15,12 @@ public sealed record ShardPresent(
     /// <summary>The memory that a copy needs.</summary>
     internal CopySize Size { get; init; }
 
+    /// <summary>The membership version for which the primary has chosen its replicas, or 0 if it does not report that.</summary>
+    internal long PlannedVersion { get; init; }
+
+    /// <summary>The chosen silos whose replicas have not attached yet.</summary>
+    internal IReadOnlyCollection<string> Expected { get; init; } = [];
+
     /// <summary>The planner's view: every silo that has or is receiving a copy.</summary>
     public ShardPlaces Places => new(Primary, [.. InSync.Union(Linked)], Pinned);
 

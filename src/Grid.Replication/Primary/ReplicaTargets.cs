@@ -35,6 +35,9 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
     /// <summary>Whether a silo is about to join the cluster.</summary>
     public bool IsSiloJoining { get; set; }
 
+    /// <summary>The membership version of the live silos from which the replicas are chosen. It is only reported.</summary>
+    public long MembershipVersion { get; set; }
+
     /// <summary>Returns a silo's tenure. A vacancy goes to an unproven silo only if no better one can take it.</summary>
     public Func<string, SiloTenure> TenureOf { get; set; } = static _ => SiloTenure.Proven;
 

@@ -48,6 +48,9 @@ public sealed partial class ShardPrimary
     /// <summary>Returns the current status of each link.</summary>
     public LinkView[] ViewLinks() => LinkInspector.ViewLinks();
 
+    /// <inheritdoc cref="ReplicaLinks.FindExpected"/>
+    internal string[] FindExpectedReplicas() => _replicas.FindExpected();
+
     /// <summary>Returns the replicas that must hold a mutation before it is committed.</summary>
     public IReadOnlyList<CopyName> RequiredMembers() => _inSync.Required;
 

@@ -17,6 +17,16 @@ internal interface IGridSiloService : IGrainService
     [Alias("Poll")]
     ValueTask<CopyPoll> PollAsync(int shard);
 
+    /// <summary>Prepares the takeover of a shard that the caller is about to hand over.</summary>
+    /// <remarks>Requires <see cref="SiloProtocol.PreparedTakeovers"/>.</remarks>
+    [Alias("PrepareTakeover")]
+    ValueTask PrepareTakeoverAsync(int shard);
+
+    /// <summary>Starts the takeover of a shard that the caller has surrendered, given the state of the caller's copy.</summary>
+    /// <remarks>Requires <see cref="SiloProtocol.PreparedTakeovers"/>.</remarks>
+    [Alias("TakeOver")]
+    ValueTask TakeOverAsync(int shard, CopyPoll previous);
+
     /// <summary>Requests leases from the silo's copies and returns which were granted.</summary>
     [Alias("Grant")]
     ValueTask<bool[]> GrantAsync(LeaseCall[] requests);

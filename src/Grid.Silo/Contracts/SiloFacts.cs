@@ -80,6 +80,9 @@ internal readonly record struct SiloFacts(
     /// <summary>The share of the heap that the silo's application uses, or 0 if unknown. Only a poll returns it.</summary>
     [Id(23)] public double ApplicationHeapShare { get; init; }
 
+    /// <summary>The silo's <see cref="SiloProtocol"/>; 0 before version 0.8.0.</summary>
+    [Id(24)] public int Protocol { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.
@@ -139,6 +142,16 @@ internal sealed record PrimaryPlace(
     /// <inheritdoc cref="CopySize.NonEvictableBytes"/>
     [Id(61)] public long NonEvictableBytes { get; init; }
 
-    public ShardPresent ToPresent(string silo) =>
-        new(Shard, silo, InSync, Linked, Wanted, DataBytes, Pinned) { Size = new CopySize(CopyBytes, NonEvictableBytes) };
+    /// <inheritdoc cref="ShardPresent.PlannedVersion"/>
+    [Id(7)] public long PlannedVersion { get; init; }
+
+    /// <inheritdoc cref="ShardPresent.Expected"/>
+    [Id(8)] public string[]? Expected { get; init; }
+
+    public ShardPresent ToPresent(string silo) => new(Shard, silo, InSync, Linked, Wanted, DataBytes, Pinned)
+    {
+        Size = new CopySize(CopyBytes, NonEvictableBytes),
+        PlannedVersion = PlannedVersion,
+        Expected = Expected ?? [],
+    };
 }

@@ -68,6 +68,8 @@ internal static class CopyReports
         copy.Store.MemoryBytes,
         isPinned)
     {
+        PlannedVersion = primary.Targets.MembershipVersion,
+        Expected = primary.FindExpectedReplicas(),
         CopyBytes = size.Bytes,
         NonEvictableBytes = size.NonEvictableBytes,
     };

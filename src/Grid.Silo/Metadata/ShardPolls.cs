@@ -6,6 +6,7 @@ using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Services;
+using Grid.Silo.Shards;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -20,7 +21,8 @@ internal sealed partial class ShardPolls(
     CopyHost host,
     IOptions<GridOptions> options,
     ILogger<ShardPolls> logger,
-    PeerDelays? delays = null)
+    PeerDelays? delays = null,
+    ExpectedHandOvers? handOvers = null)
 {
     private const int MaxExtraTimeoutMs = 2000;
 
@@ -36,6 +38,8 @@ internal sealed partial class ShardPolls(
     {
         if (membership.Current.MissingData is { } missing)
             return (TakeoverPlan.Unavailable(0, missing), null);
+        if (ignoreLocalPrimary && DecideHandOver(shard) is { } handedOver)
+            return handedOver;
         StoredRecord? stored = await records.ReadAsync(shard);
 
         // A primary that started before the last step of bootstrap would make the other silos conclude that the store has lost its data.
@@ -91,6 +95,19 @@ internal sealed partial class ShardPolls(
             ?? (found is null ? await bootstrap.WhyNotYetAsync() : null)
             ?? WhyNotLost(shard, found?.Record);
         return (plan with { Obstacle = problem }, stored);
+    }
+
+    /// <summary>Plans from the inputs that a handover has delivered. Returns null unless they make this silo the primary.</summary>
+    private (TakeoverPlan Plan, StoredRecord Stored)? DecideHandOver(int shard)
+    {
+        if (handOvers?.Take(shard) is not var (stored, previous))
+            return null;
+        SiloMembership.View view = membership.Current.Data;
+        PolledCopy[] polled = [previous.ToPolled(), ToPolled(CopyReports.Poll(host, shard), ignoreLocalPrimary: true)];
+        if (!TakeoverPlan.KnowsEnough(stored.Record, polled))
+            return null;
+        TakeoverPlan plan = TakeoverPlan.Decide(stored.Record, polled, view.Alive, view.Active, view.Suspended);
+        return plan is { Verdict: TakeoverVerdict.Adopt, IsFromDisk: false } && plan.Silo == host.Silo ? (plan, stored) : null;
     }
 
     /// <summary>

@@ -58,6 +58,7 @@ internal sealed class GridSiloService(
     SiloFactsCache siloFacts,
     Suspicions suspicions,
     ShardSupervisor supervisor,
+    HandOverReceiver handOvers,
     Drainer drainer,
     Rebalancer rebalancer,
     SiloExaminer examiner,
@@ -88,6 +89,14 @@ internal sealed class GridSiloService(
     public ValueTask<MembershipVersion> GreetAsync() => new(membership.Current.Version);
 
     public ValueTask<CopyPoll> PollAsync(int shard) => OffTurn(() => CopyReports.Poll(host, shard));
+
+    public ValueTask PrepareTakeoverAsync(int shard) => new(Task.Run(() => handOvers.PrepareAsync(shard)));
+
+    public ValueTask TakeOverAsync(int shard, CopyPoll previous)
+    {
+        handOvers.TakeOver(shard, previous);
+        return ValueTask.CompletedTask;
+    }
 
     public ValueTask<string> FindUserAsync(string client) => new(callers.Find(client)?.User ?? numbers.FindOwner(client) ?? "");
 

@@ -7,6 +7,7 @@ using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Stores;
+using Grid.Silo.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Rebalancing;
@@ -27,7 +28,8 @@ internal sealed partial class Drainer(
     EventRing events,
     TimeProvider time,
     ILogger<Drainer> logger,
-    StoreDrain? stores = null) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    StoreDrain? stores = null,
+    SiloPhases? phases = null) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Runs before the rest of the silo stops.</summary>
     private const int Stage = ServiceLifecycleStage.Active + 1;
@@ -89,6 +91,7 @@ internal sealed partial class Drainer(
 
     private async Task AnnounceAndDrainAsync(CancellationToken cancellation)
     {
+        phases?.Stop.Begin("announce");
         role.Leave();
 
         // Even a silo without copies announces this. If all silos stop, the membership may no longer change, and the others would wait
@@ -98,9 +101,12 @@ internal sealed partial class Drainer(
 
         // If all silos stop at once, the shards soon lose the replicas that must confirm a batch.
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _enough.Token);
+        phases?.Stop.Begin("stores");
         await (stores?.FlushAsync(isFinal: false, limit.Token) ?? Task.CompletedTask);
+        phases?.Stop.Begin("handovers");
         await DrainAsync(cancellation);
         _drainedTo = evacuation.Targets();
+        phases?.Stop.Begin("application");
     }
 
     private async Task DrainAsync(CancellationToken cancellation)
@@ -190,6 +196,8 @@ internal sealed partial class Drainer(
             {
                 await siloFacts.RefreshAsync();
                 await evacuation.HandOverAsync(isDrain: true, () => MustEnd() ? "the silo has stopped waiting" : null);
+                if (role.Leaves && !evacuation.HasPrimaries())
+                    phases?.Stop.Begin("copies");
                 left = await CoverAsync(extension);
                 ReportLastCopies(left);
             }

@@ -60,7 +60,7 @@ internal sealed class ClusterChanges(
         _awaits = false;
         _lacksSinceMs = time.NowMs;
         UpdateAwaited(primary, turns);
-        turns.Run(primary, static (primary, alive, now) => primary.Start(alive, now), _view.Active);
+        turns.Run(primary, Start, _view);
     }
 
     /// <summary>Delivers the changes and a tick.</summary>
@@ -72,7 +72,7 @@ internal sealed class ClusterChanges(
         if (!ReferenceEquals(view, _view))
         {
             _view = view;
-            turns.Run(primary, static (primary, view, now) => primary.OnSilosChanged(view.Active, view.Suspended, now), view);
+            turns.Run(primary, ChangeView, view);
         }
 
         UpdateDrainingSilos(primary, turns);
@@ -94,6 +94,18 @@ internal sealed class ClusterChanges(
     {
         string[] staying = siloFacts.Staying;
         return staying.Length > 0 && !primary.Record.InSync.Any(copy => staying.Contains(copy.Silo));
+    }
+
+    private static void Start(ShardPrimary primary, SiloMembership.View view, Instant now)
+    {
+        primary.Targets.MembershipVersion = view.Version.Value;
+        primary.Start(view.Active, now);
+    }
+
+    private static void ChangeView(ShardPrimary primary, SiloMembership.View view, Instant now)
+    {
+        primary.Targets.MembershipVersion = view.Version.Value;
+        primary.OnSilosChanged(view.Active, view.Suspended, now);
     }
 
     private void TickNow(ShardPrimary primary, Instant now)

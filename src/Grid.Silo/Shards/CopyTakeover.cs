@@ -26,11 +26,6 @@ internal sealed class CopyTakeover(
     PrimaryHints? hints = null,
     SiloRole? role = null)
 {
-    /// <summary>
-    /// How long a handover receiver has to respond before the shard is sealed. A slower receiver would also be slow to take over.
-    /// </summary>
-    private static readonly TimeSpan ReceiverTime = TimeSpan.FromMilliseconds(500);
-
     private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(1);
 
     /// <summary>The address of this silo.</summary>
@@ -73,27 +68,6 @@ internal sealed class CopyTakeover(
         if (waitMs > 0)
             await Task.Delay(TimeSpan.FromMilliseconds(waitMs), time);
         return (new TakenCopy(plan with { Epoch = next.Epoch }, hosted, copy, token, write.Current), null);
-    }
-
-    /// <summary>
-    /// Checks a handover receiver while the shard is still serving. A replica that was in sync a moment ago may be on a silo that has just
-    /// joined or is about to stop.
-    /// </summary>
-    public async Task<string?> WhyNotToAsync(int shard, string silo)
-    {
-        if (!membership.Current.Active.Contains(silo))
-            return $"silo {silo} is not active";
-        if (await polls.AskAsync(shard, silo, ReceiverTime) is not { } answer)
-            return $"silo {silo} did not respond within {ReceiverTime.TotalMilliseconds} ms; shard {shard} was not moved";
-        return answer.Exists && answer.State == (int)CopyState.Complete ? null : $"silo {silo} has no complete copy of shard {shard}";
-    }
-
-    /// <summary>Records a completed handover for later polls, and triggers the receiver's takeover.</summary>
-    public void Surrender(HostedCopy hosted, long epoch, CopyName receiver)
-    {
-        hosted.Surrendered = new SurrenderedReign(epoch, receiver);
-        Redirect(hosted.Shard, receiver.Silo);
-        Wake(hosted.Shard);
     }
 
     /// <inheritdoc cref="PrimaryHints.Note"/>

@@ -42,6 +42,7 @@ internal sealed partial class ReplicaGrain(
     StartupCollection startupCollection,
     SyncAdmission admission,
     SiloConditions conditions,
+    InitialCopiesReadiness readiness,
     IOptions<GridZoneOptions> zone,
     ILogger<ReplicaGrain> logger) : Grain, IReplicaGrain, IReplicaOwner, IStreamSubscriptionObserver
 {
@@ -135,6 +136,7 @@ internal sealed partial class ReplicaGrain(
         if (what == ReplicaEvent.LoadEnded)
             admission.OnLoaded(_shard);
         events.Note(what, _shard, details, _loadSince);
+        readiness.OnCopyChanged();
     }
 
     void IReplicaOwner.SetIdle(bool isIdle) => _wakes?.Rests = isIdle;

@@ -17,7 +17,7 @@ internal sealed partial class ShardGrain
             return problem;
         if (silo == takeover.Silo)
             return null;
-        if (await takeover.WhyNotToAsync(_shard, silo) is { } refused)
+        if (await handOvers.PrepareAsync(_shard, silo) is { } refused)
             return refused;
         if (_handOver is { Task.IsCompleted: false })
             return HandOverAnswers.Busy(_shard);
@@ -39,7 +39,7 @@ internal sealed partial class ShardGrain
     void Grid.Replication.Primary.IPrimaryOutput.EndHandOver(CopyName receiver, bool surrendered, string details)
     {
         if (surrendered)
-            takeover.Surrender(_hosted!, _primary!.Epoch, receiver);
+            handOvers.OnSurrendered(_hosted!, _primary!, receiver);
         reports.OnHandOver(_shard, _primary?.Epoch ?? 0, receiver, surrendered, details, _handOverSince);
         _handOver?.TrySetResult(surrendered ? null : details);
     }

@@ -35,6 +35,7 @@ internal sealed partial class ShardGrain(
     GridNode node,
     ShardRecordStore records,
     CopyTakeover takeover,
+    HandOverSender handOvers,
     ClusterChanges cluster,
     SyncServices syncs,
     LeaseRenewals leases,

@@ -144,6 +144,16 @@ public sealed partial class ObservedClusterTests(ObservedCluster cluster) : ICla
     }
 
     [Fact]
+    public async Task A_start_and_a_join_are_traces_with_their_phases()
+    {
+        ReceivedSpan? Found(string name) => cluster.Receiver.Spans.FirstOrDefault(span => span.Name == name);
+        await Until.TrueAsync("both were received", () => Found("grid.start") is not null && Found("grid.join") is not null);
+
+        await TraceAsync(Found("grid.start")!.TraceId, "grid.start.disk", "grid.start.discovery", "grid.start.membership");
+        await TraceAsync(Found("grid.join")!.TraceId, "grid.join.copies");
+    }
+
+    [Fact]
     public async Task Logs_and_metrics_are_exported_too_with_shard_and_epoch_as_fields()
     {
         const string BecamePrimary = "Became primary of shard ";

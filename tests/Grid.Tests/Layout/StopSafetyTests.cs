@@ -22,6 +22,20 @@ public sealed class StopSafetyTests
     }
 
     [Theory]
+    [InlineData(7, "", 1, true)]
+    [InlineData(8, "b", 1, true)]
+    [InlineData(6, "", 1, false)]
+    [InlineData(7, "n", 1, false)]
+    [InlineData(7, "", 2, false)]
+    public void A_new_silo_has_all_its_copies_when_every_primary_knows_it_and_none_expects_it(
+        long plannedVersion, string expected, int shardCount, bool hasAll)
+    {
+        ShardPresent shard = Shard("a", "") with { PlannedVersion = plannedVersion, Expected = [.. expected.Select(char.ToString)] };
+
+        Assert.Equal(hasAll, new RolloutCheck("n", Replicas: 2).HasAllCopies([shard], shardCount, version: 7));
+    }
+
+    [Theory]
     [InlineData("ab", "b", "b", 0)]
     [InlineData("a", "b", "", 0)]
     [InlineData("a", "", "b", 30_000 + DrainExtension.MaxIdleMs)]

@@ -1,5 +1,6 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Silo.Operators;
+using Xunit;
 
 namespace Grid.Tests.Silo;
 

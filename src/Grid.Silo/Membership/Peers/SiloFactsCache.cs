@@ -84,6 +84,7 @@ internal sealed partial class SiloFactsCache(
                 Slowness = role.Demotion,
                 Tenure = (int)role.Tenure,
                 IsDiskFailing = disk.Trouble is not null,
+                Protocol = SiloProtocol.Current,
                 IsOnDisk = IsOnDisk,
                 IsDataless = !membership.HoldsData,
                 UsesApplicationDirectory = role.UsesApplicationDirectory,
