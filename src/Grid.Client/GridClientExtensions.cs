@@ -185,6 +185,8 @@ public static partial class GridClientExtensions
         GatewayWatch? watch = local is null ? GatewayWatch.Find(orleans) : null;
         IGridTransport transport = local ?? Through(provider, own, options.BundlesInFlightMax, work, time);
         ILogger? logger = provider.GetService<ILogger<IGrid>>();
+        if (local is null && logger is not null)
+            LeasedCacheHosting.WarnOfIgnoredSettings(provider.GetService<IConfiguration>(), logger);
         OperationDispatcher dispatcher = new(
             options, transport.Router, transport, time, work, new Random(),
             provider.GetService<ILocalCopies>(), new ClientMeter(provider.GetService<IMeterFactory>()))

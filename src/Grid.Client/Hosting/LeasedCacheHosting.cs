@@ -1,5 +1,6 @@
 using Grid.Client.Near;
 using Grid.Client.Pipelines;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -22,6 +23,20 @@ internal static partial class LeasedCacheHosting
         services.GetService<IHostApplicationLifetime>()?.ApplicationStopping.Register(() => _ = cache.CloseAsync());
         return cache;
     }
+
+    /// <summary>Warns about keyspaces for which a host without a silo sets <c>LeasedCache</c>, which only silos read.</summary>
+    public static void WarnOfIgnoredSettings(IConfiguration? configuration, ILogger logger)
+    {
+        foreach (IConfigurationSection keyspace in configuration?.GetSection("Grid:Keyspaces").GetChildren() ?? [])
+        {
+            if (keyspace[nameof(KeyspaceSettings.LeasedCache)] is not null)
+                LogIgnored(logger, keyspace.Key);
+        }
+    }
+
+    [LoggerMessage(EventId = 1293, Level = LogLevel.Warning, Message = "The setting LeasedCache of keyspace '{Keyspace}' has no effect " +
+        "in a client's configuration. Set it on the silos, or use `grid keyspace set --leased-cache`.")]
+    private static partial void LogIgnored(ILogger logger, string keyspace);
 
     [LoggerMessage(EventId = 1291, Level = LogLevel.Warning, Message = "Reads of keyspace '{Keyspace}' are not cached, because this " +
         "client's user has neither the lease nor the write permission for it. An administrator can grant one with `grid user grant --add`. " +
