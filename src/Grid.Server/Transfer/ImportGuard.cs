@@ -25,6 +25,9 @@ internal sealed class ImportGuard
     /// <summary>Growth below 1/N of a silo's capacity is ignored, so that a full cluster can repeat an import.</summary>
     private const int NegligiblePart = 256;
 
+    /// <summary>The silos begin to index a new keyspace within this time. Until then, its entries appear smaller than they will be.</summary>
+    private static readonly TimeSpan IndexDelay = TimeSpan.FromMilliseconds(300);
+
     private readonly ClusterConnection _cluster;
     private readonly ClusterStatus _atStart;
     private readonly long _freeBytes;
@@ -95,6 +98,8 @@ internal sealed class ImportGuard
     /// <exception cref="ClusterFullException">The import must stop.</exception>
     public async Task CheckAsync(long bytes)
     {
+        if (_writtenBytes == 0)
+            await Task.Delay(IndexDelay, _cancellation);
         _writtenBytes += bytes;
         if (await OptionalStatus.ReadAsync(_cluster, _cancellation) is not { } status || !Sized(status).Any())
             return;
