@@ -116,6 +116,7 @@ public static class GridSiloExtensions
         services.AddSingleton<ExpectedHandOvers>();
         services.AddSingleton<HandOverSender>();
         services.AddSingleton<HandOverReceiver>();
+        services.AddSingleton<TakeoverRehearsal>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DuplicateCopyCheck>();
         services.AddSingleton<CopyTakeover>();
         services.AddSingleton<PrimaryReports>();

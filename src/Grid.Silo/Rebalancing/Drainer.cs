@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Formats;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
@@ -36,7 +37,8 @@ internal sealed partial class Drainer(
 
     private const int ListedMax = 16;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    /// <summary>The pauses between polls. With a disk, a drain usually waits only for its last takeover.</summary>
+    private static readonly Backoff Polls = Backoff.FromMilliseconds(10, 200);
 
     private readonly CancellationTokenSource _enough = new();
     private Task? _leaving;
@@ -190,7 +192,7 @@ internal sealed partial class Drainer(
         IReadOnlyList<ShardCover>? left = null;
         DrainExtension extension = new(settings.Current.MaxPauseMs);
         bool isExtended = false;
-        while (true)
+        for (int polls = 1; ; polls++)
         {
             try
             {
@@ -216,7 +218,8 @@ internal sealed partial class Drainer(
                 LogExtended();
             }
 
-            await Task.Delay(Pause, time, isExtended ? canceled : timeLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Polls.GetDelay(polls), time, isExtended ? canceled : timeLimit)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         bool MustEnd() => canceled.IsCancellationRequested || (timeLimit.IsCancellationRequested && !extension.IsNeeded(time.NowMs));

@@ -28,22 +28,30 @@ internal sealed class ShardLocationCache(
         services.AddLoop<ShardLocationCache>();
     }
 
-    /// <summary>Evicts at once, before interrupted calls are retried, and then periodically: a lookup in flight may add an entry again.</summary>
+    /// <summary>Evicts at once, before interrupted calls are retried, and then throughout the suspension.</summary>
+    /// <remarks>A lookup in flight may add an entry again.</remarks>
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        membership.SiloSuspended += Evict;
+        using WakeTimer wake = new(AlignedTime.Of(time));
+        membership.SiloSuspended += OnSuspended;
         try
         {
-            using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
-            while (await timer.WaitForNextTickAsync(stopping))
+            while (true)
             {
+                await wake.WaitAsync(membership.Current.Suspensions.Silos.Any() ? Period : Timeout.InfiniteTimeSpan, stopping);
                 foreach (string silo in membership.Current.Suspended)
                     Evict(silo);
             }
         }
         finally
         {
-            membership.SiloSuspended -= Evict;
+            membership.SiloSuspended -= OnSuspended;
+        }
+
+        void OnSuspended(string silo)
+        {
+            Evict(silo);
+            wake.Wake();
         }
     }
 
