@@ -46,6 +46,7 @@ public sealed class MoveSchedule
     public const long PlaceMs = 600_000;
 
     private readonly Dictionary<int, ShardMove> _moving = [];
+    private readonly HandOverTiming _handOvers = new();
 
     /// <summary>The running moves, by shard number.</summary>
     public IReadOnlyDictionary<int, ShardMove> Moving => _moving;
@@ -106,8 +107,9 @@ public sealed class MoveSchedule
             .OrderBy(planned => planned.Move.Reason).ThenBy(planned => planned.Shard.BytesTo(planned.Move.Target)).ThenBy(planned => planned.Shard.Shard)];
         Admit(present, movesMax, nowMs);
         return [.. _moving
-            .Select(move => (present[move.Key], StepOf(present[move.Key], move.Value, staying, nowMs)))
-            .Where(static step => step.Item2.Want is not null || step.Item2.HandOverTo is not null)];
+            .Select(move => (Shard: present[move.Key], Step: StepOf(present[move.Key], move.Value, staying, nowMs)))
+            .Select(next => next with { Step = _handOvers.Postpone(next.Shard, next.Step, nowMs) })
+            .Where(static next => next.Step.Want is not null || next.Step.HandOverTo is not null)];
     }
 
     /// <summary>
@@ -175,6 +177,7 @@ public sealed class MoveSchedule
                 _moving.Remove(shard);
         }
 
+        _handOvers.Observe(present, _moving, nowMs);
         MoveSlots slots = new(movesMax);
         foreach ((int shard, ShardMove move) in _moving.Where(move => HoldsPlace(move.Value, nowMs)))
             slots.Take(present[shard], move.Target);
@@ -185,7 +188,7 @@ public sealed class MoveSchedule
             // A more urgent move needs a slot on several silos at once, so no other move may take one while it waits.
             bool isOutranked = (isAnyAtRisk && move.Reason != MoveReason.LastCopyLeaves)
                 || (left.Count > 0 && left[0].Move.Reason < move.Reason);
-            if (isOutranked || !slots.AreFree(shard, move.Target))
+            if (isOutranked || !slots.AreFree(shard, move.Target) || !_handOvers.TryStart(shard, move, nowMs))
             {
                 left.Add((shard, move));
                 continue;
