@@ -68,10 +68,15 @@ public sealed class GridProcessOptions
 
     /// <summary>
     /// Whether the silo commits the memory for its first full syncs while it joins a cluster with data. That delays its start by at most
-    /// 1.5 s. With <see cref="StartGarbageCollections"/>, a silo without data also collects its young generations when its first
-    /// snapshot arrives. The default is true.
+    /// 1.5 s. The default is true.
     /// </summary>
     public bool PrepareFirstSync { get; set; } = true;
+
+    /// <summary>
+    /// Whether the threads of full syncs and checkpoints have a lower priority, and often offer their CPU to other threads. Calls are then
+    /// faster during a sync, which takes slightly longer. The default is true.
+    /// </summary>
+    public bool LowerBackgroundPriority { get; set; } = true;
 
     /// <summary>
     /// Whether the application's grain call filters also run for Grid's calls within and between silos. A filter must then let those calls

@@ -137,7 +137,6 @@ public static class GridSiloExtensions
         services.AddSingleton<SiloRole>();
         services.AddSingleton<AwaitedSilos>();
         services.AddSingleton<JoiningSilos>();
-        services.AddSingleton<StartupCollection>();
         services.AddLoop<SiloFactsCache>();
         services.AddSingleton<ISiloReports>(static sp => sp.GetRequiredService<SiloFactsCache>());
         services.AddSingleton<HandOvers>();

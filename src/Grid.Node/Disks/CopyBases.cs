@@ -49,6 +49,9 @@ internal sealed partial class CopyBases(
     /// <summary>The delay before retrying a failed checkpoint, in milliseconds.</summary>
     public int RetryMs { get; init; } = 5000;
 
+    /// <summary>Whether the threads that write checkpoints have a lower priority.</summary>
+    public bool HasLowPriority { get; init; } = true;
+
     /// <summary>Raised when a checkpoint is ready for the journal.</summary>
     public event Action? Completed;
 
@@ -61,7 +64,7 @@ internal sealed partial class CopyBases(
     /// <summary>Starts writing checkpoints to a directory.</summary>
     public void Start(IDiskFolder folder)
     {
-        _threads = new BackgroundThreads();
+        _threads = new BackgroundThreads(HasLowPriority);
         _folder = folder;
     }
 

@@ -25,13 +25,17 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
 
     /// <summary>Idle threads wait on the queue's monitor. A semaphore would spin first, and take CPU time from a sync.</summary>
     private readonly Queue<Task> _queue = new();
+    private readonly bool _hasLowPriority;
     private bool _isDisposed;
 
     /// <summary>Starts one thread per CPU, up to a limit.</summary>
-    public BackgroundThreads()
+    /// <param name="hasLowPriority">False to leave the scheduling of the threads as it is.</param>
+    public BackgroundThreads(bool hasLowPriority = true)
     {
+        _hasLowPriority = hasLowPriority;
+        ThreadPriority priority = hasLowPriority ? ThreadPriority.BelowNormal : ThreadPriority.Normal;
         for (int i = 0; i < Count; i++)
-            new Thread(Run) { IsBackground = true, Name = "grid background", Priority = ThreadPriority.BelowNormal }.Start();
+            new Thread(Run) { IsBackground = true, Name = "grid background", Priority = priority }.Start();
     }
 
     /// <summary>The number of threads.</summary>
@@ -85,9 +89,13 @@ internal sealed class BackgroundThreads : TaskScheduler, IDisposable
     private void Run()
     {
         _owner = this;
-        _yielder = new CpuYielder(TimeProvider.System, static () => Thread.Yield());
-        Niceness.OfThisThread(BackgroundNiceness);
-        ThreadTimeSlice.Request(TimeSlice);
+        if (_hasLowPriority)
+        {
+            _yielder = new CpuYielder(TimeProvider.System, static () => Thread.Yield());
+            Niceness.OfThisThread(BackgroundNiceness);
+            ThreadTimeSlice.Request(TimeSlice);
+        }
+
         while (TryTake(out Task? task))
             TryExecuteTask(task);
     }

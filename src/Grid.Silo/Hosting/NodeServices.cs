@@ -42,13 +42,13 @@ internal static class NodeServices
 
         services.AddSingleton(CreateDisk);
         services.AddSingleton<BacklogArchiver>();
-        services.AddSingleton<CopyBases>();
+        services.AddSingleton(CreateCheckpoints);
         services.AddSingleton<CopyWriter>();
 
         services.AddSingleton<SyncSlots>();
         services.AddSingleton<SyncRateLimiter>();
         services.AddSingleton(CreateSnapshotFiles);
-        services.AddSingleton<BackgroundThreads>();
+        services.AddSingleton(static provider => new BackgroundThreads(LowersPriority(provider)));
         services.AddSingleton<SyncServices>();
 
         services.AddSingleton<SiloPeers>();
@@ -125,4 +125,17 @@ internal static class NodeServices
         services.GetRequiredService<TimeProvider>(),
         ThreadPoolWorkQueue.Instance,
         services.GetRequiredService<ILogger<PairSender>>());
+
+    private static CopyBases CreateCheckpoints(IServiceProvider services) => new(
+        services.GetRequiredService<CopyHost>(),
+        services.GetRequiredService<INodeSettings>(),
+        services.GetRequiredService<OperationMeter>(),
+        services.GetRequiredService<ILogger<CopyBases>>(),
+        services.GetRequiredService<TimeProvider>())
+    {
+        HasLowPriority = LowersPriority(services),
+    };
+
+    private static bool LowersPriority(IServiceProvider services) =>
+        services.GetRequiredService<IOptions<GridProcessOptions>>().Value.LowerBackgroundPriority;
 }

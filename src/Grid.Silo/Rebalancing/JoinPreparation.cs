@@ -1,6 +1,5 @@
 using Grid.Node.FullSync;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Requests;
 using Grid.Storage;
@@ -21,7 +20,6 @@ internal sealed partial class JoinPreparation(
     PagePool pages,
     PrimaryMap primaries,
     BackgroundThreads threads,
-    StartupCollection collection,
     GridSettings settings,
     IOptions<GridProcessOptions> process,
     TimeProvider time,
@@ -100,7 +98,6 @@ internal sealed partial class JoinPreparation(
             long bytes = ShareOf(facts, settings.Current) - pages.RentedBytes;
             if (bytes < MinDataBytes)
                 return;
-            collection.Request();
             await Task.WhenAll(ReserveAsync(bytes), FindPrimariesAsync()).ConfigureAwait(false);
         }
         catch (Exception failure)

@@ -39,7 +39,6 @@ internal sealed partial class ReplicaGrain(
     CommandSubscribers subscribers,
     ShardSupervisor supervisor,
     PrimaryHints hints,
-    StartupCollection startupCollection,
     SyncAdmission admission,
     SiloConditions conditions,
     InitialCopiesReadiness readiness,
@@ -131,8 +130,6 @@ internal sealed partial class ReplicaGrain(
             LogEvent(_shard, _host!.EpochFollowed, what, details);
         if (what is ReplicaEvent.LoadBegan or ReplicaEvent.DeltaBegan)
             _loadSince = Stopwatch.GetTimestamp();
-        if (what == ReplicaEvent.LoadBegan)
-            startupCollection.OnLoadBegan();
         if (what == ReplicaEvent.LoadEnded)
             admission.OnLoaded(_shard);
         events.Note(what, _shard, details, _loadSince);
