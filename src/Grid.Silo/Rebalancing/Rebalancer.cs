@@ -170,7 +170,7 @@ internal sealed partial class Rebalancer(
         bool isFinal = balances && trial.Silos.Length == layout.Length;
         string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : isFinal ? "Settled" : "Waiting";
         Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs) with { Affinity = affinity });
-        await Task.WhenAll(steps.Select(step => TakeAsync(step.Shard, step.Step)));
+        await TakeAllAsync(steps, present);
         await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && IsPlaced(silo))).SelectMany(ReleaseSpares));
         if (_plan.Left > 0 || !isComplete || (!isQuiet && siloFacts.Draining.Length > 0))
             return QuickPeriod;
@@ -260,6 +260,17 @@ internal sealed partial class Rebalancer(
         }
 
         return (present, poll.IsComplete, poll.Spares);
+    }
+
+    /// <summary>A silo's first handover is its slowest, because it compiles code. It runs alone, so that it blocks only one shard.</summary>
+    private async Task TakeAllAsync(IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps, ShardPresent[] present)
+    {
+        HashSet<string> withPrimaries = [.. present.Select(static shard => shard.Primary)];
+        ILookup<bool, (ShardPresent Shard, ShardStep Step)> byIsFirst =
+            steps.ToLookup(next => next.Step.HandOverTo is { } receiver && withPrimaries.Add(receiver));
+        foreach ((ShardPresent shard, ShardStep step) in byIsFirst[true])
+            await TakeAsync(shard, step);
+        await Task.WhenAll(byIsFirst[false].Select(next => TakeAsync(next.Shard, next.Step)));
     }
 
     private async Task TakeAsync(ShardPresent shard, ShardStep step)
