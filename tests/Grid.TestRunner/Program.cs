@@ -7,15 +7,18 @@ internal static class Program
 {
     private const string Usage = """
         Usage: dotnet run --project tests/Grid.TestRunner [-- OPTION]
+               dotnet run --project tests/Grid.TestRunner -- --filter PROJECT TEXT
 
         Builds Grid, and runs the tests that need only the .NET SDK. .ci/run builds the solution, installs the tools, and adds an option:
           --ci    All seeds, and the cluster tests, mutants, examples, formatter and documentation site
           --all   The same, and the extended suite
+
+        --filter builds one project of the folder tests, such as Grid.Cluster.Tests, and runs the tests whose full names contain the text.
         """;
 
     private static async Task<int> Main(string[] args)
     {
-        if (args is not ([] or ["--quick" or "--ci" or "--all"]))
+        if (args is not ([] or ["--quick" or "--ci" or "--all"] or ["--filter", _, _]))
         {
             await Console.Error.WriteLineAsync(Usage);
             return 2;
@@ -27,7 +30,12 @@ internal static class Program
         Directory.SetCurrentDirectory(Path.Combine(AppContext.BaseDirectory, "../../../../.."));
         Report report = new(Console.Out);
         Suites suites = new(report, stop.Token);
-        await (args is ["--ci" or "--all"] ? suites.RunCompleteAsync(isExtended: args is ["--all"]) : suites.RunQuickAsync());
+        await (args switch
+        {
+            ["--filter", string project, string text] => suites.RunFilteredAsync(project, text),
+            ["--ci" or "--all"] => suites.RunCompleteAsync(isExtended: args is ["--all"]),
+            _ => suites.RunQuickAsync(),
+        });
         return report.Summarize() ? 0 : 1;
 
         void Stop(PosixSignalContext signal)

@@ -28,6 +28,12 @@ internal sealed class Suites(Report report, CancellationToken stop)
             await Task.WhenAll(RunComputingAsync(), RunWithSocketsAsync());
     }
 
+    public async Task RunFilteredAsync(string project, string text)
+    {
+        if (await BuildAsync(project))
+            await TestAsync(Tests("filtered", project, isIdle: false, "-filterVSTest", $"FullyQualifiedName~{text}"));
+    }
+
     public async Task RunCompleteAsync(bool isExtended)
     {
         // The build checks code style and naming, and a test checks the order of using directives. That leaves only whitespace.
