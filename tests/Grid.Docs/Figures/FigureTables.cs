@@ -10,11 +10,16 @@ internal static class FigureTables
     {
         JsonElement first = reports.First();
         string link = first.Text("link").Replace("gbit", " Gbit/s", StringComparison.Ordinal);
-        Table<JsonElement> table = new(
-            $"{Report.Number(first.Number("dataBytes") / 1e6)} MB at {link}, {Security(first)}",
+        List<(string, IEnumerable<JsonElement>)> columns =
+        [
             ("Grid, new silos", reports.Select(static report => report.GetProperty("joined"))),
             ("Grid, warm silos", reports.Select(static report => report.Items("grid").Last())),
-            ("Redis", reports.Select(static report => report.GetProperty("redis"))));
+            ("Redis", reports.Select(static report => report.GetProperty("redis"))),
+        ];
+        if (first.TryGetProperty("valkey", out JsonElement valkey) && valkey.ValueKind == JsonValueKind.Object)
+            columns.Add(("Valkey, LZ4", reports.Select(static report => report.GetProperty("valkey"))));
+        string setup = $"{Report.Number(first.Number("dataBytes") / 1e6)} MB at {link}, {Security(first)}";
+        Table<JsonElement> table = new(setup, [.. columns]);
         table.Add("Until the replicas are in sync, s", static sync => sync.Number("seconds"));
         table.Add("p99 of concurrent writes, ms", static sync => sync.Number("during", "p99Ms"));
         table.Add("Failed writes", static sync => sync.Number("during", "failed"));

@@ -117,6 +117,20 @@ public sealed class FiguresTests
     }
 
     [Fact]
+    public void A_sync_has_a_column_for_Valkey_if_that_was_measured()
+    {
+        var sync = new { seconds = 4, primary = new { wireBytes = 1 }, during = new { p99Ms = 1, failed = 0 } };
+        var valkey = sync with { seconds = 2 };
+        JsonElement report = JsonSerializer.SerializeToElement(
+            new { link = "1gbit", tls = true, dataBytes = 1, replicas = 1, joined = sync, grid = new[] { sync }, redis = sync, valkey });
+
+        string table = FigureTables.Sync([report]).ToString();
+
+        Assert.Contains("| Redis | Valkey, LZ4 |", table);
+        Assert.Contains(", s | 4 | 4 | 4 | 2 |", table);
+    }
+
+    [Fact]
     public void The_cost_of_a_backup_divides_the_rounds_with_one_by_those_without()
     {
         JsonElement report = JsonSerializer.SerializeToElement(new[] { Round(true, 0.6), Round(false, 0.5) });

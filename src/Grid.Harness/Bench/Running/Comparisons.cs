@@ -6,6 +6,13 @@ namespace Grid.Harness.Bench.Running;
 /// <summary>Checks, before a run starts, for the servers that it compares Grid with.</summary>
 internal static class Comparisons
 {
+    public const string Valkey = "valkey-server";
+
+    /// <summary>Returns the path of valkey-server.</summary>
+    /// <exception cref="CommandException">It is not installed.</exception>
+    public static string RequireValkey() => InstalledProgram.Find(Valkey)
+        ?? throw new CommandException(ExitCode.Failed, $"{Valkey} is not installed. Install version 9.2 or later, or omit --valkey.");
+
     /// <summary>Returns whether PostgreSQL is installed, and prints a note if it is not.</summary>
     public static bool HasPostgreSql()
     {

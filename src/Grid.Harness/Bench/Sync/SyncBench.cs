@@ -83,8 +83,8 @@ internal sealed class SyncBench
             equal = await AreEqualAsync(cluster.Operator, cancellation);
         }
 
-        await using SyncBenchRedis servers = new(_options, folder.FullName, _certificates);
-        SyncRound? redis = _options.Redis ? await servers.RunAsync(_ports[^(1 + _options.Replicas)..], _progress, cancellation) : null;
+        SyncRound? redis = _options.Redis ? await MeasurePeerAsync(folder.FullName, isValkey: false, cancellation) : null;
+        SyncRound? valkey = _options.Valkey ? await MeasurePeerAsync(folder.FullName, isValkey: true, cancellation) : null;
         return new SyncBenchReport(_options.Data.Name, _options.Records, _dataBytes, _options.Compression.ToString(), link, loadSeconds, joined, rounds, equal, redis)
         {
             Replicas = _options.Replicas,
@@ -92,7 +92,14 @@ internal sealed class SyncBench
             Disk = _options.UsesDisk,
             Zones = _options.UsesZones,
             Delta = delta,
+            Valkey = valkey,
         };
+    }
+
+    private async Task<SyncRound> MeasurePeerAsync(string folder, bool isValkey, CancellationToken cancellation)
+    {
+        await using SyncBenchRedis servers = new(_options, folder, _certificates) { IsValkey = isValkey };
+        return await servers.RunAsync(_ports[^(1 + _options.Replicas)..], _progress, cancellation);
     }
 
     private Task<AnsweringProcess> StartReplicaAsync(int index, CancellationToken cancellation) => StartSiloAsync(

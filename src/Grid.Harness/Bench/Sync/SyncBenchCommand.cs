@@ -40,6 +40,7 @@ internal static class SyncBenchCommand
             "--changed", "Also measure delta syncs: pause the replica silo while this percentage of the records changes.")
             .WithHelpName("PERCENT").Limit(0, 100);
         Option<bool> noRedis = command.AddOption<bool>("--no-redis", "Do not measure redis-server.");
+        Option<bool> valkey = command.AddOption<bool>("--valkey", "Also measure valkey-server with LZ4, which needs version 9.2.");
         Option<bool> account = command.AddOption<bool>(
             "--account", "Split a new silo's sync into its fixed cost and its costs per shard, entry and byte.");
         Option<string?> link = command.AddOption<string?>(
@@ -68,6 +69,7 @@ internal static class SyncBenchCommand
                 UsesZones = run.Get(zones),
                 ChangedPercent = run.Get(changed),
                 Redis = !run.Get(noRedis) && !run.Get(account),
+                Valkey = run.Get(valkey) && !run.Get(account),
                 Account = run.Get(account),
                 Settings = run.Get(set) ?? [],
                 Logs = run.Get(logs) is { } folder ? RunFolder.Make("--logs", folder) : null,
@@ -76,6 +78,8 @@ internal static class SyncBenchCommand
                 throw new CommandException(ExitCode.Usage, "--changed needs --replicas 1 and Linux or macOS, and cannot be combined with --account.");
             if (options.Redis)
                 Comparisons.RequireRedis();
+            if (options.Valkey)
+                Comparisons.RequireValkey();
             if (run.Get(link) is { } rate && run.Get(within) is null)
                 return RunWithinLinkAsync(rate, run.Cancellation);
             if (run.Get(within) is not { } prefix)

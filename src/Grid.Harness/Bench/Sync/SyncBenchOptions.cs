@@ -42,6 +42,9 @@ internal sealed record SyncBenchOptions
     /// <summary>Whether to also measure redis-server.</summary>
     public bool Redis { get; init; } = true;
 
+    /// <summary>Whether to measure the compressed sync of valkey-server too.</summary>
+    public bool Valkey { get; init; }
+
     /// <summary>Whether to measure a <see cref="SyncAccount"/> instead of one data set.</summary>
     public bool Account { get; init; }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
 
@@ -8,7 +9,7 @@ namespace Grid.Harness.Bench.Sync;
 
 /// <summary>
 /// Measures a full sync of redis-server with Grid's write load, number of replicas, TLS and persistence: <c>REPLICAOF</c>, with one
-/// diskless and uncompressed snapshot for all replicas.
+/// diskless snapshot for all replicas. Only Valkey compresses it.
 /// </summary>
 /// <param name="options">The options.</param>
 /// <param name="folder">The parent of the servers' directories.</param>
@@ -18,6 +19,11 @@ internal sealed class SyncBenchRedis(SyncBenchOptions options, string folder, Be
     private readonly List<RedisServer> _servers = [];
     private readonly List<RedisConnection> _connections = [];
 
+    /// <summary>Whether to measure valkey-server with LZ4 instead.</summary>
+    public bool IsValkey { get; init; }
+
+    private string Program => IsValkey ? Comparisons.Valkey : "redis-server";
+
     /// <summary>Loads the data and measures the sync. The first port is the primary's, and each further one is a replica's.</summary>
     public async Task<SyncRound> RunAsync(int[] ports, Action<string> progress, CancellationToken cancellation)
     {
@@ -25,7 +31,7 @@ internal sealed class SyncBenchRedis(SyncBenchOptions options, string folder, Be
         RedisConnection primary = await StartAsync(primaryAt, [], cancellation);
         long began = Stopwatch.GetTimestamp();
         await DataSetLoad.IntoAsync(primary, options.Data, options.Records, cancellation);
-        progress($"redis-server: {options.Records:N0} records loaded in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
+        progress($"{Program}: {options.Records:N0} records loaded in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s");
         List<RedisConnection> replicas = [];
         foreach (int port in ports.Skip(1))
             replicas.Add(await StartAsync(new IPEndPoint(options.ReplicaAddress, port), options.ReplicaWithin, cancellation));
@@ -51,9 +57,12 @@ internal sealed class SyncBenchRedis(SyncBenchOptions options, string folder, Be
             "--appendonly", options.UsesDisk ? "yes" : "no", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0",
             "--rdbcompression", "no", "--loglevel", "warning", "--repl-diskless-sync", "yes", "--repl-diskless-load", "swapdb",
             "--client-output-buffer-limit", "replica 0 0 0", .. cohort, .. certificates?.RedisArguments(at.Port) ?? [],
+            .. IsValkey ? ["--repl-compression", "lz4"] : (string[])[],
         ];
-        string directory = Directory.CreateDirectory(Path.Combine(folder, $"redis-{at.Port}")).FullName;
-        _servers.Add(await RedisServer.StartAsync(at, directory, within, TextWriter.Null, settings, cancellation));
+        string directory = Directory.CreateDirectory(Path.Combine(folder, $"{Program}-{at.Port}")).FullName;
+        string path = IsValkey ? Comparisons.RequireValkey() : RedisServer.Expect();
+        string[] command = [.. within, path, .. RedisServer.Arguments(at, directory), .. settings];
+        _servers.Add(await RedisServer.StartAsync(command, at, directory, TextWriter.Null, cancellation));
         _connections.Add(await RedisConnection.OpenAsync(at, certificates, cancellation));
         return _connections[^1];
     }
@@ -95,7 +104,7 @@ internal sealed class SyncBenchRedis(SyncBenchOptions options, string folder, Be
 
         Task WaitAsync() => Stopwatch.GetElapsedTime(requested) < SyncBench.SyncLimit
             ? Task.Delay(SyncBench.StatusPause, cancellation)
-            : throw new CommandException(ExitCode.Failed, $"redis-server did not sync within {SyncBench.SyncLimit.TotalMinutes} minutes.");
+            : throw new CommandException(ExitCode.Failed, $"{Program} did not sync within {SyncBench.SyncLimit.TotalMinutes} minutes.");
     }
 
     private static async Task<long> NumberAsync(RedisConnection server, string section, string name) =>

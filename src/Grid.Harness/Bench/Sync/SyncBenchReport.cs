@@ -61,6 +61,9 @@ internal sealed record SyncBenchReport(
     /// <inheritdoc cref="SyncBenchOptions.UsesZones"/>
     public bool Zones { get; init; }
 
+    /// <summary>The compressed sync of valkey-server, or null if it was not measured.</summary>
+    public SyncRound? Valkey { get; init; }
+
     /// <summary>The delta syncs, or null if none were measured.</summary>
     public DeltaBenchReport? Delta { get; init; }
 

@@ -18,6 +18,8 @@ internal static class SyncBenchTable
         table.AddRow("  all later rounds", "", string.Join(' ', report.Grid.Select(static round => Cell(round.Seconds, "0.00"))), "");
         if (report.Redis is not null)
             table.AddRow("  grid / redis-server", Cell(report.JoinedRatio, "0.00"), Cell(report.Ratio, "0.00"), "");
+        if (report.Valkey is { Seconds: var valkey })
+            Row("  relative to valkey-server with LZ4", "0.00", round => round.Seconds / valkey);
         table.AddRow("  from process start", Cell(report.Joined.StartupSeconds + report.Joined.Seconds, "0.00"), "", "");
         Row("  MB of data per second", "N0", round => dataBytes / 1e6 / round.Seconds);
         Row("snapshots encoded, MB", "N0", static round => round.Primary?.RawBytes / 1e6);
