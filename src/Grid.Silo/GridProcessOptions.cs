@@ -73,6 +73,12 @@ public sealed class GridProcessOptions
     public bool PrepareFirstSync { get; set; } = true;
 
     /// <summary>
+    /// Whether a thread commits the next 16 MiB for the data before writes need them. Large full syncs are then faster. The default is
+    /// true.
+    /// </summary>
+    public bool PrepareMemory { get; set; } = true;
+
+    /// <summary>
     /// Whether the threads of full syncs and checkpoints have a lower priority, and often offer their CPU to other threads. Calls are then
     /// faster during a sync, which takes slightly longer. The default is true.
     /// </summary>

@@ -1,6 +1,7 @@
 using Grid.Silo.Time;
 using Grid.Storage;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Copies;
 
@@ -8,7 +9,8 @@ namespace Grid.Silo.Copies;
 /// Allocates memory before writers need it. Memory that writers allocate themselves costs a page fault per 4 KiB and uses small pages,
 /// which cause TLB misses.
 /// </summary>
-internal sealed class PreparedMemory(PagePool pages, ILogger<PreparedMemory> logger) : SiloLoop
+internal sealed class PreparedMemory(PagePool pages, ILogger<PreparedMemory> logger, IOptions<GridProcessOptions>? process = null)
+    : SiloLoop
 {
     private static readonly TimeSpan ExhaustedPause = TimeSpan.FromSeconds(1);
 
@@ -20,6 +22,8 @@ internal sealed class PreparedMemory(PagePool pages, ILogger<PreparedMemory> log
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
+        if (process is { Value.PrepareMemory: false })
+            return;
         pages.RunsLow = () => _low.Release();
 
         // The pool signals only once until memory is prepared, and the signal may have been missed during the restore from disk or after a

@@ -1,6 +1,8 @@
+using Grid.Silo;
 using Grid.Silo.Copies;
 using Grid.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 using Xunit;
 
 namespace Grid.Tests.Silo;
@@ -22,6 +24,17 @@ public sealed class PreparedMemoryTests
         await work.OnStart(TestContext.Current.CancellationToken);
         Assert.True(SpinWait.SpinUntil(() => pages.SlabBytesHeld == 3L * PagePool.SlabBytes, TimeSpan.FromMinutes(2)), "Nothing is made ready.");
         await work.OnStop(TestContext.Current.CancellationToken);
+    }
+
+    [Fact]
+    public void An_application_can_turn_the_preparation_off()
+    {
+        PagePool pages = new();
+        IOptions<GridProcessOptions> process = Options.Create(new GridProcessOptions { PrepareMemory = false });
+        using PreparedMemory memory = new(pages, NullLogger<PreparedMemory>.Instance, process);
+
+        Assert.True(memory.RunInlineAsync().IsCompletedSuccessfully);
+        Assert.Null(pages.RunsLow);
     }
 
     private sealed class Lifecycle : ISiloLifecycle
