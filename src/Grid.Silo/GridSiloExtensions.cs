@@ -34,7 +34,6 @@ using Grid.Silo.Security.Users;
 using Grid.Silo.Services;
 using Grid.Silo.Shards;
 using Grid.Silo.Stores;
-using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Grid.Silo.Topics;
 using Grid.Storage;

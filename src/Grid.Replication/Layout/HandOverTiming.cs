@@ -20,7 +20,7 @@ internal sealed class HandOverTiming
     private Dictionary<int, long> _syncingSinceMs = [];
     private Dictionary<int, long> _readySinceMs = [];
 
-    /// <summary>Notes the syncs in progress and the handovers that are ready. Call this once in each round, before any other method.</summary>
+    /// <summary>Notes the syncs in progress and the handovers that are ready. Call this first in each round.</summary>
     public void Observe(IReadOnlyList<ShardPresent> present, IReadOnlyDictionary<int, ShardMove> moving, long nowMs)
     {
         Dictionary<int, long> syncingSinceMs = [];
@@ -50,7 +50,7 @@ internal sealed class HandOverTiming
     }
 
     /// <summary>Returns whether a waiting move may start, and if so, notes it.</summary>
-    /// <remarks>A new handover reserves its silos only from the next round. Otherwise, a series of them would keep all syncs waiting.</remarks>
+    /// <remarks>A new handover reserves its silos only from the next round. Otherwise, a series of them would block all syncs.</remarks>
     public bool TryStart(ShardPresent shard, ShardMove move, long nowMs)
     {
         string[] receivers = [.. move.Target.Copies.Except(shard.InSync)];
@@ -65,7 +65,7 @@ internal sealed class HandOverTiming
         return true;
     }
 
-    /// <summary>Returns a move's step without its handover, if that must wait. Later attempts have their own backoff, and don't wait.</summary>
+    /// <summary>Returns a move's step without its handover, if that must wait. Later attempts have only their own backoff.</summary>
     public ShardStep Postpone(ShardPresent shard, ShardStep step, long nowMs)
     {
         if (step.HandOverTo is null || !_readySinceMs.TryGetValue(shard.Shard, out long sinceMs) || _attempted.Contains(shard.Shard))

@@ -64,10 +64,8 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         }
     }
 
-    /// <summary>Returns the silos that should hold a replica, but have no link.</summary>
-    public string[] FindExpected() => _targets.AreAllLinked(_term.InSync.Alive, _term.InSync.Record, Enough)
-        ? []
-        : [.. _targets.Choose(_term.InSync.Alive, _term.InSync.Record, Enough).Where(silo => !_links.TryFind(silo, out _))];
+    /// <inheritdoc cref="ReplicaTargets.FindUnlinked"/>
+    public string[] FindExpected() => _targets.FindUnlinked(_term.InSync.Alive, _term.InSync.Record, Enough);
 
     /// <summary>Opens a link and starts its sync, unless the request is outdated or the copy is not needed.</summary>
     public AttachAnswer Attach(AttachRequest request, Instant now)

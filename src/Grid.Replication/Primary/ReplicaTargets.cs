@@ -60,6 +60,10 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
     /// <summary>Returns whether a desired placement is set and excludes the silo.</summary>
     public bool IsUnwanted(string silo) => _named is not null && !_named.Contains(silo);
 
+    /// <summary>Returns the silos that should hold a replica, but have no link.</summary>
+    public string[] FindUnlinked(HashSet<string> alive, ShardRecord record, int replicas) =>
+        AreAllLinked(alive, record, replicas) ? [] : [.. Choose(alive, record, replicas).Where(silo => !links.TryFind(silo, out _))];
+
     /// <summary>
     /// Returns whether every target silo already has a link. This is the usual case and lets a tick skip <see cref="Choose"/>.
     /// </summary>

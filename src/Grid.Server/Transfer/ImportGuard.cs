@@ -25,7 +25,7 @@ internal sealed class ImportGuard
     /// <summary>Growth below 1/N of a silo's capacity is ignored, so that a full cluster can repeat an import.</summary>
     private const int NegligiblePart = 256;
 
-    /// <summary>The silos begin to index a new keyspace within this time. Until then, its entries appear smaller than they will be.</summary>
+    /// <summary>The silos begin to index a new keyspace within this time. Until then, its entries appear too small.</summary>
     private static readonly TimeSpan IndexDelay = TimeSpan.FromMilliseconds(300);
 
     private readonly ClusterConnection _cluster;

@@ -6,7 +6,6 @@ using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Membership;
 using Grid.Silo.Services;
-using Grid.Silo.Shards;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 

@@ -8,7 +8,6 @@ using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Stores;
-using Grid.Silo.Telemetry;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Rebalancing;

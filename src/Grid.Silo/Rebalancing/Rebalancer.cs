@@ -262,7 +262,7 @@ internal sealed partial class Rebalancer(
         return (present, poll.IsComplete, poll.Spares);
     }
 
-    /// <summary>A silo's first handover is its slowest, because it compiles code. It runs alone, so that it blocks only one shard.</summary>
+    /// <summary>A silo's first handover is its slowest, because it compiles code. It runs alone, and so blocks one shard.</summary>
     private async Task TakeAllAsync(IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps, ShardPresent[] present)
     {
         HashSet<string> withPrimaries = [.. present.Select(static shard => shard.Primary)];

@@ -2,9 +2,9 @@ using Grid.Formats;
 using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Layout;
+using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
-using Grid.Silo.Telemetry;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 

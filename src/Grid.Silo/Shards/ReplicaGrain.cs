@@ -10,7 +10,6 @@ using Grid.Replication.Links;
 using Grid.Replication.Replica;
 using Grid.Silo.CommandStream;
 using Grid.Silo.Contracts;
-using Grid.Silo.Copies;
 using Grid.Silo.Events;
 using Grid.Silo.Pairs;
 using Grid.Silo.Resources;

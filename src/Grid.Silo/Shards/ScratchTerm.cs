@@ -72,8 +72,9 @@ internal sealed class ScratchTerm : IShardOwner, IWorkQueue, IFlushable
     {
         PooledBuffer request = PooledBuffer.Rent(256);
         long number = ++_batches;
+        long epoch = _host.Primary.Epoch;
         RequestHeader header = new(
-            _host.Copy.Shard, Client: 1, number, _host.Primary.Epoch, number, TimeoutMs: 1000, WriteDurability.Replicated, Committed: false);
+            _host.Copy.Shard, Client: 1, number, epoch, number, TimeoutMs: 1000, WriteDurability.Replicated, Committed: false);
         (header with { SettledBelow = number }).Write(request);
         OperationWriter writer = new(request);
         writer.Write("scratch", new Operation { Number = number, Kind = kind, Key = "key"u8, Value = value });

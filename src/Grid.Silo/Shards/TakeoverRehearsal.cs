@@ -11,7 +11,7 @@ using Orleans.Storage;
 
 namespace Grid.Silo.Shards;
 
-/// <summary>Runs the steps of a takeover on a scratch copy, so that the runtime doesn't load and compile them for a blocked shard.</summary>
+/// <summary>Runs the steps of a takeover on a scratch copy, so that no blocked shard waits for their compilation.</summary>
 /// <remarks>The first takeover of a process calls over a thousand methods for the first time. Thread-safe.</remarks>
 internal sealed class TakeoverRehearsal(
     CopyHost host, PagePool pages, GridSettings settings, Serializer messages, IGrainStorageSerializer records)
@@ -21,7 +21,8 @@ internal sealed class TakeoverRehearsal(
     /// <returns>Whether the scratch primary served its calls. The silo's settings or a full memory can prevent that.</returns>
     public bool Run()
     {
-        using ShardCopy copy = new(0, new CopyName(host.Silo, Guid.NewGuid()), pages) { State = CopyState.Complete, Lineage = Guid.NewGuid() };
+        CopyName name = new(host.Silo, Guid.NewGuid());
+        using ShardCopy copy = new(0, name, pages) { State = CopyState.Complete, Lineage = Guid.NewGuid() };
         ShardRecord record = Plan(copy);
         records.Serialize(ShardRecordState.From(record));
         RoundTrip(new SyncNeed(Bytes: 1, default));

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Grid.Client.Telemetry;
-using Grid.Silo.Telemetry;
+using Grid.Silo.Events;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -6,7 +6,6 @@ using Grid.Silo;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
 using Grid.Silo.Metadata;
-using Grid.Silo.Shards;
 using Grid.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;

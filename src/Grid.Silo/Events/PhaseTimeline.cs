@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Grid.Transport.Telemetry;
 
-namespace Grid.Silo.Telemetry;
+namespace Grid.Silo.Events;
 
 /// <summary>Times the consecutive phases of a procedure, and reports them as one trace when it has ended.</summary>
 /// <remarks>
@@ -41,7 +41,7 @@ internal sealed class PhaseTimeline(string name, TimeProvider time)
 
         long endedAt = time.GetTimestamp();
         TimeSpan total = time.GetElapsedTime(_phases[0].BeganAt, endedAt);
-        DateTimeOffset began = DateTimeOffset.UtcNow - total;
+        DateTimeOffset began = time.GetUtcNow() - total;
         KeyValuePair<string, object?>[] tags = [new(GridAttributes.Silo, silo)];
         Activity? root = GridSpans.Start(name, ActivityKind.Internal, parent: default, tags, began: began);
         List<string> parts = [];

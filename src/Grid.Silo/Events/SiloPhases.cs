@@ -2,7 +2,7 @@ using Grid.Silo.Membership;
 using Grid.Transport.Telemetry;
 using Microsoft.Extensions.Logging;
 
-namespace Grid.Silo.Telemetry;
+namespace Grid.Silo.Events;
 
 /// <summary>Reports where the time of a silo's start, join and stop goes, as spans and in one log entry each. Thread-safe.</summary>
 /// <remarks>Most phases are stages of Orleans' lifecycle. INSTRUMENTS.md describes them.</remarks>

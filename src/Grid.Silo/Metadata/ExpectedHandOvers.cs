@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using Grid.Node.Time;
 using Grid.Silo.Contracts;
-using Grid.Silo.Metadata;
 
-namespace Grid.Silo.Shards;
+namespace Grid.Silo.Metadata;
 
 /// <summary>Keeps the inputs of a takeover that a handover has delivered, so that the receiver doesn't fetch them for a blocked shard.</summary>
 /// <remarks>
