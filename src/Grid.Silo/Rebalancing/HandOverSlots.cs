@@ -8,30 +8,30 @@ internal sealed class HandOverSlots(int slotsPerSilo)
     private readonly Dictionary<string, int> _taken = [];
     private readonly List<Request> _waiting = [];
 
-    /// <summary>Waits for a slot on both silos, which the caller must release.</summary>
-    public Task TakeAsync(string source, string receiver)
+    /// <summary>Waits for slots on both silos, which the caller must release.</summary>
+    public Task TakeAsync(string source, string receiver, int slots = 1)
     {
         lock (_lock)
         {
-            if (TryTake(source, receiver))
+            if (TryTake(source, receiver, slots))
                 return Task.CompletedTask;
-            Request request = new(source, receiver, new TaskCompletionSource());
+            Request request = new(source, receiver, slots, new TaskCompletionSource());
             _waiting.Add(request);
             return request.Granted.Task;
         }
     }
 
-    /// <summary>Releases both slots, and passes them on in the order of the requests.</summary>
-    public void Release(string source, string receiver)
+    /// <summary>Releases the slots, and passes them on in the order of the requests.</summary>
+    public void Release(string source, string receiver, int slots = 1)
     {
         List<Request> granted = [];
         lock (_lock)
         {
-            Count(source, -1);
-            Count(receiver, -1);
+            Count(source, -slots);
+            Count(receiver, -slots);
             foreach (Request request in _waiting)
             {
-                if (TryTake(request.Source, request.Receiver))
+                if (TryTake(request.Source, request.Receiver, request.Slots))
                     granted.Add(request);
             }
 
@@ -42,12 +42,12 @@ internal sealed class HandOverSlots(int slotsPerSilo)
             request.Granted.SetResult();
     }
 
-    private bool TryTake(string source, string receiver)
+    private bool TryTake(string source, string receiver, int slots)
     {
-        if (_taken.GetValueOrDefault(source) >= slotsPerSilo || _taken.GetValueOrDefault(receiver) >= slotsPerSilo)
+        if (Math.Max(_taken.GetValueOrDefault(source), _taken.GetValueOrDefault(receiver)) + slots > slotsPerSilo)
             return false;
-        Count(source, 1);
-        Count(receiver, 1);
+        Count(source, slots);
+        Count(receiver, slots);
         return true;
     }
 
@@ -60,5 +60,5 @@ internal sealed class HandOverSlots(int slotsPerSilo)
             _taken[silo] = taken;
     }
 
-    private sealed record Request(string Source, string Receiver, TaskCompletionSource Granted);
+    private sealed record Request(string Source, string Receiver, int Slots, TaskCompletionSource Granted);
 }

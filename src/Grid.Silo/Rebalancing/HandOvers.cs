@@ -23,11 +23,13 @@ internal sealed class HandOvers(IGrainFactory grains, TimeProvider time)
     /// <param name="source">The silo of the current primary.</param>
     /// <param name="receiver">The receiving silo.</param>
     /// <param name="obstacle">Called just before the handover starts. Returns a reason to skip it, or null.</param>
+    /// <param name="isUrgent">False if nothing waits for the handover. It then runs alone on its silos, and so blocks more briefly.</param>
     /// <returns>Null on success; otherwise, the reason for the failure.</returns>
-    public async Task<string?> MoveAsync(int shard, string source, string receiver, Func<string?>? obstacle = null)
+    public async Task<string?> MoveAsync(int shard, string source, string receiver, Func<string?>? obstacle = null, bool isUrgent = true)
     {
+        int slots = isUrgent ? 1 : MaxPerSilo;
         IShardReplicationGrain grain = grains.GetGrain<IShardReplicationGrain>(shard);
-        await _slots.TakeAsync(source, receiver);
+        await _slots.TakeAsync(source, receiver, slots);
         try
         {
             if (obstacle?.Invoke() is { } putOff)
@@ -47,7 +49,7 @@ internal sealed class HandOvers(IGrainFactory grains, TimeProvider time)
         }
         finally
         {
-            _slots.Release(source, receiver);
+            _slots.Release(source, receiver, slots);
         }
     }
 }

@@ -289,7 +289,8 @@ internal sealed partial class Rebalancer(
                 LogHandsOver(shard.Shard, shard.Primary, receiver);
                 if (!failureReporter.IsFailing(Moving(shard.Shard)))
                     events.Add(EventKind.Move, EventSeverity.Info, shard.Shard, 0, "the rebalancer is moving the primary", receiver);
-                if (await handOvers.MoveAsync(shard.Shard, shard.Primary, receiver, WhyNotNow) is { } problem)
+                bool isUrgent = siloFacts.Draining.Contains(shard.Primary);
+                if (await handOvers.MoveAsync(shard.Shard, shard.Primary, receiver, WhyNotNow, isUrgent) is { } problem)
                     NotMoved(shard.Shard, problem, receiver, isPutOff: WhyNotNow() is not null);
                 else
                     failureReporter.Works(Moving(shard.Shard), shard.Shard, "the rebalancer moved the primary");

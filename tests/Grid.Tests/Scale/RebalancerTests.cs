@@ -41,4 +41,21 @@ public sealed class RebalancerTests
         slots.Release("d", "e");
         Assert.True(fromBusy.IsCompleted);
     }
+
+    [Fact]
+    public void A_handover_that_takes_all_slots_runs_alone_on_its_silos()
+    {
+        HandOverSlots slots = new(slotsPerSilo: 2);
+        Assert.True(slots.TakeAsync("a", "b").IsCompleted);
+        Task alone = slots.TakeAsync("c", "a", slots: 2);
+        Assert.False(alone.IsCompleted);
+
+        slots.Release("a", "b");
+        Assert.True(alone.IsCompleted);
+        Task later = slots.TakeAsync("b", "c");
+        Assert.False(later.IsCompleted);
+
+        slots.Release("c", "a", slots: 2);
+        Assert.True(later.IsCompleted);
+    }
 }
