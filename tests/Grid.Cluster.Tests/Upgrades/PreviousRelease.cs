@@ -15,7 +15,7 @@ internal sealed class PreviousRelease
 {
     public const string Version = "0.7.0";
 
-    private const string Commit = "798177160d0d88a991cb1ad886142179f7b17a62";
+    public const string Commit = "798177160d0d88a991cb1ad886142179f7b17a62";
 
     /// <summary>The reference to the server only makes one build produce both programs.</summary>
     private const string ClientProject = """
@@ -63,7 +63,7 @@ internal sealed class PreviousRelease
         """;
 
     private static readonly TimeSpan BuildTime = TimeSpan.FromMinutes(8);
-    private static readonly Lazy<Task<PreviousRelease>> Instance = new(FindOrBuildAsync);
+    private static readonly Lazy<Task<PreviousRelease>> Instance = new(CreateAsync);
 
     private readonly string _folder;
 
@@ -124,31 +124,47 @@ internal sealed class PreviousRelease
         (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
     }
 
-    private static async Task<PreviousRelease> FindOrBuildAsync()
+    /// <summary>Builds a project among the sources of this or an earlier release, unless an earlier run has done that.</summary>
+    /// <param name="version">The release's version, for the name of the folder.</param>
+    /// <param name="commit">The release's commit.</param>
+    /// <param name="files">The files of the project, by name.</param>
+    /// <returns>A folder with the project's output in <c>client</c>, and the server in <c>server</c> if the project references it.</returns>
+    public static async Task<string> FindOrBuildAsync(string version, string commit, IReadOnlyDictionary<string, string> files)
     {
         string root = ConfigurationPagesTests.Root();
-        string load = File.ReadAllText(Path.Combine(root, "tests", "Grid.Cluster.Tests", "Upgrades", $"{nameof(UpgradeLoad)}.cs"));
-        byte[] inputs = SHA256.HashData(Encoding.UTF8.GetBytes(Commit + ClientProject + ClientProgram + load));
-        string folder = Path.Combine(root, "artifacts", "releases", $"{Version}-{Convert.ToHexStringLower(inputs, 0, 4)}");
+        byte[] inputs = SHA256.HashData(Encoding.UTF8.GetBytes(commit + string.Concat(files.Values)));
+        string folder = Path.Combine(root, "artifacts", "releases", $"{version}-{Convert.ToHexStringLower(inputs, 0, 4)}");
         if (Directory.Exists(folder))
-            return new PreviousRelease(folder);
+            return folder;
 
         using TemporaryDirectory home = new();
         string source = home.Sub("source");
-        await ExportAsync(root, Commit, source);
+        await ExportAsync(root, commit, source);
         string project = Directory.CreateDirectory(Path.Combine(source, "src", "Load")).FullName;
-        File.WriteAllText(Path.Combine(project, "load.csproj"), ClientProject);
-        File.WriteAllText(Path.Combine(project, "Program.cs"), ClientProgram);
-        File.WriteAllText(Path.Combine(project, "UpgradeLoad.cs"), load);
+        foreach ((string name, string text) in files)
+            File.WriteAllText(Path.Combine(project, name), text);
         await BuildAsync(project);
 
         // The folder appears in one step, so that an interrupted run leaves no incomplete release.
         string incomplete = $"{folder}.{Environment.ProcessId}.tmp";
-        CopyOutput(Path.Combine(source, "src", "Grid.Server"), Path.Combine(incomplete, "server"));
+        string server = Path.Combine(source, "src", "Grid.Server");
+        if (Directory.Exists(Path.Combine(server, "bin")))
+            CopyOutput(server, Path.Combine(incomplete, "server"));
         CopyOutput(project, Path.Combine(incomplete, "client"));
         Directory.Move(incomplete, folder);
-        return new PreviousRelease(folder);
+        return folder;
     }
+
+    /// <summary>Returns the text of a file in this folder, to compile it against a release.</summary>
+    public static string ReadSource(string path) =>
+        File.ReadAllText(Path.Combine(ConfigurationPagesTests.Root(), "tests", "Grid.Cluster.Tests", "Upgrades", path));
+
+    private static async Task<PreviousRelease> CreateAsync() => new(await FindOrBuildAsync(Version, Commit, new Dictionary<string, string>
+    {
+        ["load.csproj"] = ClientProject,
+        ["Program.cs"] = ClientProgram,
+        ["UpgradeLoad.cs"] = ReadSource($"{nameof(UpgradeLoad)}.cs"),
+    }));
 
     /// <summary>Returns the path of Git, or skips the calling test unless the history has the release.</summary>
     private static async Task<string> FindGitAsync(string root)

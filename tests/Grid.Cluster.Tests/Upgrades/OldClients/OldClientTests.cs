@@ -1,0 +1,109 @@
+using Grid.Client;
+using Grid.Cluster.Tests.Server;
+using Grid.Formats.Operations;
+using Xunit;
+
+namespace Grid.Cluster.Tests.Upgrades.OldClients;
+
+/// <summary>Runs compiled programs of every release with the current silos and assemblies.</summary>
+[Collection(Processes.Name)]
+public sealed class OldClientTests
+{
+    private const int Silos = 3;
+
+    private static readonly TimeSpan RunTime = TimeSpan.FromMinutes(3);
+
+    public static TheoryData<string> Releases => [.. Release.All.Select(static release => release.Name)];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public void The_releases_end_with_the_previous_one() => Assert.Equal(PreviousRelease.Commit, Release.All[^1].Commit);
+
+    [Theory]
+    [MemberData(nameof(Releases))]
+    [Trait(Suite.Name, Suite.Extended)]
+    public async Task A_client_of_any_release_works_with_a_new_cluster_and_with_the_latest_features_in_use(string name)
+    {
+        string program = await Find(name).BuildProgramAsync();
+        using TemporaryDirectory home = new();
+        await using GridProcesses cluster = await StartClusterAsync(home);
+        string gateways = string.Join(',', Enumerable.Range(0, Silos).Select(silo => $"127.0.0.1:{cluster.GatewayPort(silo)}"));
+
+        (await RunAsync(program, gateways, "first")).Expect(0);
+        await ExpectEntriesAsync(cluster, "first");
+
+        // The current client holds leases on the keys that the old one then writes.
+        await UseLatestFormatAsync(cluster);
+        await cluster.Grid.ConfigureKeyspaceAsync("second", new KeyspaceSettings { LeasedCache = true }, Token);
+        IKeyspace<int, string> cached = cluster.Grid.GetKeyspace<int, string>("second");
+        for (int key = 0; key < EntryCalls.KeyCount; key++)
+            await cached.SetAsync(key, "outdated", cancellationToken: Token);
+        for (int key = 0; key < EntryCalls.KeyCount; key++)
+            Assert.Equal("outdated", (await cached.GetAsync(key, cancellationToken: Token)).Value);
+
+        (await RunAsync(program, gateways, "second")).Expect(0);
+        await ExpectEntriesAsync(cluster, "second");
+    }
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
+    public async Task A_library_that_was_compiled_against_the_previous_release_runs_with_the_current_assemblies()
+    {
+        using TemporaryDirectory home = new();
+        await using GridProcesses cluster = await StartClusterAsync(home);
+
+        await Release.All[^1].RunAsLibraryAsync(cluster.Grid, "library");
+
+        await ExpectEntriesAsync(cluster, "library");
+    }
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
+    public async Task A_backup_by_the_last_tool_before_the_latest_format_level_can_be_restored()
+    {
+        string tool = await Release.All.Single(static release => release.Version == "0.3.0").BuildToolAsync();
+        using TemporaryDirectory home = new();
+        await using GridProcesses cluster = await StartClusterAsync(home);
+        await UseLatestFormatAsync(cluster);
+        await EntryCalls.RunAsync(cluster.Grid, "saved");
+        string backup = home.Sub("backup");
+
+        (await RunAsync(tool, "backup", backup, "--gateway", $"127.0.0.1:{cluster.GatewayPort(0)}", "--timeout", "60")).Expect(0);
+
+        await cluster.Grid.GetKeyspace("saved").ClearAsync(cancellationToken: Token);
+        (await cluster.RunAsync("restore", backup, "--overwrite")).Expect(0);
+        await ExpectEntriesAsync(cluster, "saved");
+    }
+
+    private static Release Find(string name) => Release.All.Single(release => release.Name == name);
+
+    private static Task<GridProcesses> StartClusterAsync(TemporaryDirectory home)
+    {
+        string[] settings = ["--Grid:ShardCount=6", "--Grid:Replicas=2", $"--Grid:DataDirectory={home.Sub("data")}", GridProcesses.NoFreezes];
+        return GridProcesses.StartAsync(
+            home.Sub("grid"),
+            Silos,
+            settings,
+            static cluster => cluster.UntilAsync("each silo has every shard", RunTime, static status => GridProcesses.IsWhole(status, Silos)));
+    }
+
+    private static async Task UseLatestFormatAsync(GridProcesses cluster)
+    {
+        await cluster.Grid.GetKeyspace<string, decimal>("prices").IncrementAsync("tea", 1.5m, cancellationToken: Token);
+        Assert.Equal(FormatLevels.Supported, (await cluster.StatusAsync()).FormatLevel);
+    }
+
+    private static async Task ExpectEntriesAsync(GridProcesses cluster, string name)
+    {
+        IKeyspace<int, string> entries = cluster.Grid.GetKeyspace<int, string>(name);
+        for (int key = 0; key < EntryCalls.KeyCount; key++)
+            Assert.Equal($"value {key}", (await entries.GetAsync(key, cancellationToken: Token)).Value);
+    }
+
+    private static async Task<CommandOutcome> RunAsync(string program, params string[] arguments)
+    {
+        await using ChildProcess process = ChildProcess.Start(program, arguments, Path.GetDirectoryName(program)!, GridBinary.Runtime);
+        return new CommandOutcome(await process.ExitAsync(RunTime), process.Output, process.Errors);
+    }
+}
