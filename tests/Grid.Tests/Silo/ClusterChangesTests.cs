@@ -63,7 +63,7 @@ public sealed class ClusterChangesTests : IDisposable
     {
         string other = Other.ToParsableString();
         _changes.Start(_primary, _turns);
-        Assert.Equal([_host.Silo, other], Assert.IsType<IReadOnlyList<string>>(Assert.Single(_turns.Reported), exactMatch: false));
+        Assert.Equal([_host.Silo, other], Assert.IsType<SiloMembership.View>(Assert.Single(_turns.Reported)).Active);
         Assert.Equal([_changes], DeliveredByTick());
 
         _siloFacts.Note(Facts() with { Draining = true, Returns = true });
