@@ -23,7 +23,7 @@ internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHo
         Dictionary<string, double> load = Targets()
             .Select(siloFacts.Of)
             .ToDictionary(static facts => facts.Silo, static facts => facts.Primaries / (double)facts.Weight);
-        List<(int Shard, string To)> moves = [];
+        List<(HostedCopy Hosted, string To)> moves = [];
         foreach (HostedCopy hosted in host.All.Where(hosted => isDrain || !hosted.IsPinned).OrderBy(static hosted => hosted.Shard))
         {
             string? receiver = ReceiversOf(hosted)
@@ -32,15 +32,20 @@ internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHo
             if (receiver is null)
                 continue;
             load[receiver] = load.GetValueOrDefault(receiver) + (1.0 / siloFacts.Of(receiver).Weight);
-            moves.Add((hosted.Shard, receiver));
+            moves.Add((hosted, receiver));
         }
 
         await Task.WhenAll(moves.Select(async move =>
         {
-            if (await handOvers.MoveAsync(move.Shard, host.Silo, move.To, obstacle) is { } problem)
-                LogNotHandedOver(move.Shard, move.To, problem);
+            int shard = move.Hosted.Shard;
+            if (await handOvers.MoveAsync(shard, host.Silo, move.To, () => obstacle() ?? WhyOutdated(move.Hosted, move.To)) is { } problem)
+                LogNotHandedOver(shard, move.To, problem);
         }));
     }
+
+    /// <summary>While a handover waits for its turn, the rebalancer can move the primary, and the receiver can begin to stop.</summary>
+    private string? WhyOutdated(HostedCopy hosted, string receiver) =>
+        ReceiversOf(hosted).Contains(receiver) ? null : "the primary has moved, or the receiver is no longer available";
 
     private bool IsStarting(string silo) => siloFacts.TenureOf(silo) == SiloTenure.Starting;
 

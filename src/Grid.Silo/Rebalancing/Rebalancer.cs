@@ -263,11 +263,13 @@ internal sealed partial class Rebalancer(
     }
 
     /// <summary>A silo's first handover is its slowest, because it compiles code. It runs alone, and so blocks one shard.</summary>
+    /// <remarks>The steps of a drain are urgent, and don't wait for it.</remarks>
     private async Task TakeAllAsync(IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps, ShardPresent[] present)
     {
         HashSet<string> withPrimaries = [.. present.Select(static shard => shard.Primary)];
+        bool canWait = siloFacts.Draining.Length == 0;
         ILookup<bool, (ShardPresent Shard, ShardStep Step)> byIsFirst =
-            steps.ToLookup(next => next.Step.HandOverTo is { } receiver && withPrimaries.Add(receiver));
+            steps.ToLookup(next => canWait && next.Step.HandOverTo is { } receiver && withPrimaries.Add(receiver));
         foreach ((ShardPresent shard, ShardStep step) in byIsFirst[true])
             await TakeAsync(shard, step);
         await Task.WhenAll(byIsFirst[false].Select(next => TakeAsync(next.Shard, next.Step)));

@@ -1,5 +1,6 @@
 using Grid.Node.Copies;
 using Grid.Silo.Contracts;
+using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -14,6 +15,7 @@ internal sealed partial class HandOverReceiver(
     ExpectedHandOvers expected,
     PrimaryHints hints,
     ShardSupervisor supervisor,
+    SiloRole role,
     IServiceProvider services,
     ILogger<HandOverReceiver> logger)
 {
@@ -31,8 +33,11 @@ internal sealed partial class HandOverReceiver(
     }
 
     /// <summary>Starts the takeover of a shard whose primary has surrendered.</summary>
+    /// <exception cref="InvalidOperationException">This silo is stopping, so the sender must start the takeover elsewhere.</exception>
     public void TakeOver(int shard, CopyPoll previous)
     {
+        if (role.Ended.IsCancellationRequested)
+            throw new InvalidOperationException($"Silo {host.Silo} is stopping, and cannot take over shard {shard}.");
         expected.OnSurrendered(shard, previous);
         hints.Note(shard, host.Silo);
         supervisor.Wake(shard);

@@ -41,11 +41,12 @@ internal sealed partial class HandOverSender(
     {
         if (!membership.Current.Active.Contains(silo))
             return $"silo {silo} is not active";
-        if (CanPrepare(silo))
-            await NotifyAsync(shard, silo, there => there.PrepareTakeoverAsync(shard), PreparationTime);
-        if (await polls.AskAsync(shard, silo, ReceiverTime) is not { } answer)
-            return $"silo {silo} did not respond within {ReceiverTime.TotalMilliseconds} ms; shard {shard} was not moved";
-        return answer.Exists && answer.State == (int)CopyState.Complete ? null : $"silo {silo} has no complete copy of shard {shard}";
+
+        // The check has the shorter timeout, so a paused receiver holds up the other handovers only for that.
+        if (await CheckAsync(shard, silo) is { } problem)
+            return problem;
+        bool isReady = !CanPrepare(silo) || await NotifyAsync(shard, silo, there => there.PrepareTakeoverAsync(shard), PreparationTime);
+        return isReady ? null : await CheckAsync(shard, silo);
     }
 
     /// <summary>Records a surrender for later polls, and triggers the takeover. Call this in the primary's step, before its links end.</summary>
@@ -65,6 +66,13 @@ internal sealed partial class HandOverSender(
             await StartTakeoverAsync(hosted.Shard, receiver.Silo);
             await Task.WhenAll(outsiders.Select(link => RedirectAsync(hosted.Shard, epoch, link.Silo, link.Attach, receiver.Silo)));
         });
+    }
+
+    private async Task<string?> CheckAsync(int shard, string silo)
+    {
+        if (await polls.AskAsync(shard, silo, ReceiverTime) is not { } answer)
+            return $"silo {silo} did not respond within {ReceiverTime.TotalMilliseconds} ms; shard {shard} was not moved";
+        return answer.Exists && answer.State == (int)CopyState.Complete ? null : $"silo {silo} has no complete copy of shard {shard}";
     }
 
     private bool CanPrepare(string silo) => siloFacts.Find(silo) is { Protocol: >= SiloProtocol.PreparedTakeovers };
