@@ -8,6 +8,9 @@ namespace Grid.Replication.Layout;
 /// <param name="IsReceiverExpected">Whether a silo is joining or paused. The drain waits for it only with the last copy.</param>
 internal readonly record struct ShardCover(int Shard, int? Elsewhere, int Wanted, int Receivers, bool IsReceiverExpected)
 {
+    /// <summary>Whether no primary reported the shard, as during a handover. It then counts as having no copy elsewhere.</summary>
+    public bool LacksPrimary { get; init; }
+
     /// <summary>Whether the shard gains nothing from a longer drain.</summary>
     public bool IsCovered => (Elsewhere ?? 0) >= Achievable;
 

@@ -174,7 +174,7 @@ internal sealed partial class Drainer(
     /// <summary>Reports once that some shards would be lost if the silo stopped now.</summary>
     private void ReportLastCopies(IReadOnlyList<ShardCover> cover)
     {
-        ShardCover[] last = [.. cover.Where(static shard => shard is { IsLast: true, IsCovered: false })];
+        ShardCover[] last = [.. cover.Where(static shard => shard is { IsLast: true, IsCovered: false, LacksPrimary: false })];
         if (last.Length == 0 || _hasReportedLastCopies || !role.Leaves)
             return;
         _hasReportedLastCopies = true;
@@ -240,7 +240,10 @@ internal sealed partial class Drainer(
         PlacementPoll poll = await PlacementPoll.RunAsync(membership.Current, siloFacts);
         int[] own = [.. host.All.Where(static copy => copy.Copy.State != CopyState.Empty).Select(static copy => copy.Shard).Order()];
         extension.Observe(own.Select(poll.Shards.GetValueOrDefault).OfType<ShardPresent>(), [.. targets, .. paused], time.NowMs);
-        return [.. own.Select(shard => new ShardCover(shard, CountElsewhere(shard), needed, targets.Length, isReceiverExpected))];
+        return [.. own.Select(shard => new ShardCover(shard, CountElsewhere(shard), needed, targets.Length, isReceiverExpected)
+        {
+            LacksPrimary = !poll.Shards.ContainsKey(shard),
+        })];
 
         int? CountElsewhere(int shard)
         {
