@@ -51,7 +51,7 @@ internal sealed class PhaseTimeline(string name, TimeProvider time)
             if (root is not null)
                 EndAt(GridSpans.Start($"{name}.{_phases[i].Name}", ActivityKind.Internal, root.Context, tags, began: began), began + duration);
             began += duration;
-            parts.Add(string.Create(CultureInfo.InvariantCulture, $"{_phases[i].Name} {duration.TotalMilliseconds:0}"));
+            parts.Add(string.Create(CultureInfo.InvariantCulture, $"{_phases[i].Name} {duration.TotalMilliseconds:0} ms"));
         }
 
         EndAt(root, began);

@@ -29,13 +29,15 @@ internal sealed class RolloutWatch(
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
+        if (!membership.HoldsData)
+            return;
         phases.Join.Begin("copies");
         long version = membership.Current.Version.Value;
         using WakeTimer wake = new(time);
         readiness.CopyChanged += wake.Wake;
         try
         {
-            for (int polls = 0; membership.HoldsData && readiness.Obstacle() is not null;)
+            for (int polls = 0; readiness.Obstacle() is not null;)
             {
                 await wake.WaitAsync(readiness.AwaitsPrimaries ? Polls.GetDelay(++polls) : Polls.Max, stopping);
                 if (readiness.Obstacle() is not null && readiness.AwaitsPrimaries)

@@ -33,7 +33,7 @@ public sealed class PhaseTimelineTests
         };
         ActivitySource.AddActivityListener(listener);
 
-        Assert.Equal("345 ms (disk 300, peers 45)", timeline.End("silo"));
+        Assert.Equal("345 ms (disk 300 ms, peers 45 ms)", timeline.End("silo"));
 
         Assert.Equal([$"{name}.disk", $"{name}.peers", name], spans.Select(static span => span.OperationName));
         Assert.Equal([300, 45, 345], spans.Select(static span => span.Duration.TotalMilliseconds));
@@ -48,7 +48,7 @@ public sealed class PhaseTimelineTests
         Assert.Null(timeline.End("silo"));
         Run(timeline, "first", 1);
 
-        Assert.Equal("1 ms (first 1)", timeline.End("silo"));
+        Assert.Equal("1 ms (first 1 ms)", timeline.End("silo"));
 
         Run(timeline, "late", 1);
         Assert.Null(timeline.End("silo"));
