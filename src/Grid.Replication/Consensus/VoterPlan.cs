@@ -9,6 +9,13 @@ internal static class VoterPlan
     /// <summary>The smallest set that tolerates a failure. With two voters, both are needed.</summary>
     private const int UsefulVotersMin = 3;
 
+    /// <summary>Returns whether a set tolerates no failure, although there are enough silos for one that does.</summary>
+    /// <param name="set">The current set.</param>
+    /// <param name="silos">The number of active silos that hold data.</param>
+    /// <param name="wanted">The desired number of voters.</param>
+    public static bool IsTooSmall(VoterSet set, int silos, int wanted) =>
+        set.Voters.Length < UsefulVotersMin && Math.Min(silos, wanted) >= UsefulVotersMin;
+
     /// <summary>Returns the voters of the next set, or null if the current set should stay.</summary>
     /// <param name="set">The current set.</param>
     /// <param name="able">The available candidates that are not leaving, including current voters.</param>

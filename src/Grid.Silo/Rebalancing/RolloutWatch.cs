@@ -1,6 +1,8 @@
+using Grid.Consensus;
 using Grid.Formats;
 using Grid.Node.Copies;
 using Grid.Node.Time;
+using Grid.Replication.Consensus;
 using Grid.Replication.Layout;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
@@ -19,10 +21,16 @@ internal sealed class RolloutWatch(
     GridSettings settings,
     SiloPhases phases,
     TimeProvider time,
-    ILogger<Rebalancer> logger) : SiloLoop
+    ILogger<Rebalancer> logger,
+    RegisterNode? embeddedStore = null) : SiloLoop
 {
+    /// <summary>Limits the wait for more voters, because a silo whose application has not started may not get a vote.</summary>
+    private const long MaxVoterWaitMs = 5000;
+
     /// <summary>A replica joins the in-sync set a record write after it has begun to serve, and nothing tells its silo.</summary>
     private static readonly Backoff Polls = Backoff.FromMilliseconds(20, 250);
+
+    private long? _lacksVotersSinceMs;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -60,8 +68,19 @@ internal sealed class RolloutWatch(
             IsDemoted = siloFacts.Demoted == membership.Local,
             AwaitsSilos = awaited.IsAny(time.NowMs),
         };
-        readiness.OnPrimariesPolled(
-            poll.IsComplete ? check.FindObstacle(poll.Shards.Values) : "not all silos have reported the in-sync copies of their shards",
-            check.HasAllCopies(poll.Shards.Values, settings.Current.ShardCount, version));
+        string? obstacle = poll.IsComplete
+            ? check.FindObstacle(poll.Shards.Values) ?? FindVoterObstacle()
+            : "not all silos have reported the in-sync copies of their shards";
+        readiness.OnPrimariesPolled(obstacle, check.HasAllCopies(poll.Shards.Values, settings.Current.ShardCount, version));
+    }
+
+    /// <summary>The copies can be in sync before a new cluster has three voters. A crash of its only voter would then stop all takeovers.</summary>
+    private string? FindVoterObstacle()
+    {
+        int silos = membership.Current.Data.Active.Count;
+        if (embeddedStore?.Set is not { } set || !VoterPlan.IsTooSmall(set, silos, embeddedStore.Settings.Voters))
+            return null;
+        _lacksVotersSinceMs ??= time.NowMs;
+        return time.NowMs - _lacksVotersSinceMs < MaxVoterWaitMs ? "the metadata store does not have three voters yet" : null;
     }
 }

@@ -27,6 +27,14 @@ public sealed class VoterPlanTests
         Assert.Equal([2, 4, 5], Plan([1, 2, 4], able: [2, 4, 5]));
     }
 
+    [Theory]
+    [InlineData(1, 2, 3, false)]
+    [InlineData(1, 3, 3, true)]
+    [InlineData(1, 3, 1, false)]
+    [InlineData(3, 5, 5, false)]
+    public void A_set_is_too_small_only_if_it_could_tolerate_a_failure_but_does_not(int voters, int silos, int wanted, bool expected) =>
+        Assert.Equal(expected, VoterPlan.IsTooSmall(SetOf([.. Enumerable.Range(1, voters)]), silos, wanted));
+
     [Fact]
     public void One_of_three_voters_may_leave_and_the_last_one_then_votes_alone()
     {
