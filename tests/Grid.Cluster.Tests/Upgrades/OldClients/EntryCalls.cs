@@ -17,21 +17,19 @@ internal static class EntryCalls
         Expect.Sequence("the values", values, (await entries.GetManyAsync(keys)).Select(static found => found.Value));
         Expect.Sequence("the scan", keys, (await entries.ScanAsync().ToListAsync()).Select(static entry => entry.Key).Order());
 
-        IKeyspace<string, Order> orders = grid.GetKeyspace<string, Order>($"{name}-orders");
-        SetResult first = await orders.SetAsync("17", new Order("ada", 12.5m), SetOptions.ExpireAfter(TimeSpan.FromHours(1)));
-        Expect.Equal("the expiry", true, (await orders.GetExpiryAsync("17")).TimeToLive > TimeSpan.FromMinutes(30));
-        Order changed = new("ada", 20);
-        Expect.Equal("a current version", true, (await orders.SetAsync("17", changed, SetOptions.IfVersion(first.Version))).Applied);
-        Expect.Equal("an outdated version", false, (await orders.SetAsync("17", changed, SetOptions.IfVersion(first.Version))).Applied);
-        Expect.Equal("the order", changed, (await orders.GetOrAddAsync("17", new Order("bob", 1))).Value);
-        Expect.Equal("the deletion", true, await orders.DeleteAsync("17"));
-        Expect.Equal("a deleted key", false, await orders.ExistsAsync("17"));
+        IKeyspace<string, decimal> prices = grid.GetKeyspace<string, decimal>($"{name}-prices");
+        SetResult first = await prices.SetAsync("tea", 12.5m, SetOptions.ExpireAfter(TimeSpan.FromHours(1)));
+        Expect.Equal("the expiry", true, (await prices.GetExpiryAsync("tea")).TimeToLive > TimeSpan.FromMinutes(30));
+        decimal changed = 20;
+        Expect.Equal("a current version", true, (await prices.SetAsync("tea", changed, SetOptions.IfVersion(first.Version))).Applied);
+        Expect.Equal("an outdated version", false, (await prices.SetAsync("tea", changed, SetOptions.IfVersion(first.Version))).Applied);
+        Expect.Equal("the price", changed, (await prices.GetOrAddAsync("tea", 1m)).Value);
+        Expect.Equal("the deletion", true, await prices.DeleteAsync("tea"));
+        Expect.Equal("a deleted key", false, await prices.ExistsAsync("tea"));
 
         IKeyspace<string, long> counters = grid.GetKeyspace<string, long>($"{name}-counters");
         await Task.WhenAll(keys.Select(_ => counters.IncrementAsync("visits").AsTask()));
         Expect.Equal("the counter", KeyCount, await counters.IncrementAsync("visits", 0));
         Expect.Equal("the cleared entries", 1, await counters.ClearAsync());
     }
-
-    private sealed record Order(string Customer, decimal Total);
 }
