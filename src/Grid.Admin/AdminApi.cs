@@ -170,9 +170,9 @@ internal sealed partial class AdminApi(
             Rebalance = status.Rebalance,
             Records = RecordsLine.Of(status),
             Lost = LostSilo.Of(await deaths, status.Silos),
-            Transactions = status.FormatLevel >= FormatLevels.Extended ? await TransactionsAsync(grid, withKeys: false) : null,
+            Transactions = await TransactionsAsync(grid, withKeys: false),
             Activity = await activity,
-            Links = status.FormatLevel >= FormatLevels.Extended && links is not null ? await Links.GetLinksAsync() : [],
+            Links = links is not null ? await Links.GetLinksAsync() : [],
         };
         _overviewAt = time.GetTimestamp();
         return overview;

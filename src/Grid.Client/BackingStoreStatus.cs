@@ -105,7 +105,7 @@ public sealed record SetAsideEntry(GridKey Key, bool IsDelete, DateTimeOffset Un
     public bool IsConflict { get; init; }
 
     /// <summary>
-    /// Gets the rejected value. It is empty for a delete, beyond 1 MiB of values in one shard, and while a silo has version 0.5.0.
+    /// Gets the rejected value. It is empty for a delete, and beyond 1 MiB of values in one shard.
     /// </summary>
     public ReadOnlyMemory<byte> Value { get; init; }
 

@@ -170,8 +170,8 @@ public sealed record GridFailure([property: Id(0)] int Index, [property: Id(1)] 
 public sealed class GridWrongTypeException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
-/// The exception that is thrown when the keys of an atomic operation are on different shards, and silos of version 0.2.0 prevent
-/// transactions across shards. Nothing was changed. Finish the upgrade, or give the keys a common hash tag.
+/// The exception that is thrown when the keys of an atomic operation can't be located, because a keyspace is changing its
+/// routing. Nothing was changed. Retry the operation.
 /// </summary>
 [GenerateSerializer]
 [Alias("Grid.GridCrossShardException")]

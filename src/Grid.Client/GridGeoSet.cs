@@ -49,7 +49,7 @@ public sealed class GridGeoSet<T> : GridCollection
     /// <returns>True if the member is new.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The position is invalid.</exception>
     public ValueTask<bool> AddAsync(T member, GeoPosition position, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Add(GeoCommand("GEOADD"u8), member, position.Checked(nameof(position))), Replies.Flag, null, options, cancellationToken);
+        Write(Add(Command("GEOADD"u8), member, position.Checked(nameof(position))), Replies.Flag, null, options, cancellationToken);
 
     /// <summary>Adds several members or changes their positions.</summary>
     /// <param name="members">The members and their positions.</param>
@@ -62,7 +62,7 @@ public sealed class GridGeoSet<T> : GridCollection
     {
         if (members.IsEmpty)
             return new(0);
-        CommandBuilder command = GeoCommand("GEOADD"u8);
+        CommandBuilder command = Command("GEOADD"u8);
         foreach ((T member, GeoPosition position) in members)
             Add(command, member, position.Checked(nameof(members)));
         return Write(command, Replies.Integer, null, options, cancellationToken);
@@ -92,7 +92,7 @@ public sealed class GridGeoSet<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>The distance in meters, or null if a member does not exist.</returns>
     public ValueTask<double?> GetDistanceAsync(T first, T second, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Read(GeoCommand("GEODIST"u8).AddMembers(_members, [first, second]), Replies.OptionalScore, null, options, cancellationToken);
+        Read(Command("GEODIST"u8).AddMembers(_members, [first, second]), Replies.OptionalScore, null, options, cancellationToken);
 
     /// <summary>Finds the members in an area, nearest to its center first.</summary>
     /// <param name="area">The area. The time of the search grows with the number of members in and near it.</param>
@@ -104,7 +104,7 @@ public sealed class GridGeoSet<T> : GridCollection
         GeoArea area, int? take = null, bool descending = false, CallOptions options = default, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(area);
-        return Search(area.AddTo(GeoCommand("GEOSEARCH"u8)), take, descending, options, cancellationToken);
+        return Search(area.AddTo(Command("GEOSEARCH"u8)), take, descending, options, cancellationToken);
     }
 
     /// <summary>Finds the members within a distance of a member, including that member, nearest first.</summary>
@@ -117,7 +117,7 @@ public sealed class GridGeoSet<T> : GridCollection
     public ValueTask<GeoMatch<T>[]> SearchNearAsync(
         T member, double radiusMeters, int? take = null, CallOptions options = default, CancellationToken cancellationToken = default)
     {
-        CommandBuilder command = GeoCommand("GEOSEARCH"u8).Add("FROMMEMBER"u8).AddMember(_members, member);
+        CommandBuilder command = Command("GEOSEARCH"u8).Add("FROMMEMBER"u8).AddMember(_members, member);
         command.Add("BYRADIUS"u8).Add(GeoArea.CheckLength(radiusMeters, nameof(radiusMeters))).Add("M"u8);
         return Search(command, take, descending: false, options, cancellationToken);
     }
@@ -143,8 +143,6 @@ public sealed class GridGeoSet<T> : GridCollection
         (double longitude, double latitude) = GeoHash.Decode(score.ToDouble());
         return new GeoPosition(longitude, latitude);
     }
-
-    private CommandBuilder GeoCommand(ReadOnlySpan<byte> name) => Command(name).NeedsFormatLevel(FormatLevels.Extended);
 
     private CommandBuilder Add(CommandBuilder command, T member, GeoPosition position) =>
         command.Add(position.Longitude).Add(position.Latitude).AddMember(_members, member);

@@ -21,7 +21,7 @@ public sealed partial class GridHash<TField, TValue>
     public ValueTask SetWithExpiryAsync(
         TField field, TValue value, TimeSpan timeToLive, CallOptions options = default, CancellationToken cancellationToken = default)
     {
-        CommandBuilder command = AddField(ExpiryCommand("HSETEX"u8).Add("PX"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive))), field);
+        CommandBuilder command = AddField(Command("HSETEX"u8).Add("PX"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive))), field);
         return Write(command.AddElement(FormAt(field), value), Replies.Ok, null, options, cancellationToken).WithoutResult();
     }
 
@@ -34,7 +34,7 @@ public sealed partial class GridHash<TField, TValue>
     public ValueTask<bool> ExpireFieldAsync(
         TField field, TimeSpan timeToLive, CallOptions options = default, CancellationToken cancellationToken = default)
     {
-        CommandBuilder command = ExpiryCommand("HPEXPIRE"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive)));
+        CommandBuilder command = Command("HPEXPIRE"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive)));
         return Write(AddField(command, field), OneFlag, null, options, cancellationToken);
     }
 
@@ -44,14 +44,14 @@ public sealed partial class GridHash<TField, TValue>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>True if it had an expiry.</returns>
     public ValueTask<bool> PersistFieldAsync(TField field, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(AddField(ExpiryCommand("HPERSIST"u8), field), OneFlag, null, options, cancellationToken);
+        Write(AddField(Command("HPERSIST"u8), field), OneFlag, null, options, cancellationToken);
 
     /// <summary>Reads the expiry time of a field. The expiry of the whole hash is separate, and can be earlier.</summary>
     /// <param name="field">The field.</param>
     /// <param name="options">The options for this call.</param>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask<GridExpiry> GetFieldExpiryAsync(TField field, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Read(AddField(ExpiryCommand("HPEXPIRETIME"u8), field), OneExpiry, Channel, options, cancellationToken);
+        Read(AddField(Command("HPEXPIRETIME"u8), field), OneExpiry, Channel, options, cancellationToken);
 
     /// <summary>Reads the value of a field and sets its time to live, as a sliding expiration does.</summary>
     /// <param name="field">The field.</param>
@@ -61,7 +61,7 @@ public sealed partial class GridHash<TField, TValue>
     public ValueTask<GridValue<TValue>> GetAndExpireAsync(
         TField field, TimeSpan timeToLive, CallOptions options = default, CancellationToken cancellationToken = default)
     {
-        CommandBuilder command = ExpiryCommand("HGETEX"u8).Add("PX"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive)));
+        CommandBuilder command = Command("HGETEX"u8).Add("PX"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive)));
         return Write(AddField(command, field), OneValue, FormAt(field), options, cancellationToken);
     }
 
@@ -71,7 +71,7 @@ public sealed partial class GridHash<TField, TValue>
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask<GridValue<TValue>> GetAndRemoveAsync(
         TField field, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(AddField(ExpiryCommand("HGETDEL"u8), field), OneValue, FormAt(field), options, cancellationToken);
+        Write(AddField(Command("HGETDEL"u8), field), OneValue, FormAt(field), options, cancellationToken);
 
     /// <summary>Returns the parser for an array with one element.</summary>
     private static ReplyParser<T> OfOneField<T>(ReplyParser<T> element) => new((ref RespReader reply, object? state) =>
@@ -79,8 +79,6 @@ public sealed partial class GridHash<TField, TValue>
         reply.Read();
         return element.Reader(ref reply, state);
     });
-
-    private CommandBuilder ExpiryCommand(ReadOnlySpan<byte> name) => Command(name).NeedsFormatLevel(FormatLevels.Extended);
 
     private CommandBuilder AddField(CommandBuilder command, TField field) => command.Add("FIELDS"u8).Add(1).AddMember(_fields, field);
 }

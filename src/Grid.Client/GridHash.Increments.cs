@@ -11,25 +11,30 @@ public sealed partial class GridHash<TField, TValue>
 
     private static NumberType<TValue>? Number => NumberType<TValue>.Instance;
 
-    private static ValueTask<long> AddToInteger(GridHash<TField, TValue> hash, TField field, long delta, CallOptions options, CancellationToken token) =>
-        hash.Write(
-            hash.IncrementCommand("HINCRBY"u8, field, delta, AddOptions.IntegerSum).Add(delta), Replies.Counter, null, options, token);
+    /// <summary>A batch cannot fall back to a conditional write, so it uses the command that also adds to serialized numbers.</summary>
+    private bool UsesAddCommand => Number is not null && Channel is not (ClusterChannel or ShardChannel);
 
-    private static ValueTask<double> AddToFloat(GridHash<TField, TValue> hash, TField field, double delta, CallOptions options, CancellationToken token) =>
-        hash.Write(
-            hash.IncrementCommand("HINCRBYFLOAT"u8, field, delta, AddOptions.None).Add(delta), AddCommand.DoubleSum, null, options, token);
+    private static ValueTask<long> AddToInteger(
+        GridHash<TField, TValue> hash, TField field, long delta, CallOptions options, CancellationToken token)
+    {
+        CommandBuilder command =
+            hash.UsesAddCommand ? hash.StartAdd(field, delta, AddOptions.IntegerSum) : hash.Command("HINCRBY"u8, field).Add(delta);
+        return hash.Write(command, Replies.Counter, null, options, token);
+    }
+
+    private static ValueTask<double> AddToFloat(
+        GridHash<TField, TValue> hash, TField field, double delta, CallOptions options, CancellationToken token)
+    {
+        CommandBuilder command = hash.UsesAddCommand ? hash.StartAdd(field, delta) : hash.Command("HINCRBYFLOAT"u8, field).Add(delta);
+        return hash.Write(command, AddCommand.DoubleSum, null, options, token);
+    }
 
     /// <summary>Adds to a field of a hash of decimals.</summary>
     internal ValueTask<decimal> AddAsync(TField field, decimal delta, CallOptions options, CancellationToken token) =>
-        Write(AddCommand.Start<TValue>(Channel, Key.Span, delta).AddMember(_fields, field), AddCommand.DecimalSum, null, options, token);
+        Write(StartAdd(field, delta), AddCommand.DecimalSum, null, options, token);
 
-    /// <summary>
-    /// Starts an increment of text. A batch cannot fall back to a conditional write, so it also gets the command for other formats.
-    /// </summary>
-    private CommandBuilder IncrementCommand<T>(ReadOnlySpan<byte> name, TField field, T delta, AddOptions options)
-        where T : IFormattable => Number is null || Channel is ClusterChannel or ShardChannel
-        ? Command(name, field)
-        : Command(name, field).OrNewer(AddCommand.Start<TValue>(Channel, Key.Span, delta, options).AddMember(_fields, field));
+    private CommandBuilder StartAdd(TField field, IFormattable delta, AddOptions options = AddOptions.None) =>
+        AddCommand.Start<TValue>(Channel, Key.Span, delta, options).AddMember(_fields, field);
 
     private ValueTask<T> Increment<T>(TField field, Addition<T> addition, CallOptions options, CancellationToken token)
         where T : struct => (Number, Channel) switch
@@ -49,18 +54,8 @@ public sealed partial class GridHash<TField, TValue>
         }
         catch (GridCounterException)
         {
-            SerializedCounter<TValue> counter = CounterOf(field, options, async (sum, version) =>
-            {
-                try
-                {
-                    return await TryWriteAsync(version, hash => hash.SetAndKeepExpiry(field, sum), options, token).ConfigureAwait(false);
-                }
-                catch (GridCommandException error) when (error.Message.Contains("unknown command", StringComparison.Ordinal))
-                {
-                    // A silo of version 0.2.0 lacks the command, and has no fields with an expiry.
-                    return await TryWriteAsync(version, hash => hash.SetAsync(field, sum), options, token).ConfigureAwait(false);
-                }
-            }, token);
+            SerializedCounter<TValue> counter = CounterOf(
+                field, options, (sum, version) => TryWriteAsync(version, field, sum, options, token), token);
             TimeSpan timeout = TimeSpan.FromMilliseconds(((ClusterChannel)Channel).Calls.Settings(options).TimeoutMs);
             return await counter.TryIncrementAsync(Key, addition.InClient, timeout, token).ConfigureAwait(false)
                 ?? await addition.AtShard(this, field, addition.Delta, options, token).ConfigureAwait(false);
@@ -88,12 +83,11 @@ public sealed partial class GridHash<TField, TValue>
         }
     }
 
-    private async ValueTask<bool> TryWriteAsync(
-        ulong version, Func<GridHash<TField, TValue>, ValueTask<bool>> write, CallOptions options, CancellationToken token)
+    private async ValueTask<bool> TryWriteAsync(ulong version, TField field, TValue sum, CallOptions options, CancellationToken token)
     {
         GridBatch batch = new();
         batch.RequireVersion(this, version);
-        _ = batch.Add(this, write);
+        _ = batch.Add(this, hash => hash.SetAndKeepExpiry(field, sum));
         return (await batch.ExecuteAsync(options, token).ConfigureAwait(false)).Applied;
     }
 

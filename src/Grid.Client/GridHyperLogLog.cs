@@ -55,11 +55,9 @@ public sealed class GridHyperLogLog<T> : GridCollection
         ReadOnlySpan<GridHyperLogLog<T>> others, CallOptions options = default, CancellationToken cancellationToken = default) =>
         Write(Command("PFMERGE"u8, others, isWritten: true), Replies.Ok, null, options, cancellationToken).WithoutResult();
 
-    internal override CommandBuilder Command(ReadOnlySpan<byte> name) => base.Command(name).NeedsFormatLevel(FormatLevels.Extended);
-
     private CommandBuilder Command(ReadOnlySpan<byte> name, ReadOnlySpan<GridHyperLogLog<T>> others, bool isWritten)
     {
-        CommandBuilder command = CommandBuilder.Start(name).NeedsFormatLevel(FormatLevels.Extended).Add(KeyOf(this, isWritten));
+        CommandBuilder command = CommandBuilder.Start(name).Add(KeyOf(this, isWritten));
         foreach (GridHyperLogLog<T> other in others)
             command.Add(KeyOf(other, isWritten: false));
         return command;

@@ -3,7 +3,7 @@ using Grid.Client.Keyspaces;
 
 namespace Grid.Client;
 
-/// <summary>Adds fractional amounts to numbers, atomically and in one request. All silos must have version 0.4.0 or later.</summary>
+/// <summary>Adds fractional amounts to numbers, atomically and in one request.</summary>
 /// <remarks>
 /// A value keeps its expiry. The methods throw <see cref="GridCounterException"/> if it is not a number or the sum does not fit.
 /// </remarks>

@@ -75,15 +75,13 @@ internal sealed partial class CommandContext
     private CommandException TooManyCommands() =>
         CommandException.Limit($"a call can run at most {transaction.Limits.MaxCommands} commands; split it, or raise Grid:MaxCallCommands");
 
-    /// <summary>Returns the command that some arguments name, if the caller and the cluster can run it.</summary>
+    /// <summary>Returns the command that some arguments name, if the caller may run it.</summary>
     private CommandSpec Admit(string keyspace, CommandArguments arguments)
     {
         CommandSpec spec = Find(arguments);
         if (!spec.IsGroupable && transaction.Group is { } group)
             throw group.Refuse();
         Demand(keyspace, spec.Access);
-        if (spec.FormatLevel != 0)
-            DemandFormatLevel(spec.FormatLevel, spec.Name);
         return spec;
     }
 

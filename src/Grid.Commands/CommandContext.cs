@@ -73,7 +73,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <param name="seed">Varies the random choices.</param>
     public void Run(in CommandCall call, ReadOnlySpan<byte> command, RespWriter reply, long seed)
     {
-        (_call, Keyspace, _commands, AwaitedFormatLevel) = (call, call.Keyspace, 0, 0);
+        (_call, Keyspace, _commands) = (call, call.Keyspace, 0);
         _exemption = null;
         AwaitsRetry = false;
         (transaction.Limits, HasYielded) = (call.Host.Limits(), false);
@@ -83,7 +83,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
         {
             // The commands of another server's log can't be refused.
             using CallMemory.Scope memory = _memory.Begin(transaction.IsReplay ? null : call.Host.Memory);
-            transaction.Events = transaction.NeedsEvents && TryUseFormatLevel(FormatLevels.Extended) ? new EventRecorder() : null;
+            transaction.Events = transaction.NeedsEvents ? new EventRecorder() : null;
             transaction.Remote?.BeginEvaluation();
             if (call.IsSequence)
                 CallSequence(command, reply);
@@ -97,8 +97,6 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
                 EndRemoteEvaluation(reply.Buffer.Length);
             if (transaction.HasChanges)
                 transaction.CountWrite(reply.Buffer.Length);
-            if (transaction.NeedsStaging)
-                DemandFormatLevel(FormatLevels.Extended, $"A call that writes more than {Transaction.MaxWrittenBytes >> 20} MiB");
             CheckMemoryForResult(reply.Buffer.Length);
         }
         catch (Exception failure)
@@ -242,7 +240,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
     /// <returns>Whether the evaluation is void, so that running the script is a waste.</returns>
     public bool Prefetch(CommandArguments keys, int count)
     {
-        if (transaction.Remote is { HasFetched: true } || !HasFormatLevel(FormatLevels.Extended))
+        if (transaction.Remote is { HasFetched: true })
             return false;
         for (int i = 0; i < count; i++)
             transaction.Prefetch(Keyspace, keys[i]);
@@ -331,13 +329,7 @@ internal sealed partial class CommandContext(Transaction transaction) : IWorkObs
         EndUserCode();
     }
 
-    RemoteView IWorkObserver.CreateRemoteView()
-    {
-        const string Feature = "A call on keys of several shards";
-        return AwaitFormatLevel(FormatLevels.Extended, Feature) is { } problem
-            ? throw CommandException.CrossShard($"{Feature} needs format level {FormatLevels.Extended}, but {problem}")
-            : new RemoteView(_firstRandom) { Memory = _call.Host.Memory };
-    }
+    RemoteView IWorkObserver.CreateRemoteView() => new(_firstRandom) { Memory = _call.Host.Memory };
 
     /// <summary>The result is copied to the log or the client. The next fetch of a void evaluation can add as much as it has fetched.</summary>
     private void CheckMemoryForResult(int replyBytes) => CallMemory.Check(transaction.Remote is { IsComplete: false } remote

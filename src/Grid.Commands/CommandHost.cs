@@ -28,12 +28,6 @@ internal sealed record CommandHost
     /// <summary>Reports that a principal lacked permissions on a keyspace.</summary>
     public Action<ulong, string, KeyAccess> OnDenied { get; init; } = static (_, _, _) => { };
 
-    /// <summary>Returns the cluster's format level. The primary runs no command below <see cref="FormatLevels.Commands"/>.</summary>
-    public Func<int> FormatLevel { get; init; } = static () => FormatLevels.Supported;
-
-    /// <summary>Starts raising the format level in the background. Returns why the last attempt needs an operator, or null.</summary>
-    public Func<int, string?> RequestFormatLevel { get; init; } = static _ => null;
-
     private sealed class DedicatedThread : ICallThread;
 }
 

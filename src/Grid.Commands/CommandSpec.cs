@@ -38,11 +38,6 @@ internal sealed record CommandSpec(string Name, int Arity, KeyAccess Access, Com
     /// <summary>Whether the command can write. Set it for a command that only calls others and needs no permission of its own.</summary>
     public bool CanWrite { get; init; } = (Access & (KeyAccess.Write | KeyAccess.Delete)) != 0;
 
-    /// <summary>
-    /// The format level that every use of the command needs, or 0. The engine enforces it, and the Redis port waits for it.
-    /// </summary>
-    public int FormatLevel { get; init; }
-
     /// <summary>How far a call may exceed a memory limit because it runs this command.</summary>
     public LimitExemption Exemption { get; } = LimitExemptions.Of(Name);
 

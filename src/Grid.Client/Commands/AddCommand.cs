@@ -19,9 +19,7 @@ internal enum AddOptions
     IntegerSum = 2,
 }
 
-/// <summary>
-/// Builds <c>GRID.ADD key type options delta [field]</c>, which also adds to serialized numbers. It needs format level 4.
-/// </summary>
+/// <summary>Builds <c>GRID.ADD key type options delta [field]</c>, which also adds to serialized numbers.</summary>
 /// <remarks>The reply is an integer if the sum is one, and otherwise the sum as text.</remarks>
 internal static class AddCommand
 {
@@ -55,7 +53,7 @@ internal static class AddCommand
             throw new ArgumentOutOfRangeException(nameof(delta), delta, "The amount must be a finite number.");
         if (channel.Serializer is OrleansGridSerializer)
             options |= AddOptions.OrleansFormat;
-        return CommandBuilder.Start("GRID.ADD"u8).NeedsFormatLevel(FormatLevels.Fourth)
+        return CommandBuilder.Start("GRID.ADD"u8)
             .Add(key)
             .Add(NumberType<TValue>.Instance!.Name)
             .Add((long)options)
@@ -71,11 +69,8 @@ internal static class AddCommand
         channel.SendAsync(CommandEffect.Write, key, Start<double>(channel, key, delta), DoubleSum, null, options, token);
 
     /// <summary>Records the addition of an integer to a value, which may be serialized unless its type is always stored as text.</summary>
-    public static ValueTask<long> IncrementAsync<TValue>(this BatchChannel channel, byte[] key, long delta)
-    {
-        if (NumberType<TValue>.Instance is null)
-            return channel.IncrementAsync(key, delta);
-        CommandBuilder command = CommandBuilder.Start("INCRBY"u8).Add(key).Add(delta).OrNewer(Start<TValue>(channel, key, delta));
-        return channel.SendAsync(CommandEffect.Write, key, command, IntegerSum, null, default, default);
-    }
+    public static ValueTask<long> IncrementAsync<TValue>(this BatchChannel channel, byte[] key, long delta) =>
+        NumberType<TValue>.Instance is null
+            ? channel.IncrementAsync(key, delta)
+            : channel.SendAsync(CommandEffect.Write, key, Start<TValue>(channel, key, delta), IntegerSum, null, default, default);
 }

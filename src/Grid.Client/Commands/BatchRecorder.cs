@@ -12,16 +12,6 @@ internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effe
 {
     public static readonly Action<ReadOnlySpan<byte>> IgnoreReply = static _ => { };
 
-    /// <inheritdoc cref="CommandBuilder.FormatLevel"/>
-    public int FormatLevel { get; init; }
-
-    /// <summary>For an increment that accepts only text, the <see cref="AddCommand"/> that replaces it from format level 4 on.</summary>
-    public byte[]? Newer { get; init; }
-
-    /// <summary>The command for a cluster with format level 4.</summary>
-    public RecordedCommand Upgraded =>
-        Newer is null ? this : this with { Encoded = Newer, Newer = null, FormatLevel = FormatLevels.Fourth };
-
     /// <summary>All keys that the command uses.</summary>
     public required CallKey[] Keys { get; init; }
 
@@ -32,8 +22,6 @@ internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effe
         byte[] copy = key.ToArray();
         return new RecordedCommand(origin, effect, copy, command.Written.ToArray(), complete)
         {
-            FormatLevel = command.FormatLevel,
-            Newer = command.Newer,
             Keys = command.Keys.IsEmpty ? [new(origin.Keyspace, copy, effect != CommandEffect.Read)] : [.. command.Keys],
         };
     }
@@ -90,39 +78,6 @@ internal sealed class BatchRecorder(OperationDispatcher? client = null)
     public ValueTask<GridBatchResult> ExecuteAsync(CallOptions options, Func<ClusterChannel, CommandChannel> channelFor, CancellationToken token)
     {
         ThrowIfExecuted();
-        if (!Commands.Exists(static command => command.Newer is not null))
-            return Send(options, channelFor, token);
-        if (_client!.FormatLevel.Has(FormatLevels.Fourth))
-            return SendUpgraded(options, channelFor, token);
-        return RetryUpgradedAsync(Send(options, channelFor, token), options, channelFor, token);
-    }
-
-    /// <summary>Raises the format level only for a batch that has met a serialized number, and has therefore changed nothing.</summary>
-    private async ValueTask<GridBatchResult> RetryUpgradedAsync(
-        ValueTask<GridBatchResult> attempt, CallOptions options, Func<ClusterChannel, CommandChannel> channelFor, CancellationToken token)
-    {
-        try
-        {
-            return await attempt.ConfigureAwait(false);
-        }
-        catch (GridCommandException error) when (error.Message.Contains("value is not a", StringComparison.Ordinal))
-        {
-            if (await _client!.HasSilosBelowAsync(FormatLevels.Fourth, token).ConfigureAwait(false))
-                throw;
-            return await SendUpgraded(options, channelFor, token).ConfigureAwait(false);
-        }
-    }
-
-    private ValueTask<GridBatchResult> SendUpgraded(
-        CallOptions options, Func<ClusterChannel, CommandChannel> channelFor, CancellationToken token)
-    {
-        for (int i = 0; i < Commands.Count; i++)
-            Commands[i] = Commands[i].Upgraded;
-        return Send(options, channelFor, token);
-    }
-
-    private ValueTask<GridBatchResult> Send(CallOptions options, Func<ClusterChannel, CommandChannel> channelFor, CancellationToken token)
-    {
         (ClusterChannel route, byte[] key) = Commands.Count > 0 ? (Commands[0].Origin, Commands[0].Key)
             : _conditions.Count > 0 ? (_conditions[0].Origin, _conditions[0].Key)
             : throw new InvalidOperationException("The batch has no conditions or operations.");
@@ -155,7 +110,7 @@ internal sealed class BatchRecorder(OperationDispatcher? client = null)
         }
 
         foreach (RecordedCommand command in Commands)
-            batch.Add(command.Origin.Keyspace).Add(command.Encoded).NeedsFormatLevel(command.FormatLevel);
+            batch.Add(command.Origin.Keyspace).Add(command.Encoded);
         return batch;
     }
 

@@ -35,8 +35,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             if (wait.Timeout < TimeSpan.Zero && wait.Timeout != Timeout.InfiniteTimeSpan)
                 throw InvalidTimeout(wait.Timeout);
             Operation template = Describe(wait.Line is null ? CommandEffect.Read : CommandEffect.Take, command);
-            (OperationKind kind, OperationFlags flags, byte[] encoded, int level) =
-                (template.Kind, template.Flags, template.Value.ToArray(), command.FormatLevel);
+            (OperationKind kind, OperationFlags flags, byte[] encoded) = (template.Kind, template.Flags, template.Value.ToArray());
             OrderContext? order = command.OrderFor(Keyspace, wait.Keys[0]);
 
             // A pop that needs no replicas can succeed while one that needs them cannot.
@@ -49,7 +48,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             {
                 Operation attempt = new() { Kind = kind, Flags = flags, Value = encoded };
                 ValueTask<GridValue<T>> call =
-                    calls.Command(wait.Keys[0], attempt, parser.ResultReader, state, options, default, level, ticket, order);
+                    calls.Command(wait.Keys[0], attempt, parser.ResultReader, state, options, default, ticket, order);
                 calls.Near?.Cache.OnWritten(used);
                 return call;
             }
@@ -75,7 +74,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
             IRecipient? recipient = effect == CommandEffect.Take ? SteadyRecipient.Instance : null;
             OrderContext? order = command.OrderFor(Keyspace, key);
             ValueTask<T> call = calls.Command(
-                key, Describe(effect, command), parser.ResultReader, state, options, token, command.FormatLevel, recipient, order);
+                key, Describe(effect, command), parser.ResultReader, state, options, token, recipient, order);
             if (effect != CommandEffect.Read)
                 calls.Near?.Cache.OnWritten(command.Keys);
             return call;

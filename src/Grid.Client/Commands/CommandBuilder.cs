@@ -29,12 +29,6 @@ internal sealed class CommandBuilder : IDisposable
     /// <summary>The encoded command, which is valid until the builder is disposed.</summary>
     public ReadOnlySpan<byte> Written => _command.Buffer.Span;
 
-    /// <summary>The format level that the command needs, or 0 if it needs no more than any command.</summary>
-    public int FormatLevel { get; private set; }
-
-    /// <inheritdoc cref="RecordedCommand.Newer"/>
-    public byte[]? Newer { get; private set; }
-
     /// <summary>The keys that the command may use. The request states only this, and not the keys.</summary>
     public OperationScope Scope { get; private set; }
 
@@ -45,8 +39,8 @@ internal sealed class CommandBuilder : IDisposable
     public static CommandBuilder Start(ReadOnlySpan<byte> name)
     {
         CommandBuilder builder = _idle ?? new();
-        (_idle, builder.FormatLevel, builder.Scope) = (null, 0, OperationScope.Key);
-        builder.Newer = null;
+        _idle = null;
+        builder.Scope = OperationScope.Key;
         builder._usesUnnamedKeys = false;
         return builder.Add(name);
     }
@@ -59,21 +53,6 @@ internal sealed class CommandBuilder : IDisposable
         builder._serialized.Clear();
         Keyspaces.Checks.Key(bytes);
         return bytes;
-    }
-
-    /// <summary>Sets <see cref="Newer"/>, which only batches and transactions use, and disposes of its builder.</summary>
-    public CommandBuilder OrNewer(CommandBuilder newer)
-    {
-        using (newer)
-            Newer = newer.Written.ToArray();
-        return this;
-    }
-
-    /// <summary>Makes the client hold back the command, or the batch that contains it, until the cluster has a format level.</summary>
-    public CommandBuilder NeedsFormatLevel(int level)
-    {
-        FormatLevel = Math.Max(FormatLevel, level);
-        return this;
     }
 
     public CommandBuilder Add(ReadOnlySpan<byte> argument)
@@ -137,7 +116,7 @@ internal sealed class CommandBuilder : IDisposable
         _command.Clear();
         Add(name).Add(argument).Add(_serialized.Buffer.Span);
         _serialized.Clear();
-        return NeedsFormatLevel(FormatLevels.Extended);
+        return this;
     }
 
     public CommandBuilder Add(string argument)
@@ -209,7 +188,7 @@ internal sealed class CommandBuilder : IDisposable
         _command.Clear();
         Add(QualifiedKey.Command).Add(qualified.Written);
         _serialized.Clear();
-        return Widen(OperationScope.Shard).NeedsFormatLevel(FormatLevels.Extended);
+        return Widen(OperationScope.Shard);
     }
 
     private CommandBuilder Add<T>(Form<T> form, T value, int maxBytes, string role)

@@ -26,8 +26,7 @@ internal sealed class NumberedShards(KeyspaceCalls calls, int shardCount)
             static (PendingOperation _, in OperationResult result) => result.Value.ToArray(),
             state: null,
             new CallOptions { Durability = durability },
-            cancellation,
-            FormatLevels.Extended).AsTask();
+            cancellation).AsTask();
 
     private static byte[][] FindKeys(int shardCount)
     {

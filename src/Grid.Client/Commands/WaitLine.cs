@@ -9,7 +9,7 @@ namespace Grid.Client.Commands;
 /// <remarks>The key's shard keeps their place among the callers of other clients. The lock guards <see cref="Callers"/>.</remarks>
 internal sealed class WaitLine(KeyspaceCalls calls, byte[] key, Lock sharedLock)
 {
-    /// <summary>A shard that reports an error, as one of version 0.2 does, has no order to keep.</summary>
+    /// <summary>A shard that reports an error has no order to keep.</summary>
     private static readonly ResultReader<Turn> TurnReader = static (_, in result) =>
         result.Value is [(byte)RespType.Integer, byte digit, ..] ? (Turn)(digit - '0') : Turn.Now;
 

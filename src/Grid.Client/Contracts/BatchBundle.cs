@@ -22,7 +22,7 @@ public sealed class BatchBundle
     /// <summary>The maximum number of batches in a bundle.</summary>
     public const int CountMax = 4096;
 
-    /// <summary>The ticket of a request that wants no response before all replies are ready. Silos of version 0.5.0 ignore it.</summary>
+    /// <summary>The ticket of a request that wants no response before all replies are ready.</summary>
     internal const long HoldTicket = -1;
 
     private (int Place, FrameKind Kind, PooledBuffer Blob)[] _items;

@@ -1,5 +1,3 @@
-using Grid.Formats.Operations;
-
 namespace Grid.Client.Contracts;
 
 /// <summary>
@@ -18,10 +16,4 @@ internal interface IFormatLevelGrain : IGrainWithIntegerKey
 /// <param name="Reason">A clause that names the silos concerned and the remedy.</param>
 /// <param name="IsTransient">Whether a retry can succeed without an operator.</param>
 [GenerateSerializer, Immutable, Alias("Grid.FormatLevelRefusal")]
-internal sealed record FormatLevelRefusal([property: Id(0)] string Reason, [property: Id(1)] bool IsTransient)
-{
-    /// <summary>Creates the refusal for silos whose version is too old for a level.</summary>
-    public static FormatLevelRefusal Outdated(int level, IEnumerable<string> silos) => new(
-        $"these silos must first be upgraded to version {FormatLevels.FirstVersionOf(level)} or later: {string.Join(", ", silos)}",
-        IsTransient: false);
-}
+internal sealed record FormatLevelRefusal([property: Id(0)] string Reason, [property: Id(1)] bool IsTransient);

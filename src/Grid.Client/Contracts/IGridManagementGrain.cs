@@ -13,7 +13,7 @@ public interface IGridManagementGrain : IGrainWithIntegerKey
 /// <param name="ShardCount">The number of shards, from 1 to <see cref="ShardCountMax"/>.</param>
 /// <param name="KeyBytesMax">The maximum key size that the silos accept, in bytes.</param>
 /// <param name="ValueBytesMax">The maximum value size that the silos accept, in bytes.</param>
-/// <param name="Version">The version of the responding silo, for display.</param>
+/// <param name="Version">The version of the responding silo.</param>
 [GenerateSerializer]
 [Immutable]
 [Alias("Grid.ClusterInfo")]

@@ -1,34 +1,32 @@
+using Grid.Client.Compatibility;
 using Grid.Client.Contracts;
 using Grid.Client.Routes;
-using Grid.Transport.Telemetry;
+using Grid.Formats.Operations;
 
 namespace Grid.Client.Hosting;
 
 /// <summary>Queries the cluster in plain grain calls, from an external client or a silo. Thread-safe.</summary>
+/// <remarks>It describes only a cluster that accepts all of this client's formats, so no call has to check a version.</remarks>
 /// <param name="grains">The Orleans client or silo.</param>
 /// <param name="watch">Fails the calls whose silo is gone, or null to leave that to Orleans.</param>
 internal sealed class ClusterInfoCalls(IGrainFactory grains, ICallWatch? watch = null) : IClusterInfoSource
 {
-    /// <summary>The number of grain keys, each of which selects a gateway, that are tried to find a silo that supports a level.</summary>
-    private const int MaxGatewayProbes = 16;
+    /// <exception cref="GridUnavailableException">The silos are too old, or the format level could not be raised.</exception>
+    public ValueTask<ClusterInfo> GetAsync() => watch is null ? DescribeAsync() : watch.CallAsync(DescribeAsync);
 
-    public async ValueTask<ClusterInfo> GetAsync() =>
-        await WatchAsync(grains.GetGrain<IGridManagementGrain>(0).GetClusterInfo).ConfigureAwait(false);
-
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => WatchAsync(() => RaiseThroughAnyGatewayAsync(level)).AsTask();
-
-    private ValueTask<T> WatchAsync<T>(Func<ValueTask<T>> call) => watch is null ? call() : watch.CallAsync(call);
-
-    private async ValueTask<FormatLevelRefusal?> RaiseThroughAnyGatewayAsync(int level)
+    private async ValueTask<ClusterInfo> DescribeAsync()
     {
-        for (int key = 0; key < MaxGatewayProbes; key++)
-        {
-            IGridManagementGrain gateway = grains.GetGrain<IGridManagementGrain>(key);
-            if ((await gateway.GetClusterInfo().ConfigureAwait(false)).SupportedFormatLevel >= level)
-                return await gateway.AsReference<IFormatLevelGrain>().RaiseFormatLevelAsync(level).ConfigureAwait(false);
-        }
+        ClusterInfo info = await grains.GetGrain<IGridManagementGrain>(0).GetClusterInfo().ConfigureAwait(false);
+        if (SupportedSilos.FindProblem(info) is { } problem)
+            throw new GridUnavailableException($"The cluster can't be used, because {problem}") { IsPermanent = true };
 
-        FrontInfo cluster = await grains.GetGrain<IFrontGrain>(0).DescribeAsync().ConfigureAwait(false);
-        return FormatLevelRefusal.Outdated(level, cluster.Silos.Select(GridAttributes.EndpointOf));
+        // Silos before version 0.8.0 raise the level only on request.
+        if (info.FormatLevel >= FormatLevels.Current)
+            return info;
+        FormatLevelRefusal? refusal =
+            await grains.GetGrain<IFormatLevelGrain>(0).RaiseFormatLevelAsync(FormatLevels.Current).ConfigureAwait(false);
+        return refusal is null
+            ? info
+            : throw new GridUnavailableException($"This client needs format level {FormatLevels.Current}, but {refusal.Reason}.");
     }
 }

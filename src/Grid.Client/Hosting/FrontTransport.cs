@@ -92,8 +92,6 @@ internal sealed class FrontTransport : IGridTransport
 
     private IEnumerable<ConnectionSlot> Connections => _fronts.Values.SelectMany(static front => front.Connections);
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _calls.RaiseFormatLevelAsync(level);
-
     public async ValueTask<ClusterInfo> GetAsync()
     {
         if (OwnClient is not null)

@@ -47,22 +47,7 @@ internal sealed class KeyspaceSettingsCalls(IServiceProvider services, OwnClient
             { Keyspace = keyspace };
         }
 
-        if (answer.Problem is { } problem)
-            throw Rejection(keyspace, problem, answer.IsConflict);
-        if (settings?.PrefixRuleText is { Length: > 0 } && answer.Settings.PrefixRuleText is null)
-        {
-            throw new GridException(
-                $"Keyspace '{keyspace}' has no prefix rules, although its other settings were changed: the responding silo does not " +
-                "support them. Upgrade all silos to version 0.4.0 or later.")
-            { Keyspace = keyspace };
-        }
-
-        return settings?.SingleShard is true && answer.Settings.SingleShard is not true
-            ? throw new GridException(
-                $"Keyspace '{keyspace}' is not kept in a single shard, although its other settings were changed: the responding silo " +
-                "does not support this. Upgrade all silos to version 0.2.0 or later.")
-            { Keyspace = keyspace }
-            : answer;
+        return answer.Problem is { } problem ? throw Rejection(keyspace, problem, answer.IsConflict) : answer;
     }
 
     public async ValueTask<IndexDefinition[]> GetIndexesAsync(string keyspace, CancellationToken cancellation)

@@ -215,15 +215,14 @@ internal sealed class KeyspaceCalls
     /// <param name="state">State for the reader.</param>
     /// <param name="options">The call's options.</param>
     /// <param name="token">Cancels the call.</param>
-    /// <param name="formatLevel">See <see cref="CallSettings.FormatLevel"/>.</param>
     /// <param name="recipient">The caller, if the command must be withdrawn or resolved instead of being canceled.</param>
     /// <param name="order">See <see cref="PendingOperation.Order"/>.</param>
     public ValueTask<T> Command<T>(
         ReadOnlySpan<byte> key, Operation command, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
-        int formatLevel = 0, IRecipient? recipient = null, OrderContext? order = null)
+        IRecipient? recipient = null, OrderContext? order = null)
     {
         Checks.Command(command.Value);
-        return Call(key, ref command, reader, state, options, token, formatLevel, recipient, order);
+        return Call(key, ref command, reader, state, options, token, recipient, order);
     }
 
     /// <summary>Starts a multi-key read or delete.</summary>
@@ -339,11 +338,11 @@ internal sealed class KeyspaceCalls
 
     private ValueTask<T> Call<T>(
         ReadOnlySpan<byte> key, ref Operation data, ResultReader<T> reader, object? state, in CallOptions options, CancellationToken token,
-        int formatLevel = 0, IRecipient? recipient = null, OrderContext? order = null)
+        IRecipient? recipient = null, OrderContext? order = null)
     {
         Checks.Key(key);
         data.Key = key;
-        CallSettings settings = Settings(options) with { FormatLevel = formatLevel };
+        CallSettings settings = Settings(options);
         if (token.IsCancellationRequested)
             return ValueTask.FromCanceled<T>(token);
         var call = SingleOperation<T>.Rent(

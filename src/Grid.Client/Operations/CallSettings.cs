@@ -15,9 +15,6 @@ internal readonly record struct CallSettings(Durability Durability, ReadMode Rea
     /// <summary>Whether the call is a bulk write, whose timeout restarts whenever a shard makes progress with it.</summary>
     public bool IsBulk { get; init; }
 
-    /// <summary>The format level that the cluster must have before the call is sent, or 0 if the call's kind alone determines it.</summary>
-    public int FormatLevel { get; init; }
-
     /// <summary>The settings for a request to the primary. A local read that no local copy can serve becomes linearizable.</summary>
     public CallSettings ForPrimary => ReadMode == ReadMode.Local ? this with { ReadMode = ReadMode.Linearizable } : this;
 

@@ -15,9 +15,6 @@ internal sealed class AdmissionQueue(OperationDispatcher dispatcher, Outstanding
     private long _bytes;
     private long _earliestDeadlineMs = long.MaxValue;
 
-    /// <summary>Whether the last admission stopped at a call that needs a higher format level.</summary>
-    private bool _awaitsFormatLevel;
-
     /// <summary>Guards the queue. Changes of the routing and of the shard count hold it too. Taken before a pipeline's lock.</summary>
     public Lock Lock { get; } = new();
 
@@ -121,21 +118,8 @@ internal sealed class AdmissionQueue(OperationDispatcher dispatcher, Outstanding
         {
             if (dispatcher.Cluster.Shards?.Pipelines is not { } pipelines || !dispatcher.Rerouting.TryCompleteSwitch(pipelines))
                 return;
-            _awaitsFormatLevel = false;
             while (_calls.TryPeek(out QueuedCall call))
             {
-                if (!call.Operation.IsOver && dispatcher.FormatLevel.Blocks(call.Operation))
-                {
-                    if (dispatcher.FormatLevel.Request(call.Operation) is not { } refusal)
-                    {
-                        _awaitsFormatLevel = true;
-                        return;
-                    }
-
-                    Fail(_calls.Dequeue(), refusal);
-                    continue;
-                }
-
                 if (!call.Operation.IsOver && !TryStart(call, pipelines))
                     return;
                 call.Request.Release();
@@ -213,7 +197,6 @@ internal sealed class AdmissionQueue(OperationDispatcher dispatcher, Outstanding
     private GridException TimedOut(PendingOperation operation) =>
         dispatcher.ShardCount == 0 ? dispatcher.Cluster.NotResponding(operation.Settings.TimeoutMs)
         : dispatcher.Rerouting.IsSwitching ? RoutingTracker.RoutingIsChanging(operation)
-        : _awaitsFormatLevel ? dispatcher.FormatLevel.Missing(operation)
         : NoCapacity(operation);
 
     private GridTimeoutException NoCapacity(PendingOperation operation) => new(

@@ -16,7 +16,7 @@ namespace Grid.Client.Pipelines;
 /// without applying it. The client also polls the count while a shard is failing.</item>
 /// <item>Each shard's epoch and batch numbers. A rejection carries the shard's lineage; see <see cref="ShardEpoch"/>.</item>
 /// <item>The client id, by which shards deduplicate operations. The client takes a new id when the shard count changes.</item>
-/// <item>The routing of keyspaces and the format level. Shards reject operations that rely on outdated ones.</item>
+/// <item>The routing of keyspaces. Shards reject operations that rely on an outdated one.</item>
 /// <item>The locations of the primaries. This hint only saves a hop and is refreshed every second while in use.</item>
 /// </list>
 /// </remarks>
@@ -152,6 +152,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
         if (SiloStart is { IsOver: false } start)
             return start.CreateError();
         Exception? fault = _lastFault;
+        if (fault is GridUnavailableException { IsPermanent: true })
+            return new GridUnavailableException(fault.Message, fault) { IsPermanent = true };
         return new GridUnavailableException(
             $"The cluster did not respond within {timeoutMs} ms, so nothing was sent. Check that a silo with AddGrid() is running and " +
             $"reachable from this host. {fault?.Message}", fault);
@@ -227,7 +229,6 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
     private ShardSet CreateShards(ClusterInfo info)
     {
         dispatcher.Rerouting.Reset(info);
-        dispatcher.FormatLevel.Reset(info.FormatLevel);
         _entities ??= new EntityKeyspaces(info.IgnoredColumns);
         return new ShardSet(dispatcher, info, NewClientId);
     }

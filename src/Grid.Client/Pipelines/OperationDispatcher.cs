@@ -45,7 +45,6 @@ internal sealed class OperationDispatcher : IAsyncDisposable
         Cluster = new ClusterTracker(this, source, random);
         Detours = new ReadDetours(this);
         Rerouting = new RoutingTracker(this, Admission);
-        FormatLevel = new FormatLevelGate(source, Clock, work, Admission.Admit);
         _timer = new TickTimer(time, Tick, () => Capacity.IsUnused && Admission.IsEmpty);
         Calls.Meter.Observe(() => Capacity.Used);
     }
@@ -70,8 +69,6 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     public RoutingTracker Rerouting { get; }
 
     public ReadDetours Detours { get; }
-
-    public FormatLevelGate FormatLevel { get; }
 
     public StartOrder Order { get; } = new();
 
@@ -129,9 +126,6 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <exception cref="GridUnavailableException">The cluster did not respond within <paramref name="timeoutMs"/>.</exception>
     public ValueTask OpenAsync(int timeoutMs, CancellationToken token) => Outages.OpenAsync(timeoutMs, token);
 
-    /// <inheritdoc cref="FormatLevelGate.HasSilosBelowAsync"/>
-    public ValueTask<bool> HasSilosBelowAsync(int level, CancellationToken token) => FormatLevel.HasSilosBelowAsync(level, token);
-
     /// <summary>Creates a second client on the same connections, whose operations are not ordered with those of this one.</summary>
     public OperationDispatcher CreateSession() => new(Options, Router, _source, Clock.Time, Work, new Random((int)(NextJitter() * int.MaxValue)));
 
@@ -174,7 +168,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
             return;
         if (Outages.TryReject(operation, data.Key))
             return;
-        bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(1, Batch.SizeOf(data));
+        bool isAdmitted = Admission.TryReserve(1, Batch.SizeOf(data));
         BeginCall(operation, data.Scope);
         if (isAdmitted)
             Cluster.Shards!.Start(operation, 0, data);
@@ -187,7 +181,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     {
         if (Outages.TryReject(operation, keys))
             return;
-        bool isAdmitted = !FormatLevel.Blocks(operation) && Admission.TryReserve(keys.Count, keys.Bytes);
+        bool isAdmitted = Admission.TryReserve(keys.Count, keys.Bytes);
         BeginCall(operation, OperationScope.Key);
         if (isAdmitted)
             Cluster.Shards!.Start(operation, keys);
@@ -264,7 +258,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Completes a read on the calling thread if this process can answer it; see <see cref="ShardSet.TryReadLocally"/>.</summary>
     private bool TryReadLocally(PendingOperation operation, in Operation data)
     {
-        if (!TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || IsClosed || FormatLevel.Blocks(operation))
+        if (!TryGetPlacement(out ShardSet? shards, out KeyspaceRouting routing) || IsClosed)
             return false;
         Order.Stamp(operation, OperationScope.Key);
         if (!shards.TryReadLocally(routing, operation, 0, data, out bool isLast))
@@ -279,7 +273,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     {
         operation.IsShardBound = true;
         Capacity.Add(operations, bytes);
-        if (!FormatLevel.Blocks(operation) && !(operation.Kind == OperationKind.Statistics ? Rerouting.IsSwitching : Admission.IsActive))
+        if (!(operation.Kind == OperationKind.Statistics ? Rerouting.IsSwitching : Admission.IsActive))
             return true;
         Capacity.Remove(operations, bytes);
         return false;

@@ -32,7 +32,7 @@ internal sealed class DirectQuery
     {
         (_calls, _shardCount) = (query.Calls, pipelines.Length);
         OperationDispatcher dispatcher = _calls.Dispatcher;
-        bool mayStart = !dispatcher.HasWaitingCalls && dispatcher.FormatLevel.Has(query.FormatLevel);
+        bool mayStart = !dispatcher.HasWaitingCalls;
         foreach (int shard in shards)
         {
             ILocalShards? local = dispatcher.Router.FindLocal(shard);

@@ -39,10 +39,7 @@ internal sealed class DuplicateSearch(KeyspaceCalls calls, string index, long id
         return page;
     };
 
-    private readonly CallSettings _settings = calls.Settings(new CallOptions { ReadMode = ReadMode.Linearizable }) with
-    {
-        FormatLevel = FormatLevels.Fourth,
-    };
+    private readonly CallSettings _settings = calls.Settings(new CallOptions { ReadMode = ReadMode.Linearizable });
 
     /// <summary>The shards that have more rows, by the value of the next one.</summary>
     private readonly PriorityQueue<(ShardPipeline Shard, Page Page), byte[]> _shards = new(ByteOrder.Instance);

@@ -46,9 +46,6 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     public async ValueTask<KeyspaceIndex> CreateAsync(IndexDefinition definition, CancellationToken token)
     {
         await _calls.Dispatcher.OpenAsync(_calls.Settings(default).TimeoutMs, token).ConfigureAwait(false);
-        if (definition.Unique is not null)
-            await ReadShardsAsync(definition.Plain.Encode(), FormatLevels.Fourth, token).ConfigureAwait(false);
-
         IndexDefinition[] stored = await Store.GetIndexesAsync(_calls.Name, token).ConfigureAwait(false);
         if (stored.FirstOrDefault(definition.HasSameMembersAs) is not { } existing || existing.Equals(definition))
             return await DeclareAsync(definition, token).ConfigureAwait(false);
@@ -110,17 +107,10 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
 
     private async ValueTask<KeyspaceIndex> BuildAsync(IndexDefinition definition, CancellationToken token)
     {
-        // During a rolling upgrade, an index with the rules of level 2 serves as far as the entries do not depend on the difference.
-        if (definition.IsExtended && Level2Format.TryEncode(definition) is { } basic
-            && await _calls.Dispatcher.HasSilosBelowAsync(FormatLevels.Extended, token).ConfigureAwait(false))
-        {
-            definition = IndexDefinition.Decode(basic);
-        }
-
-        // The first command raises the format level, which keeps out the silos that would drop the definition.
         byte[]? awaited = definition.IsExtended ? definition.Encode() : null;
-        int level = awaited is null ? 0 : FormatLevels.Extended;
-        await ReadShardsAsync(awaited, level, token).ConfigureAwait(false);
+
+        // Nothing is stored if the caller may not read the keyspace, or if a shard is unavailable.
+        await ReadShardsAsync(awaited, token).ConfigureAwait(false);
         if (IsForced)
             await Store.ForceIndexAsync(_calls.Name, definition, token).ConfigureAwait(false);
         else
@@ -129,7 +119,7 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
         (KeyspaceIndex? previous, long changedAt) = (null, 0);
         while (true)
         {
-            KeyspaceIndex index = Combine(definition.Name, await ReadShardsAsync(awaited, level, token).ConfigureAwait(false));
+            KeyspaceIndex index = Combine(definition.Name, await ReadShardsAsync(awaited, token).ConfigureAwait(false));
             if (index.IsReady)
                 return index;
             (previous, changedAt) = (index, index == previous ? changedAt : time.GetTimestamp());
@@ -162,7 +152,7 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     public async ValueTask<IReadOnlyList<KeyspaceIndex>> ListAsync(CancellationToken token)
     {
         IndexDefinition[] definitions = await Store.GetIndexesAsync(_calls.Name, token).ConfigureAwait(false);
-        List<KeyspaceIndex>?[] shards = definitions.Length == 0 ? [] : await ReadShardsAsync(null, level: 0, token).ConfigureAwait(false);
+        List<KeyspaceIndex>?[] shards = definitions.Length == 0 ? [] : await ReadShardsAsync(null, token).ConfigureAwait(false);
         return [.. definitions.Select(definition => Describe(Combine(definition.Name, shards), definition.Unique))];
     }
 
@@ -176,12 +166,11 @@ internal sealed class KeyspaceIndexes(IKeyspace keyspace)
     }
 
     /// <summary>Returns the indexes of each shard's primary, or null for a shard without entries.</summary>
-    /// <param name="awaited">A definition of format level 3. An index that it replaces is then not reported as ready.</param>
-    /// <param name="level">The format level that the cluster must have first, or 0.</param>
+    /// <param name="awaited">A definition with terms. An index that it replaces is then not reported as ready.</param>
     /// <param name="token">Cancels the call.</param>
-    private async Task<List<KeyspaceIndex>?[]> ReadShardsAsync(byte[]? awaited, int level, CancellationToken token)
+    private async Task<List<KeyspaceIndex>?[]> ReadShardsAsync(byte[]? awaited, CancellationToken token)
     {
-        CallSettings settings = _calls.Settings(default) with { FormatLevel = level };
+        CallSettings settings = _calls.Settings(default);
         await _calls.Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
         return await Send().ConfigureAwait(false);
 

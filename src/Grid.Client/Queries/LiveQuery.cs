@@ -136,7 +136,7 @@ internal sealed class LiveQuery(PreparedQuery query)
             byte[] key = Encoding.Latin1.GetBytes(text);
             using CommandBuilder command = CommandBuilder.Start("GRID.MATCH"u8).Add(key).Add(query.Encoded);
             Operation operation = new() { Kind = OperationKind.ReadCommand, Value = command.Written };
-            return query.Calls.Command(key, operation, ReadMatch, null, query.Options, token, formatLevel: query.FormatLevel);
+            return query.Calls.Command(key, operation, ReadMatch, null, query.Options, token);
         }
     }
 

@@ -10,14 +10,9 @@ namespace Grid.Client.Queries;
 /// <param name="Options">The options of each request.</param>
 /// <param name="Query">The query.</param>
 /// <param name="Encoded">Its encoding.</param>
-/// <param name="FormatLevel">The format level of the encoding.</param>
-internal sealed record PreparedQuery(KeyspaceCalls Calls, CallOptions Options, Query Query, byte[] Encoded, int FormatLevel)
+internal sealed record PreparedQuery(KeyspaceCalls Calls, CallOptions Options, Query Query, byte[] Encoded)
 {
-    /// <summary>Runs the steps that must come first, and chooses the encoding.</summary>
-    /// <remarks>
-    /// It uses format level 2 if that is exact. During a rolling upgrade it also does so if the difference is in members that no entry lacks,
-    /// or in rules that version 0.2.0 does not have: the time zone of local times, and the case of names.
-    /// </remarks>
+    /// <summary>Runs the steps that must come first, and encodes the query.</summary>
     /// <exception cref="NotSupportedException">The query exceeds a limit.</exception>
     public static async ValueTask<PreparedQuery> CreateAsync(
         KeyspaceCalls calls, CallOptions options, QueryBuilder builder, CancellationToken token)
@@ -25,20 +20,7 @@ internal sealed record PreparedQuery(KeyspaceCalls Calls, CallOptions Options, Q
         if (builder.Source is { } source)
             builder = builder.Within(await KeyFilterAsync(calls, options, source, token).ConfigureAwait(false));
         Query query = builder.Build();
-        if (Level2Format.TryEncode(query) is { } basic && (basic.IsExact || await MustServeAsync(basic).ConfigureAwait(false)))
-            return new(calls, options, query, Validated(basic.Encoded), FormatLevels.Commands);
-        return new(calls, options, query, Validated(query.Encode()), FormatLevels.Extended);
-
-        async ValueTask<bool> MustServeAsync(Level2Query basic)
-        {
-            await calls.Dispatcher.OpenAsync(calls.Settings(options).TimeoutMs, token).ConfigureAwait(false);
-            if (!await calls.Dispatcher.HasSilosBelowAsync(FormatLevels.Extended, token).ConfigureAwait(false))
-                return false;
-            Term lacksMember = Term.Or([.. basic.Assumed.Distinct().Select(static field => Term.IsNull(Term.Member(field)))]);
-            QueryBuilder lacking = new() { KeyPrefix = builder.KeyPrefix, KeySuffix = builder.KeySuffix, Filter = lacksMember, Limit = 1 };
-            return basic.Assumed.Count == 0
-                || !await QueryRun.ReadRowsAsync(calls, options, lacking.KeysOnly(), [], token).AnyAsync(token).ConfigureAwait(false);
-        }
+        return new(calls, options, query, Validated(query.Encode()));
     }
 
     /// <summary>Returns an encoded query if the shards will accept it.</summary>

@@ -55,7 +55,7 @@ internal sealed class QueryRun : IDisposable
     public static async ValueTask<QueryRun> OpenAsync(PreparedQuery query, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
-        CallSettings settings = query.Calls.Settings(query.Options) with { FormatLevel = query.FormatLevel };
+        CallSettings settings = query.Calls.Settings(query.Options);
         await query.Calls.Dispatcher.OpenAsync(settings.TimeoutMs, token).ConfigureAwait(false);
         return new QueryRun(query, settings, token);
     }

@@ -19,10 +19,6 @@ internal sealed class HeldBundles(IBundleCarrier carrier) : IShardTransport
     private async ValueTask<PooledBuffer> ReceiveAsync(ValueTask<BatchBundle> call)
     {
         BatchBundle replies = await call.ConfigureAwait(false);
-
-        // A silo of version 0.5.0 holds no call.
-        while (replies.Count == 0 && replies.Ticket != 0)
-            replies = await carrier.CollectAsync(replies.Ticket).ConfigureAwait(false);
         if (replies.Count == 1 && replies[0].Blob.Length > 0)
             return replies[0].Blob;
         replies.ReleaseReceived();

@@ -69,7 +69,7 @@ internal sealed class StoreCalls(IKeyspace keyspace)
 
     private readonly KeyspaceCalls _calls = Keyspace.Of(keyspace).Calls;
 
-    private CallSettings Settings => _calls.Settings(default) with { ReadMode = ReadMode.Linearizable, FormatLevel = FormatLevels.Fourth };
+    private CallSettings Settings => _calls.Settings(default) with { ReadMode = ReadMode.Linearizable };
 
     public async ValueTask FlushAsync(CancellationToken token)
     {
@@ -110,17 +110,8 @@ internal sealed class StoreCalls(IKeyspace keyspace)
 
     public async ValueTask<IReadOnlyList<SetAsideEntry>> ListSetAsideAsync(CancellationToken token)
     {
-        List<SetAsideEntry>[] shards;
-        try
-        {
-            shards = await AskAllAsync(Encode("GRID.STORE.LIST"u8, [.. "VALUES"u8]), ReadEntries, token).ConfigureAwait(false);
-        }
-        catch (GridCommandException error) when (error.Code == "ERR")
-        {
-            // A primary of version 0.5.0 lacks the option.
-            shards = await AskAllAsync(Encode("GRID.STORE.LIST"u8), ReadEntries, token).ConfigureAwait(false);
-        }
-
+        List<SetAsideEntry>[] shards =
+            await AskAllAsync(Encode("GRID.STORE.LIST"u8, [.. "VALUES"u8]), ReadEntries, token).ConfigureAwait(false);
         return [.. shards.SelectMany(static entries => entries).OrderBy(static entry => entry.UnsavedSince)];
     }
 
@@ -212,7 +203,7 @@ internal sealed class StoreCalls(IKeyspace keyspace)
     private ValueTask<long> WriteAsync(byte[] key, byte[] command, CancellationToken token)
     {
         Operation operation = new() { Kind = OperationKind.WriteCommand, Value = command };
-        return _calls.Command(key, operation, ReadNumber, null, default, token, FormatLevels.Fourth);
+        return _calls.Command(key, operation, ReadNumber, null, default, token);
     }
 
     private Task DelayAsync(int polls, CancellationToken token) => Task.Delay(Polling.GetDelay(polls), _calls.Dispatcher.Clock.Time, token);

@@ -32,6 +32,9 @@ internal enum CommandFamily
 /// <param name="Pushed">The number of elements that a push adds.</param>
 internal sealed record CommandShape(CommandFamily Family, byte[][] Members, bool Overwrites = false, int Pushed = 0)
 {
+    /// <summary>The index of the optional field in an <see cref="AddCommand"/>.</summary>
+    private const int AddedFieldIndex = 5;
+
     private static readonly CommandShape Other = new(CommandFamily.Other, []);
     private static readonly byte[][] WholeValue = [[]];
 
@@ -44,6 +47,8 @@ internal sealed record CommandShape(CommandFamily Family, byte[][] Members, bool
         return Encoding.ASCII.GetString(arguments[0]) switch
         {
             "GET" or "INCRBY" => new(CommandFamily.String, WholeValue),
+            "GRID.ADD" when arguments.Count > AddedFieldIndex => new(CommandFamily.Hash, Copy(arguments, AddedFieldIndex, step: 1)),
+            "GRID.ADD" => new(CommandFamily.String, WholeValue),
             "SET" => new(CommandFamily.String, WholeValue, Overwrites: true),
             "HGET" or "HMGET" or "HEXISTS" or "HSTRLEN" => new(CommandFamily.Hash, Copy(arguments, first: 2, step: 1)),
             "HSETNX" or "HINCRBY" or "HINCRBYFLOAT" => new(CommandFamily.Hash, Copy(arguments, first: 2, step: 2)),

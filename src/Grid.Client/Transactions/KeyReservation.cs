@@ -53,7 +53,6 @@ internal sealed class KeyReservation(Func<string, ClusterChannel> session, long 
         try
         {
             CommandBuilder command = CommandBuilder.Start("GRID.RESERVE"u8).Add(entry.Key).Add(owner).Add(_startedMs).Add(durationMs);
-            command.NeedsFormatLevel(FormatLevels.Extended);
             return await session(entry.Keyspace).SendAsync(CommandEffect.Read, entry.Key, command, Replies.Integer, null, default, default)
                 .ConfigureAwait(false);
         }

@@ -266,9 +266,6 @@ internal sealed class TransactionAttempt : IGridTransaction
             commands = [.. steps.Select(_writes.CommandOf), command];
         }
 
-        bool hasNewer = Array.Exists(commands, static one => one.Newer is not null);
-        if (hasNewer && !await _dispatcher.HasSilosBelowAsync(FormatLevels.Fourth, _token).ConfigureAwait(false))
-            commands = Array.ConvertAll(commands, static one => one.Upgraded);
         byte[][] replies = await SendTrialAsync(entries, commands).ConfigureAwait(false);
         lock (_lock)
         {
@@ -288,11 +285,11 @@ internal sealed class TransactionAttempt : IGridTransaction
     {
         (ClusterChannel origin, byte[] key) = (commands[^1].Origin, commands[^1].Key);
         Array.ForEach(commands, BufferedWrites.CheckRepeatable);
-        CommandBuilder trial = CommandBuilder.Start("GRID.TRY"u8).NeedsFormatLevel(FormatLevels.Extended).Add(entries.Count);
+        CommandBuilder trial = CommandBuilder.Start("GRID.TRY"u8).Add(entries.Count);
         foreach (EntryName entry in entries)
             trial.Add(entry.Keyspace).Add(entry.Key).Uses(new CallKey(entry.Keyspace, entry.Key, IsWritten: false), origin.Keyspace, key);
         foreach (RecordedCommand command in commands)
-            trial.Add(command.Origin.Keyspace).Add(command.Encoded).NeedsFormatLevel(command.FormatLevel);
+            trial.Add(command.Origin.Keyspace).Add(command.Encoded);
         return ChannelFor(origin).SendAsync(CommandEffect.Read, key, trial, Elements, null, Linearizable, _token);
     }
 

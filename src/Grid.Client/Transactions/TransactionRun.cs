@@ -116,7 +116,7 @@ internal sealed class TransactionRun(TransactionRunner runner, GridTransactionOp
         _dispatcher.Meter.OnTransactionConflict(conflict.Keyspace);
         if (!MayRetry)
             throw GaveUp(conflict);
-        if (++_conflicts >= TransactionRunner.OptimisticAttempts && _reservation is null && await runner.CanReserveAsync(token))
+        if (++_conflicts >= TransactionRunner.OptimisticAttempts && _reservation is null)
             _reservation = await runner.TakeTurnAsync(options.Timeout - Elapsed, token) ?? throw GaveUp(conflict);
         if (_reservation is not null)
             await _reservation.RenewAsync([conflict, .. attempt.Reads.Select(EntryName.Of)], duration, token);

@@ -37,10 +37,6 @@ internal sealed class TransactionRunner(OperationDispatcher dispatcher, IGridSer
         return MeasureAsync(body, options, token);
     }
 
-    /// <summary>Returns false if silos of an older version prevent reservations.</summary>
-    public async ValueTask<bool> CanReserveAsync(CancellationToken token) =>
-        !await _session.Value.HasSilosBelowAsync(FormatLevels.Extended, token).ConfigureAwait(false);
-
     /// <summary>Waits until a transaction may reserve keys. It must then call <see cref="EndTurn"/>.</summary>
     /// <returns>Null after the timeout.</returns>
     public async Task<KeyReservation?> TakeTurnAsync(TimeSpan timeout, CancellationToken token) =>

@@ -77,10 +77,10 @@ internal sealed class WriteRun(CommandFamily family, int start)
     };
 
     /// <summary>Returns a command that writes the sum of an increment, or null for another write.</summary>
-    /// <remarks>A serialized number has other arithmetic than its text, so it gets none.</remarks>
+    /// <remarks>A serialized number has other arithmetic than its text, so <c>GRID.ADD</c> gets none.</remarks>
     private static byte[]? StandInFor(RecordedCommand write, in RespValue sum)
     {
-        if (write.Newer is not null || write.Encoded.AsSpan(0, write.Encoded[0] + 1).IndexOf("INCRBY"u8) < 0)
+        if (write.Encoded.AsSpan(0, write.Encoded[0] + 1).IndexOf("INCRBY"u8) < 0)
             return null;
         CommandArguments arguments = CommandArguments.Parse(write.Encoded, []);
         ReadOnlySpan<byte> text = sum.Type == RespType.Integer ? NumberText.Format(sum.Number, new byte[NumberText.MaxLength]) : sum.Text;

@@ -14,7 +14,7 @@ internal sealed class AcrossCommand(CommandContext context, KeyAccess access)
     private readonly List<Entry> _opened = [];
 
     public static CommandSpec Spec { get; } =
-        new("GRID.ACROSS", 2, KeyAccess.None, Run) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended };
+        new("GRID.ACROSS", 2, KeyAccess.None, Run) { CanWrite = true, Keys = (0, 0, 1) };
 
     public Entry Open(ReadOnlySpan<byte> qualified)
     {

@@ -22,8 +22,8 @@ internal static class BatchCommands
 
         // The keys are in several keyspaces and in nested commands, so the sender chooses the shard.
         new("GRID.BATCH", -3, KeyAccess.None, Batch) { CanWrite = true, Keys = (0, 0, 1) },
-        new("GRID.MULTI", -3, KeyAccess.None, Multi) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
-        new("GRID.TRY", -4, KeyAccess.None, Try) { Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
+        new("GRID.MULTI", -3, KeyAccess.None, Multi) { CanWrite = true, Keys = (0, 0, 1) },
+        new("GRID.TRY", -4, KeyAccess.None, Try) { Keys = (0, 0, 1) },
         AcrossCommand.Spec,
         TurnCommand.Spec,
         .. PriorityCommands.All,

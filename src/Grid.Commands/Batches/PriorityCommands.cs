@@ -22,8 +22,8 @@ internal static class PriorityCommands
 
     public static CommandSpec[] All =>
     [
-        new("GRID.RESERVE", 5, KeyAccess.Read, Reserve) { FormatLevel = FormatLevels.Extended },
-        new("GRID.PRIORITY", 3, KeyAccess.None, Prioritize) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
+        new("GRID.RESERVE", 5, KeyAccess.Read, Reserve),
+        new("GRID.PRIORITY", 3, KeyAccess.None, Prioritize) { CanWrite = true, Keys = (0, 0, 1) },
     ];
 
     /// <summary><c>GRID.RESERVE key owner started duration</c> replies with the start time, or 0 for none. A new owner passes 0.</summary>

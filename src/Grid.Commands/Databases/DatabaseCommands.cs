@@ -32,7 +32,7 @@ internal static class DatabaseCommands
     ];
 
     private static CommandSpec Define(string name, int arity, KeyAccess access, CommandHandler handler) =>
-        new(Prefix + name, arity, access, handler) { Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended };
+        new(Prefix + name, arity, access, handler) { Keys = (0, 0, 1) };
 
     private static string[] Keyspaces(CommandArguments arguments)
     {
@@ -161,7 +161,7 @@ internal static class DatabaseCommands
                 throw TooLargeToSwap(context.Transaction);
         }
 
-        KeyCommands.TryMove(context, moved, copied, replaces: true);
+        KeyCommands.TryMove(moved, copied, replaces: true);
         if (type == EntryType.String)
             moved.SetString(value);
         Collection? copy = source is null ? null : moved.FindOrCreate(type!.Value);

@@ -16,8 +16,8 @@ internal static class FollowCommands
 
     public static CommandSpec[] All =>
     [
-        new("GRID.FENCE", 6, KeyAccess.None, Fence) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
-        new("GRID.FOLLOW", -10, KeyAccess.None, Follow) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended },
+        new("GRID.FENCE", 6, KeyAccess.None, Fence) { CanWrite = true, Keys = (0, 0, 1) },
+        new("GRID.FOLLOW", -10, KeyAccess.None, Follow) { CanWrite = true, Keys = (0, 0, 1) },
         new("GRID.FILL", 2, KeyAccess.Write, Fill) { Keys = (0, 0, 1) },
         new("GRID.MERGE", 1, KeyAccess.Write, Merge) { Keys = (0, 0, 1) },
     ];

@@ -25,7 +25,7 @@ internal static class GeoCommands
         Radius("GEORADIUS_RO", GeoSyntax.Radius, canStore: false),
         Radius("GEORADIUSBYMEMBER", GeoSyntax.RadiusByMember, canStore: true),
         Radius("GEORADIUSBYMEMBER_RO", GeoSyntax.RadiusByMember, canStore: false),
-    }.Select(static command => command with { FormatLevel = FormatLevels.Extended });
+    };
 
     private static CommandSpec Radius(string name, GeoSyntax syntax, bool canStore) =>
         new(name, -GeoQuery.FirstOptionOf(syntax), KeyAccess.Read, (c, a) => Search(c, a, syntax, canStore))

@@ -54,9 +54,6 @@ internal struct Hash
     /// <exception cref="CommandException">The key has another type.</exception>
     public static Hash Open(CommandContext context, ReadOnlySpan<byte> key) => new(context, context.Open(key));
 
-    /// <summary>Ends the call unless the cluster can store the <see cref="ExpiringHashLayout"/>.</summary>
-    public static void DemandExpiry(CommandContext context) => context.DemandFormatLevel(FormatLevels.Extended, "The expiry of hash fields");
-
     /// <summary>Returns the field and value at the rank of a field's item.</summary>
     public readonly Item At(long rank) => CanExpire ? ExpiringHashLayout.ToPlain(Items![rank]) : Items![rank];
 
@@ -188,7 +185,6 @@ internal struct Hash
     /// <summary>Rewrites the hash in the other layout. Its fields keep their ranks, because there are no time items yet.</summary>
     private void AllowExpiry()
     {
-        DemandExpiry(_context);
         PooledBuffer copy = Transaction.Scratch.Buffer();
         Transaction.Spend(2 * Count);
         for (long rank = 0; rank < Count; rank++)

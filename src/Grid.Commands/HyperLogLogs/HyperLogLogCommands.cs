@@ -14,9 +14,9 @@ internal static class HyperLogLogCommands
 
     public static CommandSpec[] All =>
     [
-        new("PFADD", -2, KeyAccess.Write, Add) { FormatLevel = FormatLevels.Extended },
-        new("PFCOUNT", -2, KeyAccess.Read, Count) { FormatLevel = FormatLevels.Extended, Keys = (1, -1, 1) },
-        new("PFMERGE", -2, KeyAccess.Read | KeyAccess.Write, Merge) { FormatLevel = FormatLevels.Extended, Keys = (1, -1, 1) },
+        new("PFADD", -2, KeyAccess.Write, Add),
+        new("PFCOUNT", -2, KeyAccess.Read, Count) { Keys = (1, -1, 1) },
+        new("PFMERGE", -2, KeyAccess.Read | KeyAccess.Write, Merge) { Keys = (1, -1, 1) },
     ];
 
     private static void Add(CommandContext context, CommandArguments arguments)

@@ -11,9 +11,6 @@ internal static class KeyCommands
 {
     private const int MaxEmbeddedStringBytes = 44;
 
-    /// <summary>The size from which copying a collection is so slow that renaming it raises the format level.</summary>
-    private const int MinRaisingBytes = 1 << 20;
-
     public static CommandSpec[] All =>
     [
         new("DEL", -2, KeyAccess.Delete, Delete) { Keys = (1, -1, 1) },
@@ -59,7 +56,7 @@ internal static class KeyCommands
         Entry source = context.Open(arguments[1]), destination = context.Open(arguments[2]);
         if (!source.Exists)
             throw new CommandException("ERR no such key");
-        return source != destination && TryMove(context, source, destination, replaces);
+        return source != destination && TryMove(source, destination, replaces);
     }
 
     /// <summary><c>COPY source destination [KEYSPACE name] [REPLACE]</c>. The RESP port translates <c>DB</c> to <c>KEYSPACE</c>.</summary>
@@ -87,7 +84,7 @@ internal static class KeyCommands
     {
         Entry source = context.Open(arguments[1]);
         Entry destination = OpenDestination(context, source, arguments.Keyspace(2, context.Keyspace), arguments[1]);
-        context.Reply.Integer(TryMove(context, source, destination, replaces: false));
+        context.Reply.Integer(TryMove(source, destination, replaces: false));
     }
 
     private static Entry OpenDestination(CommandContext context, Entry source, string keyspace, ReadOnlySpan<byte> key)
@@ -97,27 +94,16 @@ internal static class KeyCommands
         return destination != source ? destination : throw new CommandException("ERR source and destination objects are the same");
     }
 
-    /// <summary>Moves a value and its expiry. Strings are copied, and so are collections between shards or below format level 3.</summary>
-    internal static bool TryMove(CommandContext context, Entry source, Entry destination, bool replaces)
+    /// <summary>Moves a value and its expiry. Strings are copied, and so are collections between shards.</summary>
+    internal static bool TryMove(Entry source, Entry destination, bool replaces)
     {
-        if (source.Type is null or EntryType.String || (destination.Exists && !replaces) || !CanMove(context, source, destination))
+        if (source.Type is null or EntryType.String || (destination.Exists && !replaces) || !CanMove(source, destination))
             return TryCopy(source, destination, replaces) && source.Delete();
         destination.TakeCollection(source);
         return true;
     }
 
-    private static bool CanMove(CommandContext context, Entry source, Entry destination)
-    {
-        long storedBytes = source.MovableBytes;
-        if (source.Shard != destination.Shard)
-            return storedBytes == 0;
-
-        // A copy of this size might not even reach the end of the call, where the engine would ask for the level.
-        if (storedBytes > Transaction.MaxCreatedBytes / 2)
-            context.DemandFormatLevel(FormatLevels.Extended, "Moving a collection of this size");
-        return storedBytes == 0
-            || (storedBytes >= MinRaisingBytes ? context.TryUseFormatLevel(FormatLevels.Extended) : context.HasFormatLevel(FormatLevels.Extended));
-    }
+    private static bool CanMove(Entry source, Entry destination) => source.Shard == destination.Shard || source.MovableBytes == 0;
 
     /// <summary>Copies a value and its expiry. The log carries the whole value, so the limits on a call's changes apply.</summary>
     private static bool TryCopy(Entry source, Entry destination, bool replaces)

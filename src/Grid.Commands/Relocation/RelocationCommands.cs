@@ -42,7 +42,7 @@ internal sealed class RelocationCommands(RelocationCommands.ShardOfKey shardOf)
     ];
 
     private static CommandSpec Define(string name, int arity, CommandHandler handler) =>
-        new(name, arity, KeyAccess.None, handler) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Fourth };
+        new(name, arity, KeyAccess.None, handler) { CanWrite = true, Keys = (0, 0, 1) };
 
     private static KeyRelocation Authorize(CommandContext context, CommandArguments arguments) =>
         context.Transaction.Fence.BeginRelocation(Encoding.UTF8.GetString(arguments[1]));

@@ -24,8 +24,8 @@ internal static class PlainWrites
     public static CommandSpec[] All =>
     [
         new(SetName, 7, KeyAccess.Write, Execute),
-        new(DeleteName, 4, KeyAccess.Delete, Execute) { FormatLevel = FormatLevels.Fourth },
-        new(IncrementName, 5, KeyAccess.Read | KeyAccess.Write, Execute) { FormatLevel = FormatLevels.Fourth },
+        new(DeleteName, 4, KeyAccess.Delete, Execute),
+        new(IncrementName, 5, KeyAccess.Read | KeyAccess.Write, Execute),
     ];
 
     /// <summary>Appends the command for a set, a delete or an increment.</summary>

@@ -80,7 +80,6 @@ internal static class StoreCommands
         return new CommandSpec($"GRID.STORE.{kind.ToString().ToUpperInvariant()}", arity, access, Request)
         {
             Keys = hasKey ? (1, 1, 1) : (0, 0, 1),
-            FormatLevel = FormatLevels.Fourth,
         };
 
         void Request(CommandContext context, CommandArguments arguments)

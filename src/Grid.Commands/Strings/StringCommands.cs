@@ -9,11 +9,8 @@ namespace Grid.Commands.Strings;
 /// <summary>Commands for strings and the counters that they hold.</summary>
 internal static class StringCommands
 {
-    /// <summary>The length from which only the changed parts of a string are logged, if the cluster has the format level.</summary>
+    /// <summary>The length from which only the changed parts of a string are logged.</summary>
     private const int MinPatchedBytes = 1 << 10;
-
-    /// <summary>The length from which logging the whole string is so slow that a change to a part raises the format level.</summary>
-    private const int MinRaisingBytes = 64 << 10;
 
     public static CommandSpec[] All =>
     [
@@ -59,8 +56,7 @@ internal static class StringCommands
         (int length, int maxLength) = (entry.StringLength, context.Transaction.Store.Options.ValueBytesMax);
         if (offset > maxLength - part.Length)
             throw new CommandException($"ERR string exceeds maximum allowed size ({maxLength} bytes)");
-        bool beginsPatch = length >= MinPatchedBytes && entry.IsUnchangedString && !context.Transaction.NeedsWholeValue(entry)
-            && (length >= MinRaisingBytes ? context.TryUseFormatLevel(FormatLevels.Extended) : context.HasFormatLevel(FormatLevels.Extended));
+        bool beginsPatch = length >= MinPatchedBytes && entry.IsUnchangedString && !context.Transaction.NeedsWholeValue(entry);
         entry.WriteString((int)offset, part, beginsPatch);
         return Math.Max(length, (int)offset + part.Length);
     }

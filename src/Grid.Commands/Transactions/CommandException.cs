@@ -28,8 +28,9 @@ internal sealed class CommandException(string message) : Exception(message)
         new($"ERR unknown subcommand or wrong number of arguments for '{Quote(subcommand)}'. Try {command} HELP.");
 
     /// <summary>Creates the error for a key of another shard that the call cannot use.</summary>
-    public static CommandException CrossShard(string reason = "A key's keyspace is changing its routing. Retry the call") =>
-        new($"CROSSSLOT Keys in request don't hash to the same slot. {reason}") { IsFatal = true };
+    public static CommandException CrossShard() =>
+        new("CROSSSLOT Keys in request don't hash to the same slot. A key's keyspace is changing its routing. Retry the call")
+        { IsFatal = true };
 
     /// <summary>Creates the error that ends a void evaluation. It never reaches a client.</summary>
     public static CommandException NotFetched() => new("TRYAGAIN The call runs again with the keys of other shards") { IsFatal = true };
@@ -40,15 +41,6 @@ internal sealed class CommandException(string message) : Exception(message)
     public static CommandException ResultTooLarge() => Limit(
         $"the collections that one call creates can have at most {Transaction.MaxCreatedBytes >> 20} MiB; build a larger one in several " +
         "calls and RENAME it");
-
-    /// <summary>Creates the error for a feature above the cluster's format level.</summary>
-    /// <param name="level">The level that the feature needs.</param>
-    /// <param name="feature">The subject of the message.</param>
-    /// <param name="problem">The reason why the level cannot be raised, or null if it is being raised.</param>
-    public static CommandException FormatLevel(int level, string feature, string? problem) => new(problem is null
-        ? $"TRYAGAIN {feature} needs format level {level}, which the cluster is now adopting. Retry the command"
-        : $"ERR {feature} needs format level {level}, but {problem}")
-    { IsFatal = true };
 
     /// <summary>Returns the start of a user's bytes as text for a message.</summary>
     public static string Quote(ReadOnlySpan<byte> text) => Encoding.UTF8.GetString(text[..Math.Min(text.Length, MaxQuotedBytes)]);

@@ -23,8 +23,6 @@ internal static class CollectionLoader
     /// <exception cref="MalformedException">An item is invalid or exists already. Other items may have been added.</exception>
     public static void Add(CommandContext context, Collection collection, EntryType type, ReadOnlySpan<byte> packed)
     {
-        if (type == ExpiringHashLayout.Type)
-            Hash.DemandExpiry(context);
         for (SpanReader items = new(packed); items.Remaining > 0;)
         {
             Item item = Item.Read(ref items);

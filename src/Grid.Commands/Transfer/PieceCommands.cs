@@ -70,8 +70,8 @@ internal static class PieceCommands
         if (!EntryPieces.TryLoad(context, piece, entry, staged, isTrusted: false))
         {
             throw new CommandException(
-                $"ERR the load of the collection '{CommandException.Quote(entry.Key)}' was interrupted: its earlier pieces have expired, " +
-                "or were changed during an upgrade. Load it again");
+                $"ERR the load of the collection '{CommandException.Quote(entry.Key)}' was interrupted: its earlier pieces have expired. " +
+                "Load it again");
         }
 
         if (keepsExisting && piece.IsLast)
@@ -82,27 +82,17 @@ internal static class PieceCommands
         staged.SetExpiry(context.NowMs + Transaction.StagedLifetimeMs);
     }
 
-    /// <summary>
-    /// <c>GRID.UNLOAD key load</c> frees the staged pieces of an abandoned load at once. It replies with whether loads are staged; if not,
-    /// the pieces are in the key's entry.
-    /// </summary>
+    /// <summary><c>GRID.UNLOAD key load</c> frees the staged pieces of an abandoned load at once.</summary>
+    /// <remarks>It replies with 1, without which the tools of earlier versions would delete the key's entry.</remarks>
     private static void Unload(CommandContext context, CommandArguments arguments)
     {
-        bool wasStaged = OpenStaged(context, context.Open(arguments[1]), (ulong)arguments.Integer(2)).Delete();
-        context.Reply.Integer(wasStaged || context.HasFormatLevel(FormatLevels.Extended));
+        OpenStaged(context, context.Open(arguments[1]), (ulong)arguments.Integer(2)).Delete();
+        context.Reply.Integer(1);
     }
 
-    /// <returns>Null if the piece goes to the entry itself, because it is the only one or older silos cannot stage.</returns>
-    private static Entry? FindStaged(CommandContext context, Entry entry, in CollectionPiece piece)
-    {
-        if (piece is { IsFirst: true, IsLast: true } || context.Transaction.IsUnreplicated)
-            return null;
-        Entry staged = OpenStaged(context, entry, load: piece.Version);
-        return staged.Exists || context.HasFormatLevel(FormatLevels.Extended)
-            || (piece.IsFirst && context.DemandFormatLevelIfPossible(FormatLevels.Extended, "Loading a large collection"))
-            ? staged
-            : null;
-    }
+    /// <returns>Null if the piece goes to the entry itself.</returns>
+    private static Entry? FindStaged(CommandContext context, Entry entry, in CollectionPiece piece) =>
+        piece is { IsFirst: true, IsLast: true } || context.Transaction.IsUnreplicated ? null : OpenStaged(context, entry, load: piece.Version);
 
     private static Entry OpenStaged(CommandContext context, Entry entry, ulong load)
     {

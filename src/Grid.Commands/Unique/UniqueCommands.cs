@@ -16,7 +16,7 @@ internal static class UniqueCommands
 
     public static CommandSpec[] All =>
     [
-        new("GRID.UNIQUE", 4, KeyAccess.Read | KeyAccess.Scan, ListValues) { Keys = (0, 0, 0), FormatLevel = FormatLevels.Fourth },
+        new("GRID.UNIQUE", 4, KeyAccess.Read | KeyAccess.Scan, ListValues) { Keys = (0, 0, 0) },
     ];
 
     /// <summary>

@@ -46,8 +46,6 @@ internal sealed class FollowLinks(ILinkHost host, LinkEncryption encryption, Tim
     /// <exception cref="GridException">The link was not added.</exception>
     public async Task<FollowLink> AddAsync(FollowLink link)
     {
-        if (await host.RaiseFormatLevelAsync(FormatLevels.Extended).ConfigureAwait(false) is { } refusal)
-            throw new GridException($"Following needs format level {FormatLevels.Extended}, but {refusal.Reason}.");
         FollowLink added = await EncryptAsync(link).ConfigureAwait(false) with { Token = NewToken(), Run = 0, Silo = "" };
 
         // A write whose outcome was unknown can come back as a conflict with itself.

@@ -37,9 +37,6 @@ internal interface ILinkHost
     /// <summary>Counts a keyspace's entries in all shards.</summary>
     Task<long> CountAsync(string keyspace);
 
-    /// <summary>Raises the format level. Returns null if the cluster has it, and otherwise a clause with the reason.</summary>
-    Task<(string Reason, bool IsTransient)?> RaiseFormatLevelAsync(int level);
-
     /// <summary>Passes keys to another silo's <see cref="LinkEncryption.Merge"/>. Returns its keys, or null if it didn't respond.</summary>
     Task<byte[][]?> ExchangeKeysAsync(string silo, byte[][] keys);
 }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Grid.Following.Links;
 
 /// <summary>Keeps the credentials of stored links encrypted, and their keys on every silo. Thread-safe.</summary>
-/// <remarks>Silos of 0.3.0 need them in plain text, so the loop encrypts such links when the last of those silos has left.</remarks>
+/// <remarks>Version 0.3.0 stored them in plain text, so the loop encrypts such links.</remarks>
 internal sealed partial class LinkEncryption(ILinkHost host, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
@@ -13,19 +13,11 @@ internal sealed partial class LinkEncryption(ILinkHost host, TimeProvider time, 
     private readonly LinkKeys _keys = new(host.KeyFile);
     private volatile bool _isUnsaved;
 
-    /// <summary>Returns a link as it is to be stored. It stays in plain text only while the cluster has silos of 0.3.0.</summary>
-    /// <exception cref="GridUnavailableException">The versions of the silos are unknown.</exception>
+    /// <summary>Returns a link as it is to be stored.</summary>
     public async Task<FollowLink> EncryptAsync(FollowLink link)
     {
         if (!LinkKeys.IsExposed(link))
             return link;
-        if (await host.RaiseFormatLevelAsync(FormatLevels.Fourth).ConfigureAwait(false) is { } refusal)
-        {
-            return refusal.IsTransient
-                ? throw new GridUnavailableException($"The credentials cannot be encrypted now, because {refusal.Reason}. Try again.")
-                : link;
-        }
-
         await ProvideKeyAsync().ConfigureAwait(false);
         return _keys.Encrypt(link);
     }
@@ -79,8 +71,6 @@ internal sealed partial class LinkEncryption(ILinkHost host, TimeProvider time, 
     /// <summary>Encrypts a stored link without interrupting its run. Its only copy of the password must not depend on one silo.</summary>
     private async Task TryMigrateAsync(FollowLink link)
     {
-        if (await host.RaiseFormatLevelAsync(FormatLevels.Fourth).ConfigureAwait(false) is not null)
-            return;
         if (!await ProvideKeyAsync().ConfigureAwait(false))
             return;
         try

@@ -3,12 +3,6 @@ using Grid.Formats.Buffers;
 
 namespace Grid.Formats.Queries;
 
-/// <summary>A query in the form of format level 2.</summary>
-/// <param name="Encoded">The encoding.</param>
-/// <param name="IsExact">Whether it reads every entry as the original query does.</param>
-/// <param name="Assumed">The members that it reads differently if an entry lacks them.</param>
-internal sealed record Level2Query(byte[] Encoded, bool IsExact, IReadOnlyList<QueryField> Assumed);
-
 /// <summary>Converts between terms and the queries and index definitions of format level 2, which has only tests of members.</summary>
 /// <remarks>
 /// A field of that level is <c>[type] [flags] [names] [enum names]</c>. An array field stands for its elements, and here for an
@@ -22,9 +16,7 @@ internal sealed class Level2Format
     private const byte MissingIsZeroFlag = 2;
 
     private readonly List<Term> _fields = [];
-    private readonly List<QueryField> _assumed = [];
     private bool _isPossible = true;
-    private bool _isExact = true;
     private int _nodes;
     private long _characters;
 
@@ -57,7 +49,7 @@ internal sealed class Level2Format
     /// <summary>Returns the closest query of level 2, or null if there is none.</summary>
     /// <param name="query">The query.</param>
     /// <param name="omitsFilter">Whether to write only the fields of the filter, as the check of a continuation token needs.</param>
-    public static Level2Query? TryEncode(Query query, bool omitsFilter = false)
+    public static byte[]? TryEncode(Query query, bool omitsFilter = false)
     {
         Level2Format format = new();
         byte[] filter = QueryParts.Encode(buffer => format.WriteCondition(buffer, query.Filter, depth: 1));
@@ -66,7 +58,7 @@ internal sealed class Level2Format
         int[] aggregated = [.. query.Aggregated.Select(term => format.Add(term))];
         if (!format._isPossible || format._fields.Count > Query.MaxFields)
             return null;
-        byte[] encoded = QueryParts.Encode(buffer =>
+        return QueryParts.Encode(buffer =>
         {
             buffer.WriteVarInt(format._fields.Count);
             format.WriteFields(buffer);
@@ -78,14 +70,13 @@ internal sealed class Level2Format
             WriteNumbers(buffer, selected);
             WriteNumbers(buffer, aggregated);
         });
-        return new Level2Query(encoded, format._isExact, format._assumed);
     }
 
     /// <summary>Returns the closest index definition of level 2, or null if there is none.</summary>
     public static byte[]? TryEncode(IndexDefinition index)
     {
         Level2Format format = new();
-        Term[] fields = [.. index.Columns.Select(column => format.Lower(column, test: null))];
+        Term[] fields = [.. index.Columns.Select(column => format.Lower(column))];
         format._fields.AddRange(fields);
         return format._isPossible ? QueryParts.Encode(format.WriteFields) : null;
     }
@@ -166,7 +157,7 @@ internal sealed class Level2Format
             return;
         buffer.WriteByte((byte)test.Kind);
         buffer.WriteVarInt(condition.IsTest
-            ? Add(test.Operands[0], test)
+            ? Add(test.Operands[0])
             : Add(condition with { Kind = TermKind.Each, Operands = [condition.Operands[0], Term.True, test.Operands[0]] }));
         TermCodec.WriteKeys(buffer, test.Keys);
     }
@@ -187,53 +178,39 @@ internal sealed class Level2Format
         }
     }
 
-    private int Add(Term term, Term? test = null)
+    private int Add(Term term)
     {
-        Term field = Lower(term, test);
+        Term field = Lower(term);
         if (!_fields.Contains(field))
             _fields.Add(field);
         return _fields.IndexOf(field);
     }
 
-    private Term Lower(Term term, Term? test)
+    private Term Lower(Term term)
     {
         if (term is { Kind: TermKind.Member, Argument: 0 })
-            return Term.Member(Lower(term.Field!, IsAlike));
+            return Term.Member(Lower(term.Field!));
         if (term is { Kind: TermKind.Each, IsOverObject: false, Operands: [{ Kind: TermKind.Member } array, var filter, var element] }
             && filter.Equals(Term.True) && element is { Kind: TermKind.Member, Argument: 1, Field.Path: [] })
         {
-            QueryField source = Lower(array.Field!, static (step, _) => step.DefaultJson == "[]" || step.Missing == MissingValue.Zero);
-            return term with { Operands = [Term.Member(source), filter, element with { Field = Lower(element.Field, IsAlike) }] };
+            QueryField source = Lower(array.Field!);
+            return term with { Operands = [Term.Member(source), filter, element with { Field = Lower(element.Field) }] };
         }
 
         _isPossible = false;
         return term;
-
-        bool IsAlike(PathStep step, MissingValue lowered) => test is not null && StoredScalar.DefaultOf(term.Field!, step) is { } actual
-            && test.HoldsFor(OrderedKey.Of(actual)) == test.HoldsFor(
-                OrderedKey.Of(StoredScalar.DefaultOf(term.Field!, step with { Missing = lowered })!.Value));
     }
 
-    /// <param name="field">The field.</param>
-    /// <param name="isAlike">Returns whether it makes no difference if a missing step gives another value.</param>
-    private QueryField Lower(QueryField field, Func<PathStep, MissingValue, bool> isAlike)
+    private QueryField Lower(QueryField field)
     {
         PathStep[] path = [.. field.Path];
         for (int i = 0; i < path.Length; i++)
         {
             MissingValue missing = path[i].Missing == MissingValue.Zero && i == path.Length - 1 ? MissingValue.Zero : MissingValue.Null;
-            if (path[i].Missing != missing && !isAlike(path[i], missing))
-            {
-                _assumed.Add(QueryField.Of(FieldType.Json, path[..(i + 1)].Select(static step => step.Name)));
-                _isExact = false;
-            }
-
             _isPossible &= path[i].Kind != StepKind.Element;
-            _isExact &= path[i].Kind == StepKind.Member;
             path[i] = new PathStep(path[i].Name, Missing: missing);
         }
 
-        _isExact &= field.Zone is null && field.Type <= FieldType.Guid;
         return new QueryField(path, field.Type <= FieldType.Guid ? field.Type : FieldType.Number) { EnumNames = field.EnumNames };
     }
 }

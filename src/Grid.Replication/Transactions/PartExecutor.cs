@@ -171,12 +171,9 @@ internal sealed class PartExecutor(
         _answer.Clear();
     }
 
-    /// <summary>The home has seen the format level, but this silo may not have learned it yet.</summary>
     private bool IsWritable(ref BatchRun run, Participation owner)
     {
-        if (commands.Host.FormatLevel() < FormatLevels.Extended)
-            _ = commands.Host.RequestFormatLevel(FormatLevels.Extended);
-        else if (!admission.EnoughToWrite(run.Now))
+        if (!admission.EnoughToWrite(run.Now))
             run.Answer(OperationStatus.NotEnoughReplicas);
         else if (owner.Durability == TransactionFlags.Persisted && replies.WhyNotPersisted() is { } reason)
             run.AnswerNotOnDisk(reason);

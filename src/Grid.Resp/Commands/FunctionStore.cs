@@ -33,9 +33,9 @@ internal sealed class FunctionStore : ICodeSource
 
     /// <summary>Sends a command on <see cref="Keyspace"/> with the port's own permissions.</summary>
     /// <returns>The reply, which may be an error.</returns>
-    public static Task<byte[]> CallAsync(RespSession session, ReadOnlySpan<byte> key, bool isWrite, Action<CommandWriter> command, int formatLevel = 0)
+    public static Task<byte[]> CallAsync(RespSession session, ReadOnlySpan<byte> key, bool isWrite, Action<CommandWriter> command)
     {
-        ShardCall call = new(session, Keyspace, session.Server.Data.ShardOf(Keyspace, key), key, isWrite) { FormatLevel = formatLevel };
+        ShardCall call = new(session, Keyspace, session.Server.Data.ShardOf(Keyspace, key), key, isWrite);
         OperationKind kind = isWrite ? OperationKind.WriteCommand : OperationKind.ReadCommand;
         return session.CallAsync(call, new Operation { Kind = kind, Key = key, Value = RespRequest.Build(command).Encoded });
     }
@@ -109,7 +109,7 @@ internal sealed class FunctionStore : ICodeSource
     {
         if (Catalog.Libraries.FirstOrDefault(library => library.Code.AsSpan().SequenceEqual(code)) is { } known)
             return known;
-        Task<byte[]> call = CallAsync(session, Key, isWrite: false, command => command.Add("GRID.LIBRARY").Add(code), FormatLevels.Extended);
+        Task<byte[]> call = CallAsync(session, Key, isWrite: false, command => command.Add("GRID.LIBRARY").Add(code));
         return FunctionLibrary.Parse(code, RespErrors.ThrowIfError(await call.ConfigureAwait(false)));
     }
 

@@ -75,12 +75,12 @@ internal static class ScriptLoading
         return request;
     }
 
-    /// <summary>Sends an EVALSHA without the script's text. Nothing of that is stored, so it does not raise the format level.</summary>
+    /// <summary>Sends an EVALSHA without the script's text.</summary>
     private static void ForwardByHash(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
         RespServer server = session.Server;
         bool isLong = server.Scripts.Find(CommandException.Quote(arguments[1])) is { Length: >= MinHashedBytes };
-        if (!isLong || !server.Cluster.AllSilosSupport(FormatLevels.Fourth))
+        if (!isLong)
         {
             FetchAndForward(session, command, arguments, encoded);
             return;
@@ -168,10 +168,7 @@ internal static class ScriptLoading
         session.Audit("SCRIPT FLUSH");
         byte[] flushed = await CallSharedAsync(session, isWrite: true, static flush => flush.Add("FLUSH")).ConfigureAwait(false);
         await PeerRequests.AskAllAsync(session.Server, static flush => flush.Add(FlushRequest)).ConfigureAwait(false);
-
-        // A primary of version 0.2 has no shared scripts.
-        if (!flushed.AsSpan().StartsWith("-ERR unknown command"u8))
-            RespErrors.ThrowIfError(flushed);
+        RespErrors.ThrowIfError(flushed);
         reply.Ok();
     }
 

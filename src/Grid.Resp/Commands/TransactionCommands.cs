@@ -97,18 +97,10 @@ internal static class TransactionCommands
 
     private static async Task<byte[]> ReadVersionAsync(RespSession session, byte[] key)
     {
-        byte[] version = await CallAsync(session, "GRID.WATCH", key).ConfigureAwait(false);
-
-        // A primary of version 0.2 can report only that a key is missing, and not whether it has stayed so.
-        if (version.AsSpan().StartsWith("-ERR unknown command"u8))
-            version = await CallAsync(session, "GRID.VERSION", key).ConfigureAwait(false);
-        return new RespReader(RespErrors.ThrowIfError(version)).Read().Text.ToArray();
-    }
-
-    private static Task<byte[]> CallAsync(RespSession session, string name, byte[] key)
-    {
         string keyspace = session.State.Keyspace;
         ShardCall call = new(session, keyspace, session.Server.Data.ShardOf(keyspace, key), key, isWrite: false);
-        return ShardCommands.CallAsync(session, call, key, RespRequest.Build(command => command.Add(name).Add(key)));
+        RespRequest watch = RespRequest.Build(command => command.Add("GRID.WATCH").Add(key));
+        byte[] version = await ShardCommands.CallAsync(session, call, key, watch).ConfigureAwait(false);
+        return new RespReader(RespErrors.ThrowIfError(version)).Read().Text.ToArray();
     }
 }

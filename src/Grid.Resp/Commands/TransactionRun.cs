@@ -127,13 +127,11 @@ internal sealed class TransactionRun
                 batch.Add(step.Keyspace, step.Request);
         }
 
-        (RespRequest request, int level) = batch.Encode(_session.Server.FormatLevel);
-        level = _steps.Select(static step => step.IsAtShard ? step.Command.Spec!.FormatLevel : 0).Append(level).Max();
+        RespRequest request = batch.Encode();
         ShardCall call = new(_session, keyspace, _session.Server.Data.ShardOf(keyspace, key), key, isWrite)
         {
             Command = "EXEC",
             IsBarrier = true,
-            FormatLevel = level,
         };
         PrepareForGroup(call);
         return ShardCommands.CallAsync(_session, call, key, request);

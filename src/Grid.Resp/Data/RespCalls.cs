@@ -76,7 +76,7 @@ internal sealed class RespCalls(
 
         // A script must have time to finish, or to report that it could not.
         int timeoutMs = call.IsBarrier ? (int)Math.Min((long)_call.TimeoutMs + maxScriptMs(), int.MaxValue) : _call.TimeoutMs;
-        CallSettings settings = _call with { FormatLevel = call.FormatLevel, TimeoutMs = timeoutMs };
+        CallSettings settings = _call with { TimeoutMs = timeoutMs };
         string? command = call.Command.Length > 0 ? call.Command : GridSpans.CommandOf(operation);
         pending.Begin(dispatcher.Calls, call.Keyspace, operation.Kind, settings, null, CancellationToken.None, command: command);
         pending.Order = call.IsIndependent ? OrderContext.Independent : call.Session.State.Order;

@@ -9,9 +9,6 @@ internal interface IRespCluster
     /// <summary>Whether a silo is left out of requests for now, although its connections may still be open.</summary>
     bool HasSuspendedSilos { get; }
 
-    /// <summary>Returns whether every silo is known to support a format level, even if the cluster has not been raised to it.</summary>
-    bool AllSilosSupport(int formatLevel);
-
     /// <summary>Returns this silo's share of the data.</summary>
     SiloUsage GetUsage();
 

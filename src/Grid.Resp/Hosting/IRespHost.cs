@@ -11,9 +11,6 @@ internal interface IRespHost
     /// <summary>The current settings.</summary>
     IRespSettings Settings { get; }
 
-    /// <summary>The format level of the cluster, as far as this silo knows.</summary>
-    int FormatLevel { get; }
-
     /// <summary>The current users.</summary>
     UserTable Users { get; }
 

@@ -31,7 +31,6 @@ internal static class GroupCommand
     {
         CanWrite = true,
         Keys = (0, 0, 1),
-        FormatLevel = FormatLevels.Extended,
     };
 
     /// <summary>Returns the indexes of the commands that an encoded error names, or null if it concerns the whole group.</summary>

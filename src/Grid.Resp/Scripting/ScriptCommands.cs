@@ -59,7 +59,6 @@ internal sealed class ScriptCommands
         {
             CanWrite = canWrite,
             IsGroupable = true,
-            FormatLevel = form == ScriptForm.Library ? FormatLevels.Extended : 0,
             KeyFinder = ArgumentParsing.CountedKeys(countIndex: 2),
         };
 

@@ -18,7 +18,7 @@ internal static class ScriptReads
     private const int OverheadBytes = 16;
 
     public static CommandSpec Command { get; } =
-        new("GRID.READS", 2, KeyAccess.None, Run) { CanWrite = true, Keys = (0, 0, 1), FormatLevel = FormatLevels.Extended };
+        new("GRID.READS", 2, KeyAccess.None, Run) { CanWrite = true, Keys = (0, 0, 1) };
 
     private static void Run(CommandContext context, CommandArguments arguments)
     {

@@ -28,7 +28,7 @@ internal static class SharedScripts
         if (arguments.Is(1, "FLUSH"u8))
             context.Reply.Integer(entry.Delete());
         else if (arguments.Is(1, "ADD"u8) && arguments.Count == 4)
-            context.Reply.Integer(context.DemandFormatLevelIfPossible(FormatLevels.Extended, "SCRIPT LOAD") && Add(context, entry, arguments));
+            context.Reply.Integer(Add(context, entry, arguments));
         else if (!arguments.Is(1, "GET"u8) || arguments.Count != 3)
             throw CommandException.Syntax();
         else if (entry.Find(EntryType.Hash) is { } scripts && scripts.TryGet(arguments[2], out ReadOnlySpan<byte> text))

@@ -81,7 +81,7 @@ internal sealed class CallGroup : ShardCall
         // A unique index or a database would check only the net changes.
         KeyspaceRouting routing = server.Local.Routing;
         bool hasConstraints = routing.FindBacked(call.Keyspace) is not null || routing.Unique?.Of(call.Keyspace) is [_, ..];
-        return !hasConstraints && server.FormatLevel >= Math.Max(FormatLevels.Extended, call.FormatLevel) && !server.Local.IsEverything;
+        return !hasConstraints && !server.Local.IsEverything;
     }
 
     /// <summary>Returns a group of the first calls, or null if they would end as soon one by one.</summary>

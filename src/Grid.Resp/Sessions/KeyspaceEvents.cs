@@ -92,17 +92,6 @@ internal sealed class DatabaseEvents(int database, string keyspace, RespServer s
     private async Task<ChangePosition> StartAsync()
     {
         ClusterChannel channel = ClusterChannel.Of(server.Data.GetKeyspace(keyspace));
-        try
-        {
-            // A command that needs the format level raises it.
-            CommandBuilder probe = CommandBuilder.Start("EXISTS"u8).Add(ShardCommands.NoKey).NeedsFormatLevel(FormatLevels.Extended);
-            await channel.SendAsync(CommandEffect.Read, ShardCommands.NoKey, probe, Replies.Flag, null, default, default).ConfigureAwait(false);
-        }
-        catch (GridException)
-        {
-            // While older silos prevent the level, the events name effects instead of commands.
-        }
-
         return await Watching.NowAsync(channel.Calls, default, default, withEvents: true).ConfigureAwait(false);
     }
 

@@ -42,7 +42,7 @@ internal static class RespErrors
     /// <summary>Returns whether a reply reports a write with an unknown outcome.</summary>
     public static bool IsIndeterminate(ReadOnlySpan<byte> reply) => reply.StartsWith("-INDETERMINATE"u8);
 
-    /// <summary>Returns whether a reply reports that a call cannot use several shards, as while silos of version 0.2 are running.</summary>
+    /// <summary>Returns whether a reply reports that a call cannot use several shards, as while a keyspace changes its routing.</summary>
     public static bool IsCrossShard(ReadOnlySpan<byte> reply) => reply.StartsWith("-CROSSSLOT"u8);
 
     /// <summary>Returns the message of an error reply, or null for any other reply.</summary>

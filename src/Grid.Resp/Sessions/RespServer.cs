@@ -55,9 +55,6 @@ internal sealed partial class RespServer(
 
     public IRespSettings Options => host.Settings;
 
-    /// <summary>The format level of the cluster, as far as this silo knows.</summary>
-    public int FormatLevel => host.FormatLevel;
-
     public UserTable Users => host.Users;
 
     public IAuditLog Audit => host.Audit;

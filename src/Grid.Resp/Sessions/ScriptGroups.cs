@@ -23,7 +23,7 @@ internal sealed record ScriptLine(string Keyspace, UInt128 Hash, ulong Principal
     {
         RespServer server = call.Session.Server;
         bool isScript = arguments.Is(0, "EVAL"u8) || Ascii.Equals(arguments[0], ScriptCommands.ByHash);
-        if (!call.SpansShards || call.HasTrackedScript || !isScript || server.FormatLevel < FormatLevels.Extended)
+        if (!call.SpansShards || call.HasTrackedScript || !isScript)
             return null;
         long bytes = 0;
         for (int i = 0; i < arguments.Count; i++)

@@ -67,9 +67,6 @@ internal class ShardCall(RespSession session, string keyspace, int shard, ReadOn
     /// <summary>The version of the mutation that the call has made at its shard, or 0 if none is known.</summary>
     public ulong WrittenVersion { get; set; }
 
-    /// <summary>The format level that the cluster must have before it is sent, or 0 if it needs no more than any command.</summary>
-    public int FormatLevel { get; init; }
-
     /// <summary>The line in <see cref="ScriptGroups"/> of a script that declares keys of several shards, and otherwise null.</summary>
     public ScriptLine? Line { get; private set; }
 

@@ -31,7 +31,7 @@ internal static class ShardCommands
     public static void Forward(RespSession session, RespCommand command, CommandArguments arguments, ReadOnlySpan<byte> encoded)
     {
         if (command.Splitter is { } splitter
-            && (session.Server.FormatLevel < FormatLevels.Extended || ExceedsTransaction(command.Spec!, arguments, encoded))
+            && ExceedsTransaction(command.Spec!, arguments, encoded)
             && SpansShards(session, command.Spec!, arguments))
         {
             session.Direct.Flush();
@@ -132,7 +132,7 @@ internal static class ShardCommands
     {
         CommandSpec spec = command.Spec!;
         ReadOnlySpan<int> keys = FindKeys(spec, arguments);
-        if (keys.IsEmpty || (spec.FormatLevel != 0 && spec.FormatLevel > session.Server.FormatLevel))
+        if (keys.IsEmpty)
             return false;
         Operation operation = new()
         {
@@ -168,7 +168,6 @@ internal static class ShardCommands
         ShardCall call = new(session, keyspace, session.Server.Data.ShardOf(keyspace, key), key, command.Spec!.CanWrite)
         {
             Command = command.Name,
-            FormatLevel = command.Spec.FormatLevel,
             IsGroupable = command.Spec.IsGroupable && keys.Length <= CallGroup.MaxKeysPerCall,
             IsInsertion = command.Has(CommandTraits.Insertion),
             IsBarrier = command.Has(CommandTraits.Barrier) || (keys.Length > MaxQuickKeys && SpansShards(session, command.Spec, arguments)),

@@ -36,7 +36,7 @@ internal sealed class StartQueue(RespServer server, CommandOrder order)
     public void Send(ShardCall call, in Operation operation)
     {
         call.RequestBytes = operation.Key.Length + operation.Value.Length;
-        call.CanWiden = operation.IsCommand && server.FormatLevel >= FormatLevels.Extended;
+        call.CanWiden = operation.IsCommand;
         CallStart start = HasCalls || _unknown is { HasGroup: true } ? CallStart.Later : Admit(call);
         if (start != CallStart.Later && server.Bulk.TryEnter(call))
         {

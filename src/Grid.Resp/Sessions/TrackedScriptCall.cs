@@ -26,7 +26,7 @@ internal sealed class TrackedScriptCall : ShardCall
     {
         byte[] command = operation.Value.ToArray();
         RespRequest request = RespRequest.Build(reads => reads.Add(ScriptReads.Command.Name).Add(command));
-        TrackedScriptCall tracked = new(call, operation.Key) { IsBarrier = true, FormatLevel = ScriptReads.Command.FormatLevel };
+        TrackedScriptCall tracked = new(call, operation.Key) { IsBarrier = true };
         call.Session.Server.Data.Send(tracked, operation with { Value = request.Encoded });
     }
 

@@ -186,7 +186,7 @@ internal sealed class BackupRun(BackupDirectory directory, IBackupSource source,
             Since = since,
             MinOffset = settings.MinOffsets.ElementAtOrDefault(shard),
             SinceBranch = last?.Shards.ElementAtOrDefault(shard)?.Branch ?? 0,
-            SupportedFormatLevel = Formats.Operations.FormatLevels.Supported,
+            SupportedFormatLevel = Formats.Operations.FormatLevels.Current,
         };
         return new BackupRead(await source.OpenAsync(shard, again, cancellation), request, time)
         {

@@ -51,9 +51,7 @@ internal static class BackupUsers
         }
         catch (Exception failure) when (failure is not (OperationCanceledException or OutOfMemoryException))
         {
-            // Orleans throws several types of exceptions for a method that a silo lacks.
-            string hint = failure is GridException ? "" : " --users needs version 0.5.0 on all silos.";
-            throw new CommandException(ExitCode.Failed, $"{outcome}: {failure.Message.Split('\n')[0].TrimEnd('\r', '.')}.{hint}", failure);
+            throw new CommandException(ExitCode.Failed, $"{outcome}: {failure.Message.Split('\n')[0].TrimEnd('\r', '.')}.", failure);
         }
     }
 }

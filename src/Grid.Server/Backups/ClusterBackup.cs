@@ -25,12 +25,12 @@ internal sealed class ClusterBackup(ClusterConnection cluster, BackupLocation lo
     public async Task<(BackupReport Report, TimeSpan Took)> RunAsync(BackupSettings settings, CancellationToken cancellation)
     {
         ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-        ICutSource? cut = IsPerShard ? null : new OperatorCutSource(cluster.Operator, status.FormatLevel);
+        ICutSource? cut = IsPerShard ? null : new OperatorCutSource(cluster.Operator);
         (IBackupSource source, Func<Task> confirm) =
             await ClusterSource.BeginAsync(cluster, status, cut, AllowsIncomplete, reporter.Note, cancellation);
         settings = settings with
         {
-            Keyspaces = await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, reporter.Note, cancellation),
+            Keyspaces = await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, reporter.Note, cancellation),
             Users = IncludesUsers ? await BackupUsers.ReadAsync(cluster, RequiresUsers, reporter.Note, cancellation) : null,
             ConfirmAsync = confirm,
         };

@@ -22,14 +22,11 @@ internal interface IBackupSource
     /// <param name="again">Whether this is a retry, in which case the cached cluster status may be stale.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="InvalidOperationException">No copy of the shard is currently readable.</exception>
-    /// <exception cref="CommandException">The cluster does not support backups.</exception>
     Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation);
 }
 
-/// <summary>
-/// Reads each shard from an in-sync replica, or from the primary if there is none. Skips silos whose release does not support backups.
-/// </summary>
-internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grains, IClusterManifestProvider manifests, ClusterStatus known) : IBackupSource
+/// <summary>Reads each shard from an in-sync replica, or from the primary if there is none.</summary>
+internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grains, ClusterStatus known) : IBackupSource
 {
     private const int MaxStatusAttempts = 5;
 
@@ -48,14 +45,8 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
         CaptureGuard guard = new(() => CaptureGuard.ReadStateAsync(cluster, cut is not null, cancellation), [], allowsIncomplete, note);
         await guard.BeginAsync();
         IGrainFactory factory = cluster.Services.GetRequiredService<IGrainFactory>();
-        IClusterManifestProvider provider = cluster.Services.GetRequiredService<IClusterManifestProvider>();
-        return (new ClusterSource(cluster.Operator, factory, provider, status) { Cut = cut }, guard.ConfirmAsync);
+        return (new ClusterSource(cluster.Operator, factory, status) { Cut = cut }, guard.ConfirmAsync);
     }
-
-    /// <summary>Returns whether a silo is known to lack a grain type. A client learns of a new silo up to a minute late.</summary>
-    public static bool Lacks(IClusterManifestProvider manifests, string silo, string grainType) =>
-        manifests.Current.Silos.TryGetValue(SiloAddress.FromParsableString(silo), out GrainManifest? manifest)
-        && !manifest.Grains.ContainsKey(GrainType.Create(grainType));
 
     public async Task<IBackupGrain> OpenAsync(int shard, bool again, CancellationToken cancellation)
     {
@@ -65,20 +56,10 @@ internal sealed class ClusterSource(IGridOperatorGrain grid, IGrainFactory grain
         // The status omits a silo that takes over a second to respond. Ask again to avoid reading from the primary unnecessarily.
         for (int poll = 1; poll < MaxStatusAttempts && HasUnreportedReplica(_status.Shards[shard]); poll++)
             _status = await grid.AskStatusAsync(cancellation);
-        ShardStatus status = _status.Shards[shard];
-        if (StatusReport.BestToRead(status) is null)
-            throw new InvalidOperationException(
-                $"Shard {shard} has no complete, readable copy. Check 'grid status' and retry when the shard has a primary.");
-        string? silo = StatusReport.BestToRead(status with { Copies = [.. status.Copies.Where(copy => CanBackUp(copy.Silo))] });
-        return silo is not null
-            ? grains.GetGrain<IBackupGrain>(BackupGrain.NewKey(shard, silo))
-            : throw new CommandException(ExitCode.Failed,
-                $"the silos that hold shard {shard} ({string.Join(", ", status.Copies.Select(copy => SiloNames.Of(_status, copy.Silo)))}) " +
-                $"run a release that does not support backups. Upgrade them first; until then, use 'grid export' to write all data to one " +
-                $"file.");
+        string silo = StatusReport.BestToRead(_status.Shards[shard]) ?? throw new InvalidOperationException(
+            $"Shard {shard} has no complete, readable copy. Check 'grid status' and retry when the shard has a primary.");
+        return grains.GetGrain<IBackupGrain>(BackupGrain.NewKey(shard, silo));
     }
 
     private static bool HasUnreportedReplica(ShardStatus shard) => shard.InSync.Any(silo => shard.Copies.All(copy => copy.Silo != silo));
-
-    private bool CanBackUp(string silo) => !Lacks(manifests, silo, BackupGrain.Type);
 }

@@ -10,8 +10,6 @@ internal static class PieceCalls
     private static readonly ReplyParser<byte[]?> Piece = new(
         static (ref RespReader reply, object? _) => reply.Read() is { IsNull: false } piece ? piece.Text.ToArray() : null);
 
-    private static readonly ReplyParser<bool> Flag = new(static (ref RespReader reply, object? _) => reply.Read().Number != 0);
-
     /// <summary>Returns the piece that starts at a rank, or null if there is no such item.</summary>
     public static ValueTask<byte[]?> ReadPieceAsync(this IKeyspace keyspace, ReadOnlySpan<byte> key, long rank, CancellationToken token) =>
         ClusterChannel.Of(keyspace).SendAsync(
@@ -23,18 +21,10 @@ internal static class PieceCalls
         ClusterChannel.Of(keyspace).SendAsync(
             CommandEffect.Write, key, CommandBuilder.Start("GRID.LOAD"u8).Add(key).Add(piece), Piece, state: null, options, token);
 
-    /// <summary>Frees the staged pieces of a load. Returns false if the cluster does not stage loads.</summary>
-    public static async ValueTask<bool> UnloadAsync(this IKeyspace keyspace, byte[] key, long load, CancellationToken token)
+    /// <summary>Frees the staged pieces of a load.</summary>
+    public static async ValueTask UnloadAsync(this IKeyspace keyspace, byte[] key, long load, CancellationToken token)
     {
-        try
-        {
-            CommandBuilder command = CommandBuilder.Start("GRID.UNLOAD"u8).Add(key).Add(load);
-            return await ClusterChannel.Of(keyspace).SendAsync(CommandEffect.Write, key, command, Flag, state: null, default, token);
-        }
-        catch (GridCommandException)
-        {
-            // A silo of version 0.2.0 does not know the command.
-            return false;
-        }
+        CommandBuilder command = CommandBuilder.Start("GRID.UNLOAD"u8).Add(key).Add(load);
+        await ClusterChannel.Of(keyspace).SendAsync(CommandEffect.Write, key, command, Replies.Flag, state: null, default, token);
     }
 }

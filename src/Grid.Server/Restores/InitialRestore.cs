@@ -102,7 +102,7 @@ internal sealed class InitialRestore
             : null;
         string? state = grain is null ? null : await grain.GetInitialRestoreAsync();
         string?[] sources = [location, StartedRestore.Parse(state)?.Source];
-        FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, status, cancellation);
+        FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, cancellation);
         bool isClosed = Array.Exists(links, link => link.IsRestore && sources.Contains(link.Source));
         bool hasEntries = state is null && (await RestoreSurvey.ListKeyspacesAsync(cluster, cancellation))
             .Any(static keyspace => keyspace.Entries > 0);

@@ -7,6 +7,7 @@ using Grid.Server.Transfer;
 using Grid.Silo.Features;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
 
 namespace Grid.Server.Restores;
 
@@ -26,7 +27,11 @@ internal sealed class RestoreSurvey(
     public static bool AllSilosHave(ClusterConnection cluster, ClusterStatus status, string grainType)
     {
         IClusterManifestProvider manifests = cluster.Services.GetRequiredService<IClusterManifestProvider>();
-        return !status.Silos.Any(silo => silo.State != "Dead" && ClusterSource.Lacks(manifests, silo.Address, grainType));
+        return !status.Silos.Any(silo => silo.State != "Dead" && Lacks(silo.Address));
+
+        // A client learns of a new silo up to a minute late.
+        bool Lacks(string silo) => manifests.Current.Silos.TryGetValue(SiloAddress.FromParsableString(silo), out GrainManifest? manifest)
+            && !manifest.Grains.ContainsKey(GrainType.Create(grainType));
     }
 
     /// <exception cref="GridUnavailableException">The list would be incomplete.</exception>
@@ -67,7 +72,7 @@ internal sealed class RestoreSurvey(
         ClusterStatus? status = await TryReadStatusAsync(cancellation);
         Obstacle = await FindObstacleAsync(status, cancellation);
         HasCurrentSilos = Obstacle is null && AllSilosHave(cluster, status!, InitialRestoreGrain.Type);
-        FollowStatus[] links = status is null ? [] : await FollowCalls.GetLinksAsync(cluster, status, cancellation);
+        FollowStatus[] links = status is null ? [] : await FollowCalls.GetLinksAsync(cluster, cancellation);
         string[] unfinished = [.. links.Where(static link => link.IsRestore).SelectMany(static link => link.Keyspaces)];
         IEnumerable<string> emptied = settings.Mode == RestoreMode.Exact ? unfinished.Concat(await ListAsync(cancellation)) : [];
         IReadOnlyList<KeyspaceReport> present =
@@ -130,8 +135,6 @@ internal sealed class RestoreSurvey(
         const string Denied = "the permissions *=administer,write,delete";
         if (status is null)
             return Denied;
-        if (!AllSilosHave(cluster, status, RestoreGrain.Type))
-            return "version 0.6.0 on all silos";
         try
         {
             await RestoreSession.GrainOf(cluster).AuthorizeRestoreAsync().WaitAsync(cancellation);

@@ -27,13 +27,10 @@ internal sealed class CaptureGuard(
     /// <summary>Reads a cluster's state. Conversions matter only without a consistent cut, which detects them itself.</summary>
     public static async Task<RewriteState> ReadStateAsync(ClusterConnection cluster, bool hasCut, CancellationToken cancellation)
     {
-        // The first link or conversion can have raised the format level since the previous call.
-        ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-        FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, status, cancellation);
-        if (hasCut || status.FormatLevel < FormatLevels.Fourth)
+        ClusterInfo info = await cluster.DescribeAsync(cancellation);
+        FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, cancellation);
+        if (hasCut)
             return new RewriteState(links);
-        IGridManagementGrain management = cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IGridManagementGrain>(0);
-        ClusterInfo info = await management.GetClusterInfo().AsTask().WaitAsync(cancellation);
         IReadOnlyList<ShardMark> marks = info.Conversions == 0 ? [] : await cluster.Operator.GetMarksAsync().WaitAsync(cancellation);
         string? moving = marks.Select(static mark => mark.MovingKeyspace).FirstOrDefault(static name => name is not null);
         return new RewriteState(links, info.Conversions, moving);

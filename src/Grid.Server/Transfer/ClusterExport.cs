@@ -41,7 +41,7 @@ internal sealed class ClusterExport(
     {
         string[] chosen = request.Keyspaces;
         ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-        ICutSource? cutSource = request.IsPerShard ? null : new OperatorCutSource(cluster.Operator, status.FormatLevel);
+        ICutSource? cutSource = request.IsPerShard ? null : new OperatorCutSource(cluster.Operator);
         CaptureGuard guard = new(
             () => CaptureGuard.ReadStateAsync(cluster, cutSource is not null, cancellation),
             chosen,
@@ -57,7 +57,7 @@ internal sealed class ClusterExport(
             new DatabaseNumbers(
                 chosen.Length > 0 ? chosen : known.Keyspaces.Select(static one => one.Name),
                 await ReadRespDatabasesAsync(cluster.Operator, cancellation)),
-            (await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, status, reporter.Note, cancellation) ?? [])
+            (await KeyspaceDefinition.TryReadAllAsync(cluster.Grid, cluster.Operator, reporter.Note, cancellation) ?? [])
                 .ToDictionary(static one => one.Name, static one => one.ToJson(), StringComparer.Ordinal))
         { FieldExpiry = request.FieldExpiry };
         ConsistentCut<ExportRead> cut = new(

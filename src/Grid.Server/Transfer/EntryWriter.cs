@@ -73,16 +73,17 @@ internal sealed class EntryWriter(IImportTarget target, ImportSettings settings,
         _uncheckedBytes += bytes.Length + ImportGuard.EntryOverheadBytes;
     }
 
-    /// <summary>
-    /// Discards the collection whose first pieces were written last. The key keeps its old value if the cluster stages loads.
-    /// </summary>
+    /// <summary>Discards the collection whose first pieces were written last. The key keeps its old value.</summary>
     public async Task DropUnfinishedAsync()
     {
         await FlushAsync();
         foreach ((string keyspace, byte[] key) in _unfinished)
         {
-            if (!await RetryAsync(() => target.UnloadAsync(keyspace, key, _load, _stop.Token)))
-                Delete(keyspace, key);
+            await RetryAsync(async () =>
+            {
+                await target.UnloadAsync(keyspace, key, _load, _stop.Token);
+                return true;
+            });
         }
 
         _unfinished.Clear();

@@ -18,8 +18,8 @@ internal interface IImportTarget
     /// <summary>Writes the next encoded piece of a collection. The previous one must have been acknowledged.</summary>
     ValueTask LoadAsync(string keyspace, ReadOnlySpan<byte> key, ReadOnlySpan<byte> piece, CancellationToken cancellation);
 
-    /// <summary>Discards the pieces of an unfinished load. Returns false if they were written to the key itself, where they remain.</summary>
-    ValueTask<bool> UnloadAsync(string keyspace, byte[] key, long load, CancellationToken cancellation) => new(true);
+    /// <summary>Discards the pieces of an unfinished load.</summary>
+    ValueTask UnloadAsync(string keyspace, byte[] key, long load, CancellationToken cancellation) => default;
 
     /// <summary>Reads the encoded piece of a collection that follows the given number of items, or null if there is none.</summary>
     ValueTask<byte[]?> ReadPieceAsync(string keyspace, ReadOnlySpan<byte> key, long rank, CancellationToken cancellation);
@@ -69,7 +69,7 @@ internal class GridTarget(IGrid grid, Durability? durability, DefinitionRestorer
             : write;
     }
 
-    public ValueTask<bool> UnloadAsync(string keyspace, byte[] key, long load, CancellationToken cancellation) =>
+    public ValueTask UnloadAsync(string keyspace, byte[] key, long load, CancellationToken cancellation) =>
         Keyspace(keyspace).UnloadAsync(key, load, cancellation);
 
     public ValueTask<byte[]?> ReadPieceAsync(string keyspace, ReadOnlySpan<byte> key, long rank, CancellationToken cancellation) =>

@@ -41,11 +41,11 @@ internal sealed record KeyspaceDefinition
     /// <summary>Reads the definitions of all keyspaces that have one. A failure only warns, because the entries matter more.</summary>
     /// <returns>The definitions in name order, or null if they cannot be read.</returns>
     public static async Task<IReadOnlyList<KeyspaceDefinition>?> TryReadAllAsync(
-        IGrid grid, IGridOperatorGrain cluster, ClusterStatus status, Action<string> note, CancellationToken cancellation)
+        IGrid grid, IGridOperatorGrain cluster, Action<string> note, CancellationToken cancellation)
     {
         try
         {
-            return await ReadAllAsync(grid, cluster, status, cancellation);
+            return await ReadAllAsync(grid, cluster, cancellation);
         }
         catch (Exception failure) when (failure is GridException or OrleansException or TimeoutException)
         {
@@ -56,15 +56,11 @@ internal sealed record KeyspaceDefinition
 
     /// <summary>Reads the definitions of all keyspaces that have one, in name order.</summary>
     public static async Task<IReadOnlyList<KeyspaceDefinition>> ReadAllAsync(
-        IGrid grid, IGridOperatorGrain cluster, ClusterStatus status, CancellationToken cancellation)
+        IGrid grid, IGridOperatorGrain cluster, CancellationToken cancellation)
     {
         KeyspacePage page = await cluster.GetKeyspacesAsync(null).WaitAsync(cancellation);
-
-        // Silos of version 0.2.0 do not list the defined keyspaces, so the indexes of a keyspace that they do not report are missed.
-        IEnumerable<string> names = page.Defined
-            ?? page.Keyspaces.Select(static one => one.Name).Union((status.Limited ?? []).Select(static one => one.Name));
         List<KeyspaceDefinition> all = [];
-        foreach (string name in names.Order(StringComparer.Ordinal))
+        foreach (string name in page.Defined!.Order(StringComparer.Ordinal))
             all.Add(await ReadAsync(grid, name, cancellation));
         return [.. all.Where(static one => one is not { SingleShard: false, PrefixRules: null, Limits: null, Indexes.Count: 0 })];
     }

@@ -30,7 +30,7 @@ internal sealed class NumberCommands(OrleansGridSerializer serializer) : IComman
 
     private readonly ConcurrentDictionary<string, Adder> _adders = new(StringComparer.Ordinal);
 
-    public IEnumerable<CommandSpec> Commands => [new("GRID.ADD", -5, KeyAccess.Write, Add) { FormatLevel = FormatLevels.Fourth }];
+    public IEnumerable<CommandSpec> Commands => [new("GRID.ADD", -5, KeyAccess.Write, Add)];
 
     public static void AddTo(IServiceCollection services) => services.AddSingleton<ICommandProvider>(
         static provider => new NumberCommands(new OrleansGridSerializer(provider.GetRequiredService<Serializer>)));

@@ -21,8 +21,6 @@ internal sealed class SiloCommands
         IEnumerable<ICommandProvider> providers,
         Callers callers,
         AuditLog audit,
-        SiloFormat format,
-        ClusterFormat? cluster = null,
         GridSettings? settings = null)
     {
         (_callers, _audit) = (callers, audit);
@@ -33,8 +31,6 @@ internal sealed class SiloCommands
             Limits = () => settings?.Current.ToCallLimits() ?? CallLimits.Default,
             Permissions = PermissionsOf,
             OnDenied = AuditDenial,
-            FormatLevel = () => format.Level,
-            RequestFormatLevel = level => cluster?.RaiseInBackground(level),
         };
     }
 

@@ -152,7 +152,7 @@ internal interface IGridSiloService : IGrainService
     [Alias("LearnKeyspaces")]
     ValueTask LearnKeyspacesAsync();
 
-    /// <summary>Adopts the cluster's format level and saves it to the data directory before responding.</summary>
+    /// <summary>Makes a silo before version 0.8.0 adopt the cluster's format level. A later one always has it.</summary>
     [Alias("AdoptFormatLevel")]
     ValueTask AdoptFormatLevelAsync(int level);
 

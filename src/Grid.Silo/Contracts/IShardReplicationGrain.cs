@@ -135,7 +135,7 @@ internal sealed record AttachCall
 
     public static AttachCall From(AttachRequest request, string? traceParent) => new()
     {
-        SupportedFormatLevel = FormatLevels.Supported,
+        SupportedFormatLevel = FormatLevels.Current,
         TraceParent = traceParent,
         Shard = request.Shard,
         Silo = request.Copy.Silo,

@@ -31,8 +31,6 @@ internal sealed class ConversionRequests(
         if (setting.Rules == current && !before.Frozen.Contains(keyspace))
             return null;
         Demand(keyspace, FindProblem(state, keyspace, setting));
-        if (await cluster.RaiseFormatLevelAsync(setting.FormatLevel) is { } level)
-            Demand(keyspace, $"{setting.Feature} need format level {setting.FormatLevel}, but {level.Reason}");
 
         // The count also keeps a keyspace from being frozen while one of its shards is unavailable.
         if (await cluster.CountAsync(keyspace) == 0 && await changes.SetAsync([keyspace], setting) is null)

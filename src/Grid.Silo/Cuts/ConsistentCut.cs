@@ -35,8 +35,8 @@ internal sealed class ConsistentCut<TRead>(
     private readonly Task<TRead>?[] _waiting = new Task<TRead>?[shards];
     private bool _isFixedInAdvance;
 
-    /// <summary>Whether the cluster is known to be able to run transactions, so that the cut restricts the reads.</summary>
-    public bool IsNeeded => _point is { HasMarks: true };
+    /// <summary>Whether the cut restricts the reads.</summary>
+    public bool IsNeeded => _point is not null;
 
     /// <summary>Runs the consumer, again if it throws <see cref="CutException"/>.</summary>
     /// <param name="consume">Takes and reads every shard, and calls <see cref="ConfirmAsync"/> before it publishes its result.</param>
@@ -112,9 +112,7 @@ internal sealed class ConsistentCut<TRead>(
         _isFixedInAdvance = false;
         for (int attempt = 1; _point is not null; attempt++)
         {
-            IReadOnlyList<ShardMark>? marks = await _point.AwaitMarksAsync(cancellation);
-            if (marks is null)
-                return;
+            IReadOnlyList<ShardMark> marks = await _point.AwaitMarksAsync(cancellation);
             try
             {
                 bool isDeferred = mayDefer && marks.All(static mark => mark is { Decided: 0, InFlight: 0 });
@@ -188,9 +186,6 @@ internal sealed class ConsistentCut<TRead>(
         TRead[] reads = [.. _reads.OfType<TRead>()];
         Array.Clear(_reads);
         Array.Clear(_waiting);
-
-        // Without marks, the silos may be too old to know the call.
-        if (IsNeeded)
-            await Task.WhenAll(reads.Select(static read => IgnoreFailureAsync(read.AbandonAsync)));
+        await Task.WhenAll(reads.Select(static read => IgnoreFailureAsync(read.AbandonAsync)));
     }
 }

@@ -33,9 +33,6 @@ internal sealed class CutPoint(ICutSource source, int shards, CutSettings settin
 
     private IReadOnlyList<ShardMark>? _marks;
 
-    /// <summary>Whether the cluster has ever reported marks, which means that it can run transactions.</summary>
-    public bool HasMarks { get; private set; }
-
     /// <summary>Returns whether a failure can be the result of a failover.</summary>
     public static bool IsTransient(Exception failure) =>
         failure is InvalidOperationException or OrleansException or TimeoutException or Client.GridUnavailableException;
@@ -43,9 +40,9 @@ internal sealed class CutPoint(ICutSource source, int shards, CutSettings settin
     /// <summary>Returns the offset that a read of the shard must include.</summary>
     public long OffsetOf(int shard) => _marks?[shard].LogEnd ?? 0;
 
-    /// <summary>Waits until every shard has a primary, and returns their marks. Returns null if the cluster cannot run transactions.</summary>
+    /// <summary>Waits until every shard has a primary, and returns their marks.</summary>
     /// <exception cref="CutException">A shard has no primary.</exception>
-    public async Task<IReadOnlyList<ShardMark>?> AwaitMarksAsync(CancellationToken cancellation)
+    public async Task<IReadOnlyList<ShardMark>> AwaitMarksAsync(CancellationToken cancellation)
     {
         for (int attempt = 1; ; attempt++)
         {
@@ -73,12 +70,12 @@ internal sealed class CutPoint(ICutSource source, int shards, CutSettings settin
             _marks = await GetMarksAsync(cancellation);
             if (IsSame(quiet, _marks))
                 return;
-            ShardMark? busy = _marks!.FirstOrDefault(static mark => mark.InFlight > 0);
+            ShardMark? busy = _marks.FirstOrDefault(static mark => mark.InFlight > 0);
             quiet = busy is null ? _marks : null;
             if (busy?.MovingKeyspace is { } keyspace)
                 throw new InvalidOperationException($"Entries are moving between shards; see 'grid keyspace route {keyspace}'.");
             if (poll == MaxPolls)
-                throw new InvalidOperationException($"The transactions of shard {(busy ?? _marks![0]).Shard} did not finish; see 'grid transactions'.");
+                throw new InvalidOperationException($"The transactions of shard {(busy ?? _marks[0]).Shard} did not finish; see 'grid transactions'.");
             if (busy is not null)
                 await Task.Delay(settings.RetryDelay / MaxPolls, time, cancellation);
         }
@@ -87,25 +84,23 @@ internal sealed class CutPoint(ICutSource source, int shards, CutSettings settin
     /// <summary>Checks C3.</summary>
     /// <param name="current">Marks from after the reads were fixed.</param>
     /// <exception cref="CutException">A transaction may have committed since the point was set.</exception>
-    public void Confirm(IReadOnlyList<ShardMark>? current)
+    public void Confirm(IReadOnlyList<ShardMark> current)
     {
         if (!IsSame(_marks, current))
             throw new CutException("A transaction committed or a shard got a new primary before all shards were captured.");
     }
 
-    /// <summary>Returns the marks of all shards without waiting, or null if the cluster cannot run transactions.</summary>
+    /// <summary>Returns the marks of all shards without waiting.</summary>
     /// <exception cref="InvalidOperationException">A shard has no primary.</exception>
-    public async Task<IReadOnlyList<ShardMark>?> GetMarksAsync(CancellationToken cancellation)
+    public async Task<IReadOnlyList<ShardMark>> GetMarksAsync(CancellationToken cancellation)
     {
-        IReadOnlyList<ShardMark>? marks = await source.GetMarksAsync(cancellation);
-        HasMarks |= marks is not null;
-        if (marks is null || marks.Count == shards)
+        IReadOnlyList<ShardMark> marks = await source.GetMarksAsync(cancellation);
+        if (marks.Count == shards)
             return marks;
         int missing = marks.TakeWhile(static (mark, shard) => mark.Shard == shard).Count();
         throw new InvalidOperationException($"Shard {missing} has no primary that holds its lease; see 'grid status'.");
     }
 
-    private static bool IsSame(IReadOnlyList<ShardMark>? before, IReadOnlyList<ShardMark>? after) => before is null || after is null
-        ? before is null && after is null
-        : before.Zip(after).All(static pair => (pair.First.Epoch, pair.First.Decided) == (pair.Second.Epoch, pair.Second.Decided));
+    private static bool IsSame(IReadOnlyList<ShardMark>? before, IReadOnlyList<ShardMark> after) => before is not null
+        && before.Zip(after).All(static pair => (pair.First.Epoch, pair.First.Decided) == (pair.Second.Epoch, pair.Second.Decided));
 }

@@ -6,8 +6,8 @@ namespace Grid.Silo.Cuts;
 /// <summary>The cluster, as a <see cref="ConsistentCut{TRead}"/> sees it.</summary>
 internal interface ICutSource
 {
-    /// <summary>Returns the marks of the shards that have a primary, ordered by shard, or null if the cluster cannot run transactions yet.</summary>
-    Task<IReadOnlyList<ShardMark>?> GetMarksAsync(CancellationToken cancellation);
+    /// <summary>Returns the marks of the shards that have a primary, ordered by shard.</summary>
+    Task<IReadOnlyList<ShardMark>> GetMarksAsync(CancellationToken cancellation);
 
     /// <summary>Stops transactions across shards from starting for at most <see cref="ShardMark.MaxPauseMs"/>, or resumes them.</summary>
     Task SetPausedAsync(bool isPaused);
@@ -30,20 +30,9 @@ internal interface IShardRead
 internal sealed class CutException(string message, Exception? cause = null) : Exception(message, cause);
 
 /// <summary>Reaches the cluster through the operator grain.</summary>
-/// <param name="grid">The grain.</param>
-/// <param name="formatLevel">The cluster's format level, if the caller has just read it.</param>
-internal sealed class OperatorCutSource(IGridOperatorGrain grid, int? formatLevel = null) : ICutSource
+internal sealed class OperatorCutSource(IGridOperatorGrain grid) : ICutSource
 {
-    /// <summary>The level for the next marks, or null if it may have risen since it was read.</summary>
-    private int? _level = formatLevel;
-
-    public async Task<IReadOnlyList<ShardMark>?> GetMarksAsync(CancellationToken cancellation)
-    {
-        // Below that level, a silo may be too old to know the call.
-        int level = _level ?? (await grid.GetStatusAsync().WaitAsync(cancellation)).FormatLevel;
-        _level = level >= FormatLevels.Extended ? level : null;
-        return level >= FormatLevels.Extended ? await grid.GetMarksAsync().WaitAsync(cancellation) : null;
-    }
+    public Task<IReadOnlyList<ShardMark>> GetMarksAsync(CancellationToken cancellation) => grid.GetMarksAsync().WaitAsync(cancellation);
 
     public Task SetPausedAsync(bool isPaused) => grid.PauseTransactionsAsync(isPaused);
 }

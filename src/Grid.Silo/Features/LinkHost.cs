@@ -13,7 +13,6 @@ namespace Grid.Silo.Features;
 internal sealed class LinkHost(
     ClusterKeyspaces keyspaces,
     IRoutingParticipants cluster,
-    ClusterFormat format,
     SiloMembership membership,
     GridSettings settings,
     IGrainFactory grains,
@@ -91,9 +90,6 @@ internal sealed class LinkHost(
     public Task<string[]> ReloadEverywhereAsync() => cluster.ReloadEverywhereAsync();
 
     public Task<long> CountAsync(string keyspace) => cluster.CountAsync(keyspace);
-
-    public async Task<(string Reason, bool IsTransient)?> RaiseFormatLevelAsync(int level) =>
-        await format.RaiseAsync(level).ConfigureAwait(false) is { } refusal ? (refusal.Reason, refusal.IsTransient) : null;
 
     public async Task<byte[][]?> ExchangeKeysAsync(string silo, byte[][] keys)
     {

@@ -36,16 +36,15 @@ internal sealed class RegionHost(
 
     public async Task<ulong[]> TakeCutAsync()
     {
-        // Marks exist at every format level in this release, and all silos have it if every shard has a head.
-        OperatorCutSource source = new(grains.GetGrain<IGridOperatorGrain>(0), FormatLevels.Extended);
+        OperatorCutSource source = new(grains.GetGrain<IGridOperatorGrain>(0));
         CutPoint point = new(source, settings.Current.ShardCount, new CutSettings(), time);
-        bool pauses = (await point.GetMarksAsync(default))!.Any(static mark => mark.Decided > 0 || mark.InFlight > 0);
+        bool pauses = (await point.GetMarksAsync(default)).Any(static mark => mark.Decided > 0 || mark.InFlight > 0);
         try
         {
             if (pauses)
                 await source.SetPausedAsync(true);
             await point.SetAsync(default);
-            IReadOnlyList<ShardMark> marks = (await point.GetMarksAsync(default))!;
+            IReadOnlyList<ShardMark> marks = (await point.GetMarksAsync(default));
             point.Confirm(marks);
 
             // A transaction that is in flight now could have a prepare record before the cut, and its decision after it.

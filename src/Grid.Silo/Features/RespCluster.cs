@@ -57,10 +57,6 @@ internal sealed class RespCluster(
     {
         foreach (string gone in _addresses.Keys.Except(membership.Current.Alive))
             _addresses.TryRemove(gone, out _);
-
-        // Version 0.5.0 leaves a demoted silo its slots. While silos disagree on them, KEYS and keyspace notifications are incomplete.
-        if (Others.Any(silo => facts.Find(silo)?.Slowness is not { RedirectsClients: true }))
-            health = health with { Demoted = null };
         RespNode own = _own.ToNode(membership.Local, leaves, health.Of(membership.Local));
         RespNode[] nodes = [.. Others
             .Select(silo => AddressesOfAsync(silo) is { IsCompletedSuccessfully: true, Result: { Port: not 0 } addresses }
@@ -77,18 +73,6 @@ internal sealed class RespCluster(
     {
         await Task.WhenAll(Others.Select(AddressesOfAsync)).ConfigureAwait(false);
         return Refresh();
-    }
-
-    public bool AllSilosSupport(int formatLevel)
-    {
-        IReadOnlyList<string> alive = membership.Current.Alive;
-        for (int i = 0; i < alive.Count; i++)
-        {
-            if (alive[i] != membership.Local && !facts.Supports(alive[i], formatLevel))
-                return false;
-        }
-
-        return true;
     }
 
     public SiloUsage GetUsage()

@@ -10,12 +10,9 @@ using Grid.Silo.Topics;
 namespace Grid.Silo.Features;
 
 /// <summary>Provides the silo's settings, users and topics to Redis connections and Lua scripts.</summary>
-internal sealed class RespHost(GridSettings settings, SiloFormat format, Callers callers, AuditLog audit, TopicHub topics, TimeProvider time)
-    : IRespHost
+internal sealed class RespHost(GridSettings settings, Callers callers, AuditLog audit, TopicHub topics, TimeProvider time) : IRespHost
 {
     public IRespSettings Settings => settings.Current;
-
-    public int FormatLevel => format.Level;
 
     public UserTable Users => callers.Users;
 

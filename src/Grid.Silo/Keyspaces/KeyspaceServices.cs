@@ -9,7 +9,6 @@ internal static class KeyspaceServices
 {
     public static void AddKeyspaceRouting(this IServiceCollection services)
     {
-        services.AddSingleton(static provider => provider.GetRequiredService<ClusterBootstrap>().Store.Format);
         services.AddSingleton<ISiloRoster, SiloRoster>();
         services.AddSingleton<ClusterFormat>();
         services.AddSingleton<IRoutingParticipants, RoutingParticipants>();

@@ -12,9 +12,6 @@ namespace Grid.Silo.Keyspaces;
 /// <summary>The steps of a routing change that involve other silos.</summary>
 internal interface IRoutingParticipants
 {
-    /// <summary>Raises the format level. Returns null if the cluster has it.</summary>
-    Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level);
-
     /// <summary>Makes every silo that can host a primary load the stored routing.</summary>
     /// <returns>The silos that did not confirm it.</returns>
     Task<string[]> ReloadEverywhereAsync();
@@ -80,12 +77,10 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
     /// <returns>Whether there is an outcome. There is none if another change interfered.</returns>
     private async Task<(bool IsDecided, RoutingRefusal? Refusal)> TrySwitchAsync(long version, string[] names, RoutingSetting setting)
     {
-        // Keyspaces that are in use are not even frozen, and do not raise the format level.
+        // Keyspaces that are in use are not even frozen.
         (string[] empty, RoutingRefusal? inUse) = await FindEmptyAsync(names, setting);
         if (empty.Length == 0)
             return ((await keyspaces.InspectAsync()).State.Routing is not { } now || now.Version == version, inUse);
-        if (await cluster.RaiseFormatLevelAsync(setting.FormatLevel) is { } level)
-            return (true, new($"{setting.Feature} need format level {setting.FormatLevel}, but {level.Reason}", level.IsTransient));
 
         string changeId = Guid.NewGuid().ToString("N");
         if (!await keyspaces.ChangeRoutingAsync((state, routing) =>
@@ -124,12 +119,10 @@ internal sealed class RoutingChanges(ClusterKeyspaces keyspaces, IRoutingPartici
 }
 
 /// <inheritdoc/>
-internal sealed class RoutingParticipants(ClusterFormat format, ISiloRoster roster, IGridSiloServiceClient silos, IServiceProvider services)
+internal sealed class RoutingParticipants(ISiloRoster roster, IGridSiloServiceClient silos, IServiceProvider services)
     : IRoutingParticipants
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
-
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => format.RaiseAsync(level);
 
     public async Task<string[]> ReloadEverywhereAsync() => await silos.NotifyAllAsync(
         (await roster.ReadAsync()).Where(static silo => !silo.IsJoining).Select(static silo => silo.Silo),

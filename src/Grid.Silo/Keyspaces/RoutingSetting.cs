@@ -5,8 +5,7 @@ namespace Grid.Silo.Keyspaces;
 
 /// <summary>A requested value for one part of a keyspace's routing.</summary>
 /// <param name="Feature">The name of that part in messages, in the plural.</param>
-/// <param name="FormatLevel">The format level that it needs.</param>
-internal abstract record RoutingSetting(string Feature, int FormatLevel)
+internal abstract record RoutingSetting(string Feature)
 {
     /// <summary>Whether only a keyspace without entries can get the value.</summary>
     public virtual bool NeedsEmptyKeyspace => true;
@@ -38,7 +37,7 @@ internal abstract record RoutingSetting(string Feature, int FormatLevel)
 }
 
 /// <summary>A value of <see cref="KeyspaceSettings.SingleShard"/>.</summary>
-internal sealed record SingleShardSetting(bool IsSingleShard) : RoutingSetting("single-shard keyspaces", FormatLevels.Commands)
+internal sealed record SingleShardSetting(bool IsSingleShard) : RoutingSetting("single-shard keyspaces")
 {
     public override bool IsSetIn(RoutingState routing, string keyspace) => routing.SingleShard.ContainsKey(keyspace) == IsSingleShard;
 
@@ -55,7 +54,7 @@ internal sealed record SingleShardSetting(bool IsSingleShard) : RoutingSetting("
 }
 
 /// <summary>A value of <see cref="KeyspaceSettings.PrefixRules"/>, as a valid <see cref="PrefixRules.Text"/>.</summary>
-internal sealed record PrefixRulesSetting(string Rules) : RoutingSetting("prefix rules", FormatLevels.Fourth)
+internal sealed record PrefixRulesSetting(string Rules) : RoutingSetting("prefix rules")
 {
     public override bool IsSetIn(RoutingState routing, string keyspace) => routing.RulesOf(keyspace) == Rules;
 

@@ -42,8 +42,8 @@ internal sealed partial class ClusterBootstrap(
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
 
-    private readonly ClusterStateStore _store = new(
-        services, settings.Current.RecordStorage, new SiloFormat(settings.Current.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "copies")));
+    private readonly ClusterStateStore _store = new(services, settings.Current.RecordStorage);
+    private readonly SiloFormat _format = new(settings.Current.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "copies"));
     private readonly ClusterOwner _owner = new(services);
     private readonly ClusterMark _mark = new(settings.Current, SiloAddress.FromParsableString(membership.Local));
     private readonly TaskCompletionSource _whenKnown = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -72,6 +72,9 @@ internal sealed partial class ClusterBootstrap(
 
     /// <summary>The store for the cluster state.</summary>
     public ClusterStateStore Store => _store;
+
+    /// <summary>The format level saved on this silo's disk.</summary>
+    public SiloFormat Format => _format;
 
     /// <summary>The cluster identity saved on this silo's disk.</summary>
     public ClusterMark Mark => _mark;
@@ -110,11 +113,12 @@ internal sealed partial class ClusterBootstrap(
         if ((WhyOtherShards(state) ?? SiloFormat.WhyUnsupported(state.State.RequiredFormatLevel, "The cluster")) is { } other)
             throw new OrleansConfigurationException(other);
         CheckUnusedFolders(state.State.Bootstrapped);
+        if (!state.State.Bootstrapped)
+            return;
 
         // ClusterWatch retries and reports a failure to save the level.
-        _ = _store.Format.Adopt(state.State.FormatLevel);
-        if (state.State.Bootstrapped)
-            Known = state.State;
+        _ = _format.Save();
+        Known = state.State;
     }
 
     /// <summary>Completes when the cluster is bootstrapped.</summary>
@@ -223,7 +227,7 @@ internal sealed partial class ClusterBootstrap(
         if (!state.State.IsClaimed)
         {
             ClusterState claim = _owner.Sign(new ClusterState { ShardCount = settings.Current.ShardCount });
-            await (routing?.ProposeAsync(claim) ?? Task.CompletedTask);
+            routing?.Propose(claim);
             await _store.WriteAsync(state, claim);
         }
 

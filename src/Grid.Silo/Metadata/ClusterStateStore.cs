@@ -10,13 +10,10 @@ namespace Grid.Silo.Metadata;
 /// Version 0.1.0 knows no format level, but refuses to start on metadata with another cluster ID, and prints that ID. Above the initial
 /// level, the stored ID therefore ends with a request to upgrade. Callers of this class never see that suffix.
 /// </remarks>
-internal sealed class ClusterStateStore(IServiceProvider services, string storage, SiloFormat format)
+internal sealed class ClusterStateStore(IServiceProvider services, string storage)
     : SharedValue<ClusterState>(RecordStorages.Open(services, storage), "cluster")
 {
     private const string LevelSuffix = " (format level ";
-
-    /// <summary>The format level of this silo.</summary>
-    public SiloFormat Format => format;
 
     /// <summary>Whether the metadata is in the first silo's memory and is lost only with that silo.</summary>
     public bool IsDevelopment => Storage.Present is DevelopmentGrainStorage;
@@ -40,21 +37,16 @@ internal sealed class ClusterStateStore(IServiceProvider services, string storag
         return state;
     }
 
-    /// <summary>Replaces the state that was read. The format level of a cluster is never lowered, even after a loss.</summary>
+    /// <summary>Replaces the state that was read. A claimed state gets at least the current format level.</summary>
     /// <exception cref="InconsistentStateException">The state has changed since it was read.</exception>
     public override async Task WriteAsync(StoredValue<ClusterState> read, ClusterState next)
     {
-        int level = Math.Max(format.Level, Math.Max(read.State.FormatLevel, next.FormatLevel));
-        if (next.Bootstrapped && level > FormatLevels.Initial)
-            next.FormatLevel = level;
+        if (next.IsClaimed)
+            next.FormatLevel = Math.Max(FormatLevels.Current, Math.Max(read.State.FormatLevel, next.FormatLevel));
         next.InitialRestore ??= read.State.InitialRestore;
         ClusterState stored = next.Copy();
         if (next.RequiredFormatLevel > FormatLevels.Initial)
-        {
-            string version = FormatLevels.FirstVersionOf(next.RequiredFormatLevel);
-            stored.ClusterId += $"{LevelSuffix}{next.RequiredFormatLevel}: this silo is too old; upgrade it to Grid {version} or later)";
-        }
-
+            stored.ClusterId += $"{LevelSuffix}{next.RequiredFormatLevel}: this silo is too old; upgrade it to Grid 0.4.0 or later)";
         await base.WriteAsync(read, stored);
         read.State = next;
     }

@@ -132,7 +132,6 @@ internal sealed partial class ClusterWatch(
 
         bootstrap.Known = state;
         Keep(state);
-        AdoptLevel(state);
         if (Time.NowMs - records.LostAtMs > QuietMs)
             records.NoteKept();
     }
@@ -164,7 +163,7 @@ internal sealed partial class ClusterWatch(
         bool isUnnamed = state.Founding.Length == 0 && HasPrimaries();
 
         // Any rewrite withdraws a pending format level, and restores a level that the store has lost.
-        bool isLevelLost = bootstrap.Store.Format.Level > Math.Max(state.FormatLevel, FormatLevels.Initial);
+        bool isLevelLost = state.FormatLevel < FormatLevels.Current;
         if (!isLost && !isUnsigned && !isUnnamed && !isLevelLost && !IsAbandoned(found))
             return null;
         ClusterState next = new()
@@ -194,9 +193,9 @@ internal sealed partial class ClusterWatch(
         return Time.GetElapsedTime(_pending.Since).TotalMilliseconds >= AbandonedMs;
     }
 
-    private void AdoptLevel(ClusterState state)
+    private void SaveLevel()
     {
-        if (bootstrap.Store.Format.Adopt(state.FormatLevel) is { } failure)
+        if (bootstrap.Format.Save() is { } failure)
             _failureReports.Failed(Leveling, EventSeverity.Warning, null, $"the silo cannot save the format level to disk: {failure}");
         else
             _failureReports.Works(Leveling, null, "the silo saved the format level to disk");
@@ -204,6 +203,7 @@ internal sealed partial class ClusterWatch(
 
     private void Keep(ClusterState state)
     {
+        SaveLevel();
         try
         {
             bootstrap.Mark.Keep(state);

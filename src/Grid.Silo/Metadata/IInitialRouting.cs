@@ -6,10 +6,9 @@ namespace Grid.Silo.Metadata;
 internal interface IInitialRouting
 {
     /// <summary>Adds the proposal of this silo to a claim that has yet to be stored.</summary>
-    Task ProposeAsync(ClusterState claim);
+    void Propose(ClusterState claim);
 
-    /// <summary>Decides a stored claim's proposal, and makes every silo load the result. No shard record may be created before.</summary>
+    /// <summary>Applies a stored claim's proposal, and makes every silo load the result. No shard record may be created before.</summary>
     /// <returns>False if a silo did not respond, so that the call must be repeated.</returns>
-    /// <exception cref="Orleans.Storage.InconsistentStateException">Another silo has changed the claim.</exception>
     Task<bool> TryApplyAsync(StoredValue<ClusterState> claim);
 }

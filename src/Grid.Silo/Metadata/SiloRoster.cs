@@ -22,15 +22,12 @@ internal interface ISiloRoster
     /// </summary>
     Task<RosterSilo[]> ReadAsync();
 
-    /// <summary>Returns the highest format level that a silo supports, or null if it does not respond.</summary>
-    Task<int?> GetSupportedLevelAsync(string silo);
-
     /// <summary>Asks the reachable silos to adopt a format level. The others find it in the store.</summary>
     Task AnnounceLevelAsync(int level);
 }
 
 /// <inheritdoc/>
-internal sealed class SiloRoster(IMembershipTable table, SiloMembership membership, SiloFactsCache siloFacts, IGridSiloServiceClient silos) : ISiloRoster
+internal sealed class SiloRoster(IMembershipTable table, SiloMembership membership, IGridSiloServiceClient silos) : ISiloRoster
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
 
@@ -44,13 +41,6 @@ internal sealed class SiloRoster(IMembershipTable table, SiloMembership membersh
             .Where(row => row.Status != SiloStatus.Dead && !membership.Current.Excluded.Contains(row.SiloAddress))
             .Select(static row => new RosterSilo(row.SiloAddress.ToParsableString(), row.Status < SiloStatus.Active))
             .Where(silo => silo.Silo != membership.Local)];
-    }
-
-    public async Task<int?> GetSupportedLevelAsync(string silo)
-    {
-        SiloFacts? facts = siloFacts.Find(silo)
-            ?? await silos.AskAsync<SiloFacts?>(silo, static async there => await there.GetFactsAsync(), ResponseTimeout, static _ => null);
-        return facts is { } known ? Math.Max(known.SupportedFormatLevel, FormatLevels.Initial) : null;
     }
 
     public Task AnnounceLevelAsync(int level) => silos.NotifyAllAsync(

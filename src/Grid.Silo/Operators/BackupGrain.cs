@@ -15,8 +15,7 @@ namespace Grid.Silo.Operators;
 /// <summary>Runs one backup of a copy, on the copy's silo.</summary>
 [SiloBoundPlacement, Immovable, GrainType(Type)]
 internal sealed class BackupGrain(
-    CopyHost host, ShardRecordStore records, IOptions<GridOptions> options, SyncServices syncs, CallGate gate, SiloFormat format,
-    TimeProvider time)
+    CopyHost host, ShardRecordStore records, IOptions<GridOptions> options, SyncServices syncs, CallGate gate, TimeProvider time)
     : CopyReaderGrain, IBackupGrain, IIncomingGrainCallFilter, IAsyncDisposable
 {
     /// <summary>The grain type in the silo manifest. Earlier releases do not have it.</summary>
@@ -43,7 +42,7 @@ internal sealed class BackupGrain(
         _backup = new CopyBackup(host, Shard, () => options.Value.SnapshotKeptBytesMax, syncs.Threads, syncs.RateLimiter, time);
         try
         {
-            BackupStart start = await _backup.BeginAsync(request, await (_branches ??= ReadBranchesAsync()), format.Level);
+            BackupStart start = await _backup.BeginAsync(request, await (_branches ??= ReadBranchesAsync()));
             if (start.Content == BackupContent.Unchanged)
                 DeactivateOnIdle();
             return start;

@@ -78,7 +78,6 @@ internal sealed class GridSiloService(
     Callers callers,
     ClientNumbers numbers,
     ClusterUsers users,
-    SiloFormat format,
     UsageExchange exchange,
     StoreReports stores,
     ClusterKeyspaces keyspaces) : GrainService(id, silo, loggers), IGridSiloService
@@ -112,7 +111,7 @@ internal sealed class GridSiloService(
             await Task.Delay(CacheLease.MaxDurationMs);
     }
 
-    public ValueTask AdoptFormatLevelAsync(int level) => new(Task.Run(() => format.Adopt(level)));
+    public ValueTask AdoptFormatLevelAsync(int level) => default;
 
     public ValueTask<int[]> GetReignsAsync() => new(shards.Shards());
 

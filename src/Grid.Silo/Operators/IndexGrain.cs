@@ -20,7 +20,6 @@ namespace Grid.Silo.Operators;
 internal sealed class IndexGrain(
     ClusterKeyspaces keyspaces,
     CallGate gate,
-    ClusterFormat format,
     IRoutingParticipants cluster,
     SiloMembership membership,
     IGridSiloServiceClient silos) : Grain, IIndexGrain, IIncomingGrainCallFilter
@@ -48,8 +47,6 @@ internal sealed class IndexGrain(
     {
         Checks.KeyspaceName(keyspace);
         IndexDefinition? index = definition is null ? null : IndexDefinition.Decode(definition);
-        if (index?.Unique is not null && await format.RaiseAsync(FormatLevels.Fourth) is { } refusal)
-            throw new GridException($"A unique index of keyspace '{keyspace}' needs format level 4, but {refusal.Reason}.");
         if (index is not null && IsNew(keyspace, name, index) && await BeginTrialAsync(keyspace, definition!, force) is { } shortage)
         {
             throw new GridException(

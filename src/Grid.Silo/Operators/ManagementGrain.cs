@@ -31,13 +31,13 @@ internal sealed class ManagementGrain(GridSettings settings, CallGate gate, Clus
         ClusterInfo info = new(options.ShardCount, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, Version)
         {
             HasUsers = gate.HasUsers,
-            SupportedFormatLevel = FormatLevels.Supported,
-            FormatLevel = format.AnnouncedLevel,
+            SupportedFormatLevel = FormatLevels.Current,
+            FormatLevel = format.IsRaised ? FormatLevels.Current : 0,
         };
         return new(info.With(options.Routing));
     }
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => level is > FormatLevels.Initial and <= FormatLevels.Supported
-        ? format.RaiseAsync(level)
+    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => level is > FormatLevels.Initial and <= FormatLevels.Current
+        ? format.TryRaiseAsync()
         : Task.FromResult<FormatLevelRefusal?>(new($"silos of version {Version} cannot raise it to {level}", IsTransient: false));
 }

@@ -10,12 +10,8 @@ namespace Grid.Silo.Grains;
 /// <content>Reports on transactions across shards, and pauses them for a consistent cut.</content>
 internal sealed partial class OperatorGrain
 {
-    /// <summary>Whether the cluster can run transactions. If not, a silo may be too old to answer questions about them.</summary>
-    private bool HasTransactions => bootstrap.Store.Format.Level >= FormatLevels.Extended;
-
     /// <inheritdoc/>
-    public async Task<TransactionReport> GetTransactionsAsync(int minAgeMs) =>
-        await FindTransactionsAsync(new TransactionQuery(minAgeMs)) ?? new TransactionReport();
+    public Task<TransactionReport> GetTransactionsAsync(int minAgeMs) => FindTransactionsAsync(new TransactionQuery(minAgeMs));
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<ShardMark>> GetMarksAsync() =>
@@ -51,10 +47,8 @@ internal sealed partial class OperatorGrain
         return found is null ? loss : loss with { Transactions = found.ShowingKeysOf(static _ => false) with { Conflicts = [] } };
     }
 
-    private async Task<TransactionReport?> FindTransactionsAsync(TransactionQuery query)
+    private async Task<TransactionReport> FindTransactionsAsync(TransactionQuery query)
     {
-        if (!HasTransactions)
-            return null;
         (string Silo, TransactionReport? Answer)[] answers = await AskEachAsync(silo => silo.GetTransactionsAsync(query));
         return TransactionCensus.Merge(answers.Select(static silo => silo.Answer).OfType<TransactionReport>()) with { Silent = Silent(answers) };
     }

@@ -1,5 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
 using Grid.Replication.Takeover;
 using Grid.Security;
 using Grid.Silo.Contracts;
@@ -75,7 +76,7 @@ internal sealed partial class OperatorGrain(
             Replicas = settings.Current.Replicas,
             Rebalance = answers.Select(answer => answer.Copies?.Rebalance).FirstOrDefault(rebalance => rebalance is not null),
             Records = kept,
-            FormatLevel = bootstrap.Store.Format.Level,
+            FormatLevel = FormatLevels.Current,
             Limited = LimitCensus.Merge(answers.SelectMany(static answer => answer.Copies?.Limited ?? [])),
             BackingStores = BackingStoreReport.Merge(answers),
             ResourceWarnings = Array.FindAll(StatusReport.ResourceWarnings(answers), static warning => !warning.IsNote),

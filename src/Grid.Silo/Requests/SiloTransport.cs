@@ -77,8 +77,6 @@ internal sealed class SiloTransport : IGridTransport
 
     public ValueTask<ClusterInfo> GetAsync() => _cluster.GetAsync();
 
-    public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => _cluster.RaiseFormatLevelAsync(level);
-
     /// <summary>Sets the routes. Not thread-safe.</summary>
     /// <param name="siloOfShard">The silo of each shard's primary; null means unknown or local.</param>
     /// <param name="nearerReplicas">The silo of a replica that is nearer than the primary, or null.</param>

@@ -44,7 +44,6 @@ internal sealed partial class ShardGrain(
     PrimaryReports reports,
     SyncAdmission admission,
     SiloCommands commands,
-    SiloFormat format,
     UsageExchange usage,
     ShardSupervisor supervisor,
     ShardMessenger messenger,
@@ -125,7 +124,7 @@ internal sealed partial class ShardGrain(
             return AttachAnswer.NotPrimary;
 
         // An older silo is active for a moment before it reads the format level and stops.
-        if (call.SupportedFormatLevel < format.Level)
+        if (call.SupportedFormatLevel < FormatLevels.Current)
             return AttachAnswer.Later;
         AttachAnswer answer = AttachAnswer.NotPrimary;
         await _host!.RunAsync(

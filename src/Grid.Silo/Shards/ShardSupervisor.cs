@@ -100,6 +100,7 @@ internal sealed partial class ShardSupervisor(
     private async Task LoadMetadataAsync()
     {
         await bootstrap.CheckAsync();
+        await (services.GetService<ClusterFormat>()?.RaiseAsync() ?? Task.CompletedTask);
 
         // With only its local configuration, this silo might evict entries that it must keep, or accept keys of another shard.
         if (services.GetService<ClusterKeyspaces>() is { } keyspaces)

@@ -39,12 +39,11 @@ internal sealed class CopyBackup(
     /// <summary>Fixes the backup point and chooses the content.</summary>
     /// <param name="request">What the caller already has.</param>
     /// <param name="branches">The branches in the shard's record; null if it is unavailable, which forces a full backup.</param>
-    /// <param name="formatLevel">The cluster's format level.</param>
     /// <exception cref="InvalidOperationException">There is no complete copy, or it has uncommitted data.</exception>
-    public async Task<BackupStart> BeginAsync(BackupRequest request, BranchHistory? branches, int formatLevel)
+    public async Task<BackupStart> BeginAsync(BackupRequest request, BranchHistory? branches)
     {
         // An older tool can read neither the new mutations nor staged collections. It gets a checkpoint that no later backup continues.
-        bool isForOlderTool = formatLevel > Math.Max(request.SupportedFormatLevel, FormatLevels.Commands);
+        bool isForOlderTool = request.SupportedFormatLevel < FormatLevels.Current;
         if (isForOlderTool)
             branches = null;
         SnapshotCodec codec = (SnapshotCodec)request.Codec;

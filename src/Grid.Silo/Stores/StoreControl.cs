@@ -15,9 +15,6 @@ internal sealed class StoreControl(Func<IGrid> grid)
     /// <summary>The number of keys from which evicting all entries is cheaper.</summary>
     public const int MaxInvalidatedKeys = 10_000;
 
-    /// <summary>The code with which a primary of version 0.4.0 rejects the commands that it lacks.</summary>
-    private const string UnknownCommand = "ERR";
-
     /// <summary>The number of entries from which a shard's list can be incomplete.</summary>
     private const int MaxListed = 100;
 
@@ -53,7 +50,7 @@ internal sealed class StoreControl(Func<IGrid> grid)
         {
             return await CallsOf(keyspace).AttemptAsync(cancellation).ConfigureAwait(false);
         }
-        catch (GridCommandException error) when (error.Code is UnknownCommand or StoreErrorCodes.Missing)
+        catch (GridCommandException error) when (error.Code is StoreErrorCodes.Missing)
         {
             // During an upgrade, an entry that stays blocked is set aside, and retried later.
             return 0;
@@ -71,18 +68,8 @@ internal sealed class StoreControl(Func<IGrid> grid)
     }
 
     /// <summary>Evicts at least one key, or all entries for null.</summary>
-    public async Task InvalidateAsync(string keyspace, IReadOnlyCollection<byte[]>? keys, CancellationToken cancellation)
-    {
-        StoreCalls calls = CallsOf(keyspace);
-        try
-        {
-            await calls.InvalidateAsync(keys ?? [], cancellation).ConfigureAwait(false);
-        }
-        catch (GridCommandException error) when (error.Code == UnknownCommand)
-        {
-            await Task.WhenAll((keys ?? []).Select(key => calls.EvictAsync(key, cancellation).AsTask())).ConfigureAwait(false);
-        }
-    }
+    public async Task InvalidateAsync(string keyspace, IReadOnlyCollection<byte[]>? keys, CancellationToken cancellation) =>
+        await CallsOf(keyspace).InvalidateAsync(keys ?? [], cancellation).ConfigureAwait(false);
 
     private StoreCalls CallsOf(string keyspace)
     {

@@ -1,6 +1,8 @@
 using System.Data.Common;
 using System.Reflection;
 using Grid.Client;
+using Grid.Client.Compatibility;
+using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
 using Grid.Server.Configuration;
@@ -66,6 +68,14 @@ internal sealed class ClusterConnection : IAsyncDisposable
                     $"s{(failure is OperationCanceledException ? "" : $" ({failure.Message.TrimEnd('.')})")}. {plan.Advice}",
                 failure);
         }
+    }
+
+    /// <exception cref="CommandException">The responding silo is too old for this tool.</exception>
+    public async Task<ClusterInfo> DescribeAsync(CancellationToken cancellation)
+    {
+        IGridManagementGrain gateway = Services.GetRequiredService<IGrainFactory>().GetGrain<IGridManagementGrain>(0);
+        ClusterInfo info = await OperatorCalls.ReadAsync(() => gateway.GetClusterInfo().AsTask(), cancellation);
+        return SupportedSilos.FindProblem(info) is { } problem ? throw new CommandException(ExitCode.Failed, problem) : info;
     }
 
     public async ValueTask DisposeAsync()

@@ -73,8 +73,8 @@ internal sealed class ConnectOptions
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            // A restore must also work with earlier silos, for which Orleans throws several types of exceptions.
-            Terminal.Note("warning: the audit log may lack this command, because a silo did not respond or is older than version 0.5.0.");
+            // A restore matters more than its entry in the audit log.
+            Terminal.Note("warning: the audit log may lack this command, because a silo did not respond.");
         }
     }
 }

@@ -47,8 +47,6 @@ public sealed class DetourTests : IAsyncDisposable
             await Task.WhenAll(keyspaces.Select(static keyspace => keyspace.GetPositionAsync(cancellationToken: Token).AsTask()));
         Task[] watches = [.. keyspaces.Zip(positions, ExpectChangesAsync)];
 
-        // A cluster's first query raises the format level, whose announcement takes no detour.
-        await WriteAndReadAsync(EmbeddedHost.GridOf(far).GetKeyspace<string, Note>("first"), KeyOf(shard));
         _network.Cut(near, far);
 
         await Task.WhenAll(keyspaces.Select(keyspace => WriteAndReadAsync(keyspace, KeyOf(shard))));

@@ -45,7 +45,7 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         ConcurrentQueue<Exception> refused = [];
         Task[] callers = [.. Enumerable.Range(0, Counters * AtATime).Select(caller => IncrementAsync(keyspace, Key(caller % Counters), answers[caller % Counters], refused, stop.Token))];
 
-        // The first push raises the cluster's format level, which needs all silos. One pop for each shard then waits across the failovers.
+        // One pop for each shard waits across the failovers.
         GridList<int>[] queues = [.. KeyOfEachShard().Select(key => grid.GetKeyspace("queues", new() { Timeout = Until.Limit }).GetList<int>(key))];
         await PushAsync(queues[0], -1);
         Assert.Empty(await ConsumeAsync(queues[0]));
@@ -184,8 +184,6 @@ public sealed class ExactlyOnceTests(ITestOutputHelper output)
         public ShardRouter Router => new(this);
 
         public int Lost => Volatile.Read(ref _lost);
-
-        public Task<FormatLevelRefusal?> RaiseFormatLevelAsync(int level) => inner.RaiseFormatLevelAsync(level);
 
         public async ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
         {

@@ -34,7 +34,6 @@ public sealed class PrefixRuleTests
         await cluster.UntilHealthyAsync(copies: 2);
         IGrid grid = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>();
         Assert.All(cluster.Silos, silo => Assert.Equal(Rule, cluster.SettingsOf(silo).Current.Routing.RulesOf("db15")?.Text));
-        await Until.AnswersAsync("the level is 4", async () => (await cluster.StatusAsync()).FormatLevel == FormatLevels.Fourth);
         await IncrementAllAsync(grid, "default");
         Assert.Equal(Keys.Length, EntriesAtHome(cluster, "default"));
 

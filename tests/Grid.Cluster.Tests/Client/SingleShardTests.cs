@@ -18,7 +18,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Client;
 
-/// <summary>Tests the format level and single-shard keyspaces on real silos, with clients whose routing is outdated.</summary>
+/// <summary>Tests single-shard keyspaces on real silos, with clients whose routing is outdated.</summary>
 public sealed class SingleShardTests
 {
     private const int Shards = 8;
@@ -28,34 +28,19 @@ public sealed class SingleShardTests
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>The scenarios share one cluster, and the first one needs its initial format level.</summary>
+    /// <summary>The scenarios share one cluster.</summary>
     [Fact]
-    public async Task Clients_follow_the_format_level_and_the_routing()
+    public async Task Clients_follow_the_routing()
     {
         await using GridCluster cluster = await GridCluster.StartAsync(2, GridCluster.Small(Shards));
         await cluster.UntilHealthyAsync(copies: 2);
         IGrid inside = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<IGrid>();
-        await TheFirstCommandRaisesTheLevelInOrderAsync(cluster);
+        Assert.Equal(FormatLevels.Current, (await cluster.ServicesOf(cluster.Silos[1]).GetRequiredService<ClusterBootstrap>().Store.ReadAsync())
+            .State.FormatLevel);
         await AnOutdatedClientReroutesInOrderAsync(cluster, inside);
         await AReroutedClearKeepsItsPlaceAsync(cluster);
         await AWatchMovesWithItsKeyAsync(cluster, inside);
         await NoWriteIsLostToAChangeAsync(cluster, inside);
-    }
-
-    private static async Task TheFirstCommandRaisesTheLevelInOrderAsync(GridCluster cluster)
-    {
-        await using GridClient client = await ConnectAsync(cluster);
-        IKeyspace<string, string> strings = client.GetKeyspace<string, string>("level");
-        await strings.SetAsync("k", "before", cancellationToken: Token);
-        Assert.Equal(FormatLevels.Initial, (await cluster.StatusAsync()).FormatLevel);
-
-        Task<string> deleted = RunAsync(client, "level", "DEL", "k");
-        await strings.SetAsync("k", "after", cancellationToken: Token);
-        Assert.Equal(":1\r\n", await deleted);
-        Assert.Equal("after", (await strings.GetAsync("k", cancellationToken: Token)).Value);
-        Assert.Equal(FormatLevels.Commands, (await cluster.StatusAsync()).FormatLevel);
-        StoredValue<ClusterState> stored = await cluster.ServicesOf(cluster.Silos[1]).GetRequiredService<ClusterBootstrap>().Store.ReadAsync();
-        Assert.Equal((FormatLevels.Commands, 0), (stored.State.FormatLevel, stored.State.PendingFormatLevel));
     }
 
     private static async Task AnOutdatedClientReroutesInOrderAsync(GridCluster cluster, IGrid inside)

@@ -34,7 +34,6 @@ public sealed class SerializedNumberTests : InProcessTest
         await levels.SetAsync("a", 0.1);
         await prices.SetAsync("tea", 2.5m);
 
-        // This first batch runs before the cluster has the format level.
         GridBatch batch = new();
         GridBatchValue<long> whole = batch.Increment(balances, "{a}", -10);
         await batch.ExecuteAsync();

@@ -129,10 +129,7 @@ internal sealed class SecureCluster : IAsyncDisposable
         return Silo(silo).ExitAsync(Until.Limit);
     }
 
-    /// <summary>
-    /// Connects <see cref="Admin"/>, waits until every running silo has an in-sync copy of every shard, and raises the format level to the
-    /// newest.
-    /// </summary>
+    /// <summary>Connects <see cref="Admin"/>, and waits until every running silo has an in-sync copy of every shard.</summary>
     public async Task WaitUntilReadyAsync()
     {
         string file = Path.Combine(AdminDirectory, ServerConfiguration.FileName);
@@ -221,8 +218,7 @@ internal sealed class SecureCluster : IAsyncDisposable
         try
         {
             ClusterStatus status = await Admin.Operator.GetStatusAsync();
-            return status.Shards.All(shard => shard.Primary is not null && shard.InSync.Count >= Math.Min(running, status.Replicas + 1))
-                && await GrainOf<IFormatLevelGrain>().RaiseFormatLevelAsync(FormatLevels.Supported) is null;
+            return status.Shards.All(shard => shard.Primary is not null && shard.InSync.Count >= Math.Min(running, status.Replicas + 1));
         }
         catch (Exception failure) when (failure is OrleansException or TimeoutException or GridUnavailableException)
         {

@@ -34,6 +34,6 @@ public sealed class SecureClusterTests
         await cluster.WaitUntilReadyAsync();
 
         Assert.Equal("1", (await cluster.RunAsync("get", "a")).Expect(ExitCode.Done).Output.Trim());
-        Assert.Equal(FormatLevels.Supported, (await cluster.Admin.Operator.GetStatusAsync()).FormatLevel);
+        Assert.Equal(FormatLevels.Current, (await cluster.Admin.Operator.GetStatusAsync()).FormatLevel);
     }
 }

@@ -79,7 +79,7 @@ public sealed class OutdatedSiloTests
         {
             await context.Invoke();
             if (context.Response is { Exception: null, Result: SiloFacts facts })
-                context.Result = facts with { Slowness = facts.Slowness! with { RedirectsClients = false } };
+                context.Result = facts with { Protocol = 0, Slowness = facts.Slowness! with { RedirectsClients = false } };
         }
     }
 

@@ -144,7 +144,8 @@ public sealed class LeasedCacheTests(ZonedSilos silos)
     }
 
     /// <summary>A read that needs a round trip practically never completes before its call returns, three times in a row.</summary>
-    private static async Task<bool> IsCachedAsync(IKeyspace<string, string> keyspace, string key)
+    private static async Task<bool> IsCachedAsync<TKey>(IKeyspace<TKey, string> keyspace, TKey key)
+        where TKey : notnull
     {
         bool isCached = true;
         for (int read = 0; read < 3; read++)
@@ -157,7 +158,8 @@ public sealed class LeasedCacheTests(ZonedSilos silos)
         return isCached;
     }
 
-    private static Task UntilCachedAsync(IKeyspace<string, string> keyspace, string key) =>
+    internal static Task UntilCachedAsync<TKey>(IKeyspace<TKey, string> keyspace, TKey key)
+        where TKey : notnull =>
         Until.AnswersAsync($"the client caches {key}", () => IsCachedAsync(keyspace, key));
 
     private async Task<LeasedCacheStatus> StatusOfAsync(string keyspace) =>

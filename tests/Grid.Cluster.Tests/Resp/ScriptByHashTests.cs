@@ -22,8 +22,6 @@ public sealed class ScriptByHashTests
             options.RespPort = Ports.Free(1)[0];
         });
         await cluster.UntilHealthyAsync(copies: 2);
-        IRespCluster ports = OptionalFeatures.Resp(cluster.Silos[0].ServiceProvider).Server.Cluster;
-        await Until.TrueAsync("the port knows the other silos' versions", () => ports.AllSilosSupport(FormatLevels.Fourth));
         using RespClient client = await RespClient.ConnectAsync(cluster.SettingsOf(cluster.Silos[0]).Current.RespPort);
 
         // Each key has a script of its own, so every call on another silo needs a fetch.

@@ -127,9 +127,9 @@ public sealed class TransactionOperationsTests
     private static async Task AssertBackupAsync(IServiceProvider silo, FileFolder folder)
     {
         ClusterStatus status = await OperatorOf(silo).AskStatusAsync(Token);
-        ClusterSource source = new(OperatorOf(silo), silo.GetRequiredService<IGrainFactory>(), silo.GetRequiredService<IClusterManifestProvider>(), status)
+        ClusterSource source = new(OperatorOf(silo), silo.GetRequiredService<IGrainFactory>(), status)
         {
-            Cut = new OperatorCutSource(OperatorOf(silo), status.FormatLevel),
+            Cut = new OperatorCutSource(OperatorOf(silo)),
         };
         BackupDirectory directory = new(new FolderStore(folder));
         BackupRun run = new(directory, source, new BackupSettings { Cluster = "test", Attempts = 60 }, TimeProvider.System);

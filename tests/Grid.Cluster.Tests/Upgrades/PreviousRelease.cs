@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
 using Grid.Cluster.Tests.Server;
+using Grid.Cluster.Tests.Upgrades.OldClients;
 using Grid.Testing;
 using Xunit;
 
@@ -18,21 +19,6 @@ internal sealed class PreviousRelease
     public const string Commit = "798177160d0d88a991cb1ad886142179f7b17a62";
 
     /// <summary>The reference to the server only makes one build produce both programs.</summary>
-    private const string ClientProject = """
-        <Project Sdk="Microsoft.NET.Sdk">
-          <PropertyGroup>
-            <OutputType>Exe</OutputType>
-            <IsPackable>false</IsPackable>
-            <ServerGarbageCollection>false</ServerGarbageCollection>
-          </PropertyGroup>
-          <ItemGroup>
-            <FrameworkReference Include="Microsoft.AspNetCore.App" />
-            <ProjectReference Include="../Grid.Client/Grid.Client.csproj" />
-            <ProjectReference Include="../Grid.Server/Grid.Server.csproj" ReferenceOutputAssembly="false" Private="false" />
-          </ItemGroup>
-        </Project>
-        """;
-
     private const string ClientProgram = """
         using System.Collections.Concurrent;
         using Grid.Client;
@@ -161,7 +147,7 @@ internal sealed class PreviousRelease
 
     private static async Task<PreviousRelease> CreateAsync() => new(await FindOrBuildAsync(Version, Commit, new Dictionary<string, string>
     {
-        ["load.csproj"] = ClientProject,
+        ["load.csproj"] = Release.ProjectFile(withServer: true),
         ["Program.cs"] = ClientProgram,
         ["UpgradeLoad.cs"] = ReadSource($"{nameof(UpgradeLoad)}.cs"),
     }));

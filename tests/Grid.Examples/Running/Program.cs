@@ -36,7 +36,7 @@ internal static class Program
         }
     }
 
-    /// <summary>Starts three silos, waits until each has a copy of every shard, and uses a feature of the newest format level.</summary>
+    /// <summary>Starts three silos, and waits until each has a copy of every shard.</summary>
     public static async Task<RunningProgram[]> StartClusterAsync(Func<string[], Task> program, string[] args)
     {
         RunningProgram[] silos = await Task.WhenAll(InitFiles.NewCluster().Select(own => StartAsync(program, [.. own, .. args])));
@@ -44,7 +44,6 @@ internal static class Program
         using CancellationTokenSource limit = new(WaitLimit);
         while (!await HasCopiesAsync(cluster, silos.Length))
             await Task.Delay(100, limit.Token);
-        await silos[0].Grid.GetKeyspace<int, decimal>("format-level").IncrementAsync(0, 1m);
         return silos;
     }
 

@@ -250,7 +250,7 @@ public sealed class CrossShardOrderTests
                 cluster.Shards[step.Keyspace == cluster.SingleShardKeyspace ? RoutingExtensions.HomeShard(step.Keyspace, Shards) : ShardOf(step.Key!)];
         }
 
-        // The client learns the epochs and the format level.
+        // The client learns the epochs.
         Array.ForEach([A, B, C], key => cluster.Get(new ValueTask<string?>(ReadLastAsync(key))));
     }
 

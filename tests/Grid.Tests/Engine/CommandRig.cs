@@ -36,6 +36,8 @@ internal sealed class CommandRig : IShardRules, IDisposable
 
     public bool RecordsEvents { get; init; }
 
+    public bool LogsWholeValues { get; init; }
+
     public long NowMs { get; set; } = 1_800_000_000_000;
 
     /// <summary>Keys with this prefix belong to another shard.</summary>
@@ -129,6 +131,8 @@ internal sealed class CommandRig : IShardRules, IDisposable
         : !Ascii.Equals(key[..Math.Min(key.Length, ForeignPrefix.Length)], ForeignPrefix);
 
     int IShardRules.ShardOf(string keyspace, ReadOnlySpan<byte> key) => OtherShardOf?.Invoke(keyspace, key) ?? -1;
+
+    bool IShardRules.NeedsWholeValue(string keyspace, ReadOnlySpan<byte> key) => LogsWholeValues;
 
     ShardRange IShardRules.ShardsOf(string keyspace) => Shards;
 

@@ -93,14 +93,6 @@ public sealed class FieldExpiryTests : IDisposable
     }
 
     [Fact]
-    public void Only_an_expiry_needs_format_level_3()
-    {
-        _rig.Host = new CommandHost { FormatLevel = static () => FormatLevels.Commands, RequestFormatLevel = static _ => "s1 is old" };
-        Assert.Equal("1", Run("HSETEX h KEEPTTL FIELDS 1 a 1"));
-        Assert.Equal("ERR The expiry of hash fields needs format level 3, but s1 is old", Run("HEXPIRE h 1 FIELDS 1 a"));
-    }
-
-    [Fact]
     public void The_stored_layout_is_golden()
     {
         const string Time = "0000048C27395258", Never = "0000000000000000";

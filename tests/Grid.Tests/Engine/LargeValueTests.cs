@@ -11,27 +11,20 @@ using Xunit;
 
 namespace Grid.Tests.Engine;
 
-/// <summary>Tests the patches of strings, the moves of collections and staged loads, which format level 3 adds.</summary>
+/// <summary>Tests the patches of strings, the moves of collections and staged loads.</summary>
 public sealed class LargeValueTests : IDisposable
 {
-    private static readonly CommandHost WithOldSilos = new()
-    {
-        FormatLevel = static () => FormatLevels.Commands,
-        RequestFormatLevel = static _ => "a silo is too old",
-    };
-
     private readonly CommandRig _rig = new();
 
     public void Dispose() => _rig.Dispose();
 
-    /// <summary>At level 2, whole strings are logged and collections are copied.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Replies_and_data_equal_those_at_level_2_and_every_snapshot_keeps_its_moment(int seed)
+    public void Replies_and_data_equal_those_without_patches_and_every_snapshot_keeps_its_moment(int seed)
     {
-        using CommandRig reference = new() { Host = WithOldSilos };
+        using CommandRig reference = new() { LogsWholeValues = true };
         (LargeValueCommands commands, Random random) = (new(seed, loads: false), new(seed));
         List<(ShardSnapshot Scan, ContentDigest Read, UInt128 Expected)> snapshots = [];
         for (int step = 0; step < 1500; step++)
@@ -85,31 +78,12 @@ public sealed class LargeValueTests : IDisposable
     [InlineData("RENAME list new")]
     [InlineData("RENAMENX list new")]
     [InlineData("GRID.MOVE list other")]
-    public void The_log_has_only_the_change_and_the_first_use_raises_the_level(string command)
+    public void The_log_has_only_the_change(string command)
     {
-        List<int> requested = [];
-        _rig.Host = WithOldSilos with { RequestFormatLevel = level => { requested.Add(level); return null; } };
-        Run("APPEND", "small", new string('x', 5000));
-        Run("APPEND", "small", "x");
-        Run(["RPUSH", "short", .. Enumerable.Repeat("element", 2000)]);
-        Run("RENAME", "short", "renamed");
-        Fill();
-        Assert.Empty(requested);
-        Run(command.Split(' '));
-        Assert.Equal([FormatLevels.Extended], requested.Distinct());
-
-        _rig.Host = CommandHost.Default;
-        Run("DEL", "new");
-        _rig.Clear("other");
-        Fill();
+        Run("SET", "text", new string('x', 1 << 20));
+        Run(["RPUSH", "list", .. Enumerable.Repeat(new string('x', 900), 1300)]);
         Run(command.Split(' '));
         Assert.InRange(_rig.LastMutation.Length, 1, 170);
-
-        void Fill()
-        {
-            Run("SET", "text", new string('x', 1 << 20));
-            Run(["RPUSH", "list", .. Enumerable.Repeat(new string('x', 900), 1300)]);
-        }
     }
 
     [Fact]
@@ -246,14 +220,6 @@ public sealed class LargeValueTests : IDisposable
             _rig.NowMs += Grid.Commands.Transactions.Transaction.StagedLifetimeMs;
         Assert.Contains("was interrupted", Run("GRID.LOAD", "k", pieces[1]), StringComparison.Ordinal);
         Assert.Equal(("512", 0), (Run("LLEN", "k"), _rig.Store.Staging!.Entries));
-    }
-
-    [Fact]
-    public void While_older_silos_run_a_load_goes_to_its_key()
-    {
-        _rig.Host = WithOldSilos;
-        Assert.All(LargeValueCommands.ListPieces("k", 1500), piece => Assert.Equal("OK", Run("GRID.LOAD", "k", piece)));
-        Assert.Equal(("1500", "0", null), (Run("LLEN", "k"), Run("GRID.UNLOAD", "k", "0"), _rig.Store.Staging));
     }
 
     internal static UInt128 DigestOf(ShardStore store)

@@ -109,24 +109,6 @@ public sealed class OvertakenRetryTests
         Assert.True(_rig.Copy.Sessions.EvictedUpTo < Client);
     }
 
-    [Fact]
-    public void The_first_format_level_is_raised_instead_of_logging_a_result()
-    {
-        int requested = 0;
-        _rig.Core.CommandHost = new CommandHost
-        {
-            FormatLevel = static () => FormatLevels.Initial,
-            RequestFormatLevel = level =>
-            {
-                requested = level;
-                return null;
-            },
-        };
-        long end = _rig.Core.LogEnd;
-        Send(10, Pairs["get"]);
-        Assert.Equal((end + 1, FormatLevels.Commands), (_rig.Core.LogEnd, requested));
-    }
-
     [Theory]
     [InlineData("text", true)]
     [InlineData("k", false)]

@@ -128,19 +128,6 @@ public sealed class PrimaryCommandTests
         Assert.Equal(end, rig.Core.LogEnd);
     }
 
-    /// <summary>A front of version 0.1.0 checks no permissions from the first command on.</summary>
-    [Fact]
-    public void Below_the_format_level_nothing_runs_from_the_first_command_of_a_batch_on()
-    {
-        PrimaryRig rig = new(Alone);
-        rig.Core.CommandHost = new CommandHost { FormatLevel = static () => FormatLevels.Initial };
-        Op read = Write("LRANGE", "b", "0", "-1") with { Kind = OperationKind.ReadCommand };
-        Assert.Equal(
-            [OperationStatus.Ok, OperationStatus.FormatLevelTooLow, OperationStatus.FormatLevelTooLow, OperationStatus.FormatLevelTooLow],
-            rig.Execute(Requests.Build([Op.Set("a"), read, Op.Delete("a"), Write("DEL", "a")])).Done.Results.Select(static result => result.Status));
-        Assert.Equal(OperationStatus.Ok, rig.Do(Op.Get("a")).Done.Only.Status);
-    }
-
     internal static Op Write(params string[] arguments) =>
         new(OperationKind.WriteCommand, arguments[1]) { Encoded = CommandRig.Encode(arguments) };
 

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Grid.Tests.Replication;
 
-/// <summary>Tests how a primary logs large values, reports them to watchers, and waits for a full log or a format level.</summary>
+/// <summary>Tests how a primary logs large values, reports them to watchers, and waits for a full log.</summary>
 public sealed class PrimaryLargeValueTests
 {
     private static readonly PrimaryOptions Alone = new() { Replicas = 0, BacklogBytesMax = 1 << 30 };
@@ -37,10 +37,7 @@ public sealed class PrimaryLargeValueTests
             rig.Do(Write(["RPUSH", "list", .. Enumerable.Repeat(new string((char)('a' + i), 100_000), 230)]));
         ChangeWatcher watcher = new();
         watcher.Ask(rig);
-        rig.Core.CommandHost = new() { FormatLevel = static () => FormatLevels.Commands, RequestFormatLevel = static _ => "old:1 is too old" };
-        Assert.EndsWith("needs format level 3, but old:1 is too old\r\n", rig.Do(Write("COPY", "list", "copy")).Done.Only.Value);
 
-        rig.Core.CommandHost = CommandHost.Default;
         Result copied = rig.Do(Write("COPY", "list", "copy")).Done.Only;
         Assert.Equal((":1\r\n", ":690\r\n"), (copied.Value, rig.Do(Write("LLEN", "copy")).Done.Only.Value));
         Assert.Equal((0, 2), (rig.Copy.Store.Staging!.Entries, rig.Copy.Store.Entries));
@@ -132,32 +129,6 @@ public sealed class PrimaryLargeValueTests
         Assert.Equal(OperationStatus.Overloaded, rig.Do(Op.Set("other")).Done.Only.Status);
         rig.Acknowledge("b");
         Assert.Equal([OperationStatus.Ok, OperationStatus.Overloaded], batch.Done.Results.Select(static result => result.Status));
-    }
-
-    [Theory]
-    [InlineData(null, "-TRYAGAIN Loading a large collection needs format level 3")]
-    [InlineData("a silo is too old", "+OK")]
-    public void A_command_stops_waiting_for_a_format_level_that_does_not_come(string? problem, string reply)
-    {
-        (PrimaryRig rig, string? reported) = (new(Alone), null);
-        rig.Core.CommandHost = new() { FormatLevel = static () => FormatLevels.Commands, RequestFormatLevel = _ => reported };
-        Ticket load = rig.Do(FirstPiece());
-        reported = problem;
-        rig.Wait(problem is null ? 6000 : 50);
-        Assert.StartsWith(reply, load.Done.Only.Value);
-    }
-
-    [Fact]
-    public void A_command_that_needs_a_higher_format_level_waits_for_it()
-    {
-        (PrimaryRig rig, int level) = (new(Alone), FormatLevels.Commands);
-        rig.Core.CommandHost = new() { FormatLevel = () => level };
-        Ticket batch = rig.Do(Op.Add("n", 1), FirstPiece(), Op.Add("n", 1));
-        rig.Wait(200);
-        Assert.True(batch.IsWaiting);
-        level = FormatLevels.Extended;
-        rig.Wait(50);
-        Assert.Equal(("+OK\r\n", 2), (batch.Done.Results[1].Value, batch.Done.Results[2].Number));
     }
 
     private static Op FirstPiece() => Write("GRID.LOAD", "k", LargeValueCommands.ListPieces("k", 1000)[0]);

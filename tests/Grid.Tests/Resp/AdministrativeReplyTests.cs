@@ -43,7 +43,6 @@ public sealed class AdministrativeReplyTests : IDisposable
     [Fact]
     public async Task An_error_has_the_text_of_a_real_server()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         _rig.Server.Tracking.Source = static (_, listener) => new ManualKeyFeed().Open(listener);
         await using RedisServer process = await RedisServer.StartAsync();
         using RespConnection server = new(new UnixDomainSocketEndPoint(process.SocketPath), isResp3: false);

@@ -15,11 +15,7 @@ public sealed class CallGroupTests : IDisposable
     private readonly RespRig _rig = new(scriptTime: new VirtualTime());
     private readonly RespRig.Client _client;
 
-    public CallGroupTests()
-    {
-        _rig.Format.Adopt(FormatLevels.Extended);
-        _client = _rig.Connect();
-    }
+    public CallGroupTests() => _client = _rig.Connect();
 
     public void Dispose() => _rig.Dispose();
 
@@ -145,7 +141,6 @@ public sealed class CallGroupTests : IDisposable
     public void Generated_pipelines_get_the_same_replies_as_single_commands()
     {
         using RespRig reference = new(scriptTime: new VirtualTime());
-        reference.Format.Adopt(FormatLevels.Extended);
         RespRig.Client expected = reference.Connect();
         Random random = new(1);
         int groups = 0;

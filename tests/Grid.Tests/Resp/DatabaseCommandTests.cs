@@ -47,11 +47,7 @@ public sealed class DatabaseCommandTests : IDisposable
     private readonly RespRig _rig = new();
     private readonly RespRig.Client _client;
 
-    public DatabaseCommandTests()
-    {
-        _rig.Format.Adopt(FormatLevels.Extended);
-        _client = _rig.Connect();
-    }
+    public DatabaseCommandTests() => _client = _rig.Connect();
 
     public void Dispose() => _rig.Dispose();
 

@@ -115,7 +115,6 @@ public sealed class DirectCommandTests : IDisposable
     public void A_get_follows_the_calls_that_may_use_its_key(string commands, string calls)
     {
         _shards.Remove(_hosts[3].Host);
-        _rig.Format.Adopt(FormatLevels.Extended);
         _client.Send(commands.Split('|'));
         Assert.Equal(calls.Split('|'), _rig.InFlight);
     }

@@ -21,7 +21,6 @@ public sealed class FunctionTests : IDisposable
 
     public FunctionTests()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         (_first, _second) = (_rig.Connect(), _rig.ConnectToNewPort());
         Assert.Equal("$7 counter", Change(_first, Load("counter", Counter)));
     }

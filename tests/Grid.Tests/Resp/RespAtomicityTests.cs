@@ -75,17 +75,6 @@ public sealed class RespAtomicityTests : IDisposable
     }
 
     [Theory]
-    [InlineData("GET a", "*1 +OK")]
-    [InlineData("SET a 1", "*-1")]
-    public void A_watch_works_with_a_primary_that_has_only_stored_versions(string command, string reply)
-    {
-        _client.Send("WATCH a");
-        _rig.Run("GRID.WATCH a", "-ERR unknown command 'GRID.WATCH'\r\n");
-        _rig.Connect().Call(command);
-        Assert.Equal($"+OK +OK +QUEUED {reply}", _client.Call("MULTI", "SET a 2", "EXEC"));
-    }
-
-    [Theory]
     [InlineData("MSET a 1 b 2", "+OK", "-OOM full", "-INDETERMINATE MSET .* OOM full$")]
     [InlineData("MSET a 1 b 2", "-TRYAGAIN later", "+OK", "-INDETERMINATE MSET .* TRYAGAIN later$")]
     [InlineData("MSET a 1 b 2", "-TRYAGAIN later", "-INDETERMINATE lost", "-INDETERMINATE")]

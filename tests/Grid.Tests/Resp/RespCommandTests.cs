@@ -48,12 +48,7 @@ public sealed class RespCommandTests : IDisposable
     public void Commands_reply_as_in_Redis(string commands, string replies) => Assert.Equal(replies, _client.Call(commands.Split(';')));
 
     [Theory]
-    [InlineData("RENAME a b", "-CROSSSLOT")]
-    [InlineData("MSETNX a 1 b 1", "-CROSSSLOT")]
-    [InlineData("MULTI;SET a 1;SET b 1;EXEC", "-CROSSSLOT")]
-    [InlineData("WATCH b;MULTI;SET a 1;EXEC", "-CROSSSLOT")]
     [InlineData("MULTI;SET a 1;nonsense;EXEC", "-EXECABORT")]
-    [InlineData("MULTI;KEYS *;SET a 1;EXEC", "needs format level 3")]
     [InlineData("SUBSCRIBE news;SET a 1", "-ERR Can't execute 'set'")]
     [InlineData("CONFIG SET maxmemory 1", "-ERR CONFIG SET failed (possibly related to argument 'maxmemory') - can't set immutable config")]
     [InlineData("SCRIPT LOAD 'return ('", "-ERR Error compiling script")]

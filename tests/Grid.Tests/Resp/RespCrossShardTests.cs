@@ -29,22 +29,18 @@ public sealed class RespCrossShardTests : IDisposable
     [InlineData("EVAL \"return redis.call('INCR', KEYS[2]) + redis.call('INCR', 'c')\" 2 a b;MGET b c", ":2 *2 $1 1 $1 1")]
     public void Commands_reply_as_on_one_server(string commands, string replies)
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         Assert.Equal(replies, _rig.Connect().Call(commands.Split(';')));
     }
 
     [Theory]
-    [InlineData("MSET a 1 b 2", FormatLevels.Commands)]
-    [InlineData("MSET a 1 b 2", FormatLevels.Extended)]
-    [InlineData("MGET a b", FormatLevels.Extended)]
-    [InlineData("DEL a b", FormatLevels.Extended)]
-    [InlineData("SUNION a b", FormatLevels.Extended)]
-    public void A_command_is_one_call_unless_older_silos_prevent_that(string command, int levelAtStart)
+    [InlineData("MSET a 1 b 2")]
+    [InlineData("MGET a b")]
+    [InlineData("DEL a b")]
+    [InlineData("SUNION a b")]
+    public void A_command_is_one_call(string command)
     {
         RespRig.Client client = _rig.Connect();
-        _rig.Format.Adopt(levelAtStart);
         client.Send(command);
-        _rig.Format.Adopt(FormatLevels.Extended);
         _rig.Run(_rig.InFlight.Single());
         Assert.Empty(_rig.InFlight);
         Assert.Matches("^[+*:]", client.Read());
@@ -55,7 +51,6 @@ public sealed class RespCrossShardTests : IDisposable
     [InlineData(100_001, 2)]
     public void A_command_with_too_many_keys_for_a_transaction_is_split_by_shard(int keys, int calls)
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         RespRig.Client client = _rig.Connect();
         client.Call("MSET a 1 b 2");
         _ = client.Session.ReceiveAsync(Encoding.ASCII.GetBytes(
@@ -74,7 +69,6 @@ public sealed class RespCrossShardTests : IDisposable
     public void A_command_whose_purpose_is_atomicity_is_never_split(string before, string name, string after)
     {
         const int Arguments = 2 * (ShardCommands.MaxAtomicKeys + 1);
-        _rig.Format.Adopt(FormatLevels.Extended);
         string others = string.Concat(Enumerable.Repeat("$1\r\nb\r\n", Arguments - 1));
         _ = _rig.Connect().Session.ReceiveAsync(
             Encoding.ASCII.GetBytes($"{before}*{Arguments + 1}\r\n${name.Length}\r\n{name}\r\n$1\r\na\r\n{others}{after}"));
@@ -85,7 +79,6 @@ public sealed class RespCrossShardTests : IDisposable
     public void A_split_command_that_lacks_a_value_is_an_arity_error()
     {
         const int Arguments = (2 * ShardCommands.MaxAtomicKeys) + 1;
-        _rig.Format.Adopt(FormatLevels.Extended);
         RespRig.Client client = _rig.Connect();
         _ = client.Session.ReceiveAsync(Encoding.ASCII.GetBytes(
             $"*{Arguments + 1}\r\n$4\r\nMSET\r\n$1\r\na\r\n{string.Concat(Enumerable.Repeat("$1\r\nb\r\n", Arguments - 1))}"));
@@ -96,11 +89,10 @@ public sealed class RespCrossShardTests : IDisposable
     [Fact]
     public void A_command_with_too_many_bytes_for_a_transaction_is_split_by_shard()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         string value = $"${ShardCommands.MaxAtomicBytes / 2}\r\n{new string('x', ShardCommands.MaxAtomicBytes / 2)}\r\n";
         _ = _rig.Connect().Session.ReceiveAsync(Encoding.ASCII.GetBytes($"*5\r\n$4\r\nMSET\r\n$1\r\na\r\n{value}$1\r\nb\r\n{value}"));
         _rig.RunAll();
-        Assert.InRange(_rig.LastSent.Command.Length, value.Length / 2, ShardCommands.MaxAtomicBytes);
+        Assert.InRange(_rig.LastSent.Length, value.Length / 2, ShardCommands.MaxAtomicBytes);
     }
 
     /// <summary>Each set has 24 MiB, and a reply can have 64 MiB. The first two are equal.</summary>
@@ -131,7 +123,6 @@ public sealed class RespCrossShardTests : IDisposable
     [Fact]
     public void Waiting_calls_of_a_script_share_a_transaction_and_keep_their_order()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         (RespRig.Client first, RespRig.Client second) = (_rig.Connect(), _rig.Connect());
         first.Send(Count, Count, Count, "SET a done", "GET b");
         second.Send([.. Enumerable.Repeat(Count, ScriptGroups.MaxCalls)]);
@@ -146,14 +137,12 @@ public sealed class RespCrossShardTests : IDisposable
     [Fact]
     public void A_script_that_fails_does_not_affect_the_others_of_its_group()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         Assert.Matches("^:1 :2 -ERR [^:]*:1: bad .* :3 :4$", _rig.Connect().Call(Count, Count, $"{Count} fail", Count, Count));
     }
 
     [Fact]
     public void A_group_with_an_unknown_outcome_is_not_repeated_and_overdue_calls_are_not_run()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         RespRig.Client client = _rig.Connect();
         client.Send(Count, Count, Count);
         _rig.Run(_rig.InFlight.Single());
@@ -169,7 +158,6 @@ public sealed class RespCrossShardTests : IDisposable
     [Fact]
     public void Scripts_with_a_common_key_take_turns_and_their_groups_grow_meanwhile()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         (RespRig.Client first, RespRig.Client second) = (_rig.Connect(), _rig.Connect());
         first.Send(Count, Count, Count);
         second.Send(CountFromC, CountFromC);
@@ -188,7 +176,6 @@ public sealed class RespCrossShardTests : IDisposable
     [Fact]
     public void A_group_that_does_not_end_delays_only_scripts_with_a_common_key_and_only_briefly()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         _rig.Connect().Send(Count);
         _rig.Connect().Send("EVAL return 2 e f");
         RespRig.Client client = _rig.Connect();
@@ -207,7 +194,6 @@ public sealed class RespCrossShardTests : IDisposable
     [Fact]
     public void Scripts_of_different_users_or_on_one_shard_are_not_grouped()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         _rig.Connect().Send("EVAL return 2 a e", "EVAL return 2 a e");
         _rig.SetUsers("ada default=read,write", "bob default=read,write");
         _rig.Connect().Send("AUTH ada ada", Count);

@@ -10,8 +10,6 @@ public sealed class RespOrderTests : IDisposable
 {
     private readonly RespRig _rig = new();
 
-    public RespOrderTests() => _rig.Format.Adopt(FormatLevels.Extended);
-
     public void Dispose() => _rig.Dispose();
 
     [Fact]

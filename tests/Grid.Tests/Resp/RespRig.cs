@@ -29,8 +29,7 @@ namespace Grid.Tests.Resp;
 
 /// <summary>
 /// A RESP port without sockets, on four shards of the real engine. A key's first letter selects its shard: a and e share one, and so do
-/// b and f. Calls stay in flight until the test runs them. An older silo keeps the format level at 2 until a test adopts another. Text is
-/// Latin-1.
+/// b and f. Calls stay in flight until the test runs them. Text is Latin-1.
 /// </summary>
 internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
 {
@@ -48,14 +47,12 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
         AuditLog audit = new(NullLoggerFactory.Instance);
         scriptTime ??= TimeProvider.System;
         ScriptCommands scripts = new(NullLogger.Instance, scriptTime, static () => new GridOptions { RespPort = 6379 });
-        Format.Adopt(FormatLevels.Commands);
-        SiloCommands commands = new([new ScriptProvider(scripts)], _callers, audit, Format);
-        CommandHost shardHost = commands.Host with { RequestFormatLevel = static _ => "silo old is too old" };
-        _cluster = new ShardedRig(static (_, key) => key[0] % ShardCount, shardHost, ShardCount);
+        SiloCommands commands = new([new ScriptProvider(scripts)], _callers, audit);
+        _cluster = new ShardedRig(static (_, key) => key[0] % ShardCount, commands.Host, ShardCount);
         _shards = _cluster.Shards;
         _topics = new TopicHub(network: null, Time);
         GridSettings settings = new(Options.Create(options ?? new GridOptions()));
-        RespHost host = new(settings, Format, _callers, audit, _topics, Time);
+        RespHost host = new(settings, _callers, audit, _topics, Time);
         Node = new RigNode(this, joins?.Node);
         _createPort = () => new(RespCommands.Create(commands.Table, scripts), this, this, host, Node, Time, NullLogger<RespServer>.Instance)
         {
@@ -66,10 +63,8 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
 
     public VirtualTime Time { get; } = new();
 
-    public SiloFormat Format { get; } = new(copiesFolder: null);
-
-    /// <summary>The last operation that the port sent.</summary>
-    public (byte[] Command, int FormatLevel) LastSent { get; private set; }
+    /// <summary>The last command that the port sent.</summary>
+    public byte[] LastSent { get; private set; } = [];
 
     /// <summary>The scope of that operation.</summary>
     public OperationScope LastScope { get; private set; }
@@ -174,7 +169,7 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
     {
         byte[] command = CommandOf(operation);
         LastScope = operation.Scope;
-        LastSent = (command, call.FormatLevel);
+        LastSent = command;
         _inFlight.Add((call, command, operation.Principal));
     }
 

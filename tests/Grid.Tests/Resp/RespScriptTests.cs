@@ -16,35 +16,28 @@ public sealed class RespScriptTests : IDisposable
 
     public void Dispose() => _rig.Dispose();
 
-    /// <summary>The commands are golden: primaries of other versions read them.</summary>
-    [Theory]
-    [InlineData(FormatLevels.Commands, 0, "\nGRID.BATCH\u0005MULTI\u00010\adefault\u0006\u0003GET\u0001a" +
-        "\adefault\u0012\u0004EVAL\breturn 1\u00011\u0001a\adefault\u0012\u0004EVAL\breturn 1\u00011\u0001e")]
-    [InlineData(FormatLevels.Extended, FormatLevels.Extended, "\nGRID.MULTI\u00012\0\u000e\u0004EVAL\breturn 1\u00010\adefault\u00010\u0006\u0003GET\u0001a" +
-        "\adefault\u00011\u0004\u00011\u0001a\adefault\u00011\u0004\u00011\u0001e")]
-    public void A_script_is_repeated_only_for_older_silos(int clusterLevel, int neededLevel, string command)
+    /// <summary>The command is golden: primaries of other versions read it.</summary>
+    [Fact]
+    public void A_transaction_sends_a_script_once()
     {
-        _rig.Format.Adopt(clusterLevel);
         string sha = _rig.Server.Scripts.Load("return 1"u8);
         Assert.EndsWith("*3 $-1 :1 :1", _client.Call("MULTI", "GET a", $"EVALSHA {sha} 1 a", $"EVALSHA {sha} 1 e", "EXEC"), StringComparison.Ordinal);
-        Assert.Equal((command, neededLevel), (Encoding.Latin1.GetString(_rig.LastSent.Command), _rig.LastSent.FormatLevel));
+        Assert.Equal(
+            "\nGRID.MULTI\u00012\0\u000e\u0004EVAL\breturn 1\u00010\adefault\u00010\u0006\u0003GET\u0001a" +
+                "\adefault\u00011\u0004\u00011\u0001a\adefault\u00011\u0004\u00011\u0001e",
+            Encoding.Latin1.GetString(_rig.LastSent));
     }
 
     /// <summary>The commands are golden: primaries of other versions read them.</summary>
     [Theory]
-    [InlineData("EVALSHA", "\fGRID.EVALSHA", "\u0004EVAL")]
-    [InlineData("EVALSHA_RO", "\u000fGRID.EVALSHA_RO", "\aEVAL_RO")]
-    public void A_long_script_travels_by_hash_once_all_silos_support_that(string command, string byHash, string byText)
+    [InlineData("EVALSHA", "\fGRID.EVALSHA")]
+    [InlineData("EVALSHA_RO", "\u000fGRID.EVALSHA_RO")]
+    public void A_long_script_travels_by_hash(string command, string byHash)
     {
         string script = "return 1".PadRight(512);
         string sha = _rig.Server.Scripts.Load(Encoding.ASCII.GetBytes(script));
-        Assert.Equal(":1", _client.Call($"{command} {sha} 1 a b"));
-        Assert.Equal($"{byText}\u0080\u0004{script}\u00011\u0001a\u0001b", Encoding.Latin1.GetString(_rig.LastSent.Command));
-
-        _rig.Node.SupportedFormatLevel = FormatLevels.Fourth;
         _client.Send($"{command} {sha.ToUpperInvariant()} 1 a b");
-        Assert.Equal($"{byHash}*{sha}s0\u00011\u0001a\u0001b", Encoding.Latin1.GetString(_rig.LastSent.Command));
-        Assert.Equal(0, _rig.LastSent.FormatLevel);
+        Assert.Equal($"{byHash}*{sha}s0\u00011\u0001a\u0001b", Encoding.Latin1.GetString(_rig.LastSent));
     }
 
     [Theory]
@@ -59,7 +52,6 @@ public sealed class RespScriptTests : IDisposable
     [InlineData("return {verbatim_string = {string = 'hi'}}", "*0", "*0")]
     public void A_result_has_the_type_of_the_clients_protocol(string script, string resp2, string resp3)
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         string eval = $"EVAL \"{script}\" 0";
         Assert.Equal(resp2, _client.Call(eval));
         _client.Call("HELLO 3");
@@ -77,14 +69,12 @@ public sealed class RespScriptTests : IDisposable
     }
 
     [Fact]
-    public void A_transaction_whose_scripts_would_not_fit_raises_the_format_level()
+    public void A_transaction_can_call_a_long_script_many_times()
     {
         string sha = _rig.Server.Scripts.Load(Encoding.ASCII.GetBytes(Increment.PadRight(200_000)));
         _client.Send(["MULTI", .. Enumerable.Repeat($"EVALSHA {sha} 1 a", 500), "EXEC"]);
-        Assert.Equal(FormatLevels.Extended, _rig.LastSent.FormatLevel);
-        Assert.InRange(_rig.LastSent.Command.Length, 200_000, 220_000);
+        Assert.InRange(_rig.LastSent.Length, 200_000, 220_000);
 
-        _rig.Format.Adopt(FormatLevels.Extended);
         _rig.RunAll();
         Assert.EndsWith(":499 :500", _client.Read(), StringComparison.Ordinal);
     }
@@ -92,7 +82,6 @@ public sealed class RespScriptTests : IDisposable
     [Fact]
     public void Shared_scripts_keep_their_variant_their_database_and_the_watch()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         string sha = _rig.Server.Scripts.Load(Encoding.ASCII.GetBytes(Increment));
         string[] transaction = ["MULTI", $"EVALSHA {sha} 1 a", $"EVALSHA_RO {sha} 1 a", "SELECT 1", $"EVALSHA {sha} 1 a", "EXEC"];
         Assert.Matches(@"\*4 :1 -ERR Write commands are not allowed.* \+OK :1$", _client.Call(["WATCH e", .. transaction]));

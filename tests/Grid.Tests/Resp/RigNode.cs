@@ -30,15 +30,11 @@ internal sealed class RigNode : IRespCluster
 
     public bool HasSuspendedSilos { get; set; }
 
-    public int SupportedFormatLevel { get; set; } = FormatLevels.Extended;
-
     public SiloUsage Usage { get; set; }
 
     public Topology Topology => new([.. _nodes.Select(static node => node.Description)], Description);
 
     private RespNode Description => new($"s{_index}", $"h{_index}", 6379, 7000, 26379, IsLeaving) { IsDemoted = IsDemoted };
-
-    public bool AllSilosSupport(int formatLevel) => _nodes.TrueForAll(node => node.SupportedFormatLevel >= formatLevel);
 
     public SiloUsage GetUsage() => Usage;
 

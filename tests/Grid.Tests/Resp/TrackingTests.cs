@@ -19,7 +19,6 @@ public sealed class TrackingTests : IDisposable
 
     public TrackingTests()
     {
-        _rig.Format.Adopt(FormatLevels.Extended);
         _rig.Server.Tracking.Source = (keyspace, listener) =>
             (keyspace == "default" ? _feed : keyspace == "db2" ? _otherFeed : new ManualKeyFeed()).Open(listener);
         _client = _rig.Connect();

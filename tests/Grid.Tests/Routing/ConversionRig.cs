@@ -240,8 +240,6 @@ internal sealed class ConversionRig : IShardCaller, IRoutingParticipants, IShard
 
     Task IShardCaller.PauseAsync(CancellationToken cancellation) => Task.CompletedTask;
 
-    Task<FormatLevelRefusal?> IRoutingParticipants.RaiseFormatLevelAsync(int level) => Task.FromResult<FormatLevelRefusal?>(null);
-
     Task<string[]> IRoutingParticipants.ReloadEverywhereAsync()
     {
         Step();

@@ -104,7 +104,7 @@ public sealed class ConversionScanTests : IDisposable
     {
         for (; count > 0 && _port.Calls is [var call]; count--)
         {
-            Ticket page = _cluster.Send(call.Shard, new Op(OperationKind.ReadCommand, "{}") { Encoded = _port.LastSent.Command });
+            Ticket page = _cluster.Send(call.Shard, new Op(OperationKind.ReadCommand, "{}") { Encoded = _port.LastSent });
             _port.Run(_port.InFlight[0], Encoding.Latin1.GetString(page.Done.Only.Bytes));
         }
     }

@@ -31,7 +31,7 @@ public sealed class ScriptTests : IDisposable
     public ScriptTests()
     {
         (GridSettings settings, AuditLog audit) = (new(Options.Create(_options)), new(NullLoggerFactory.Instance));
-        ScriptTopics topics = new(new RespHost(settings, new SiloFormat(copiesFolder: null), new Callers(), audit, _hub, _clock));
+        ScriptTopics topics = new(new RespHost(settings, new Callers(), audit, _hub, _clock));
         CommandTable table = CommandTable.Standard.With(new ScriptCommands(NullLogger.Instance, _clock, () => _options) { Topics = topics }.Commands);
         _rig.Host = CommandHost.Default with { Commands = () => table };
     }

@@ -24,9 +24,7 @@ public sealed class CommandPermissionsTests : IDisposable
     public CommandPermissionsTests()
     {
         _callers.Learn(new UserTable([User("reader", "orders=read"), User("writer", "orders=write"), User("owner", "*=data")]));
-        SiloFormat format = new(copiesFolder: null);
-        format.Adopt(FormatLevels.Commands);
-        _shard.Core.CommandHost = new SiloCommands([new PushElsewhere()], _callers, new AuditLog(_audit), format).Host;
+        _shard.Core.CommandHost = new SiloCommands([new PushElsewhere()], _callers, new AuditLog(_audit)).Host;
     }
 
     public void Dispose() => _audit.Dispose();

@@ -20,8 +20,6 @@ namespace Grid.Tests.Silo;
 /// <summary>Tests how the format level rises, and how it is kept in the metadata store and in the data directory.</summary>
 public sealed class ClusterFormatTests : IDisposable
 {
-    private const string OldSilo = "10.0.0.9:11111@5";
-
     private readonly string _folder = Directory.CreateTempSubdirectory("grid-level-").FullName;
     private readonly LosingStorage _storage = new() { Value = Initial };
     private readonly FakeTimeProvider _time = new();
@@ -44,103 +42,108 @@ public sealed class ClusterFormatTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false, FormatLevels.Initial, false)]
-    [InlineData(true, FormatLevels.Initial, false)]
-    [InlineData(false, null, true)]
-    public async Task An_old_or_silent_silo_is_named_and_nothing_is_written(bool isJoining, int? level, bool isTransient)
+    [InlineData(0)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task A_silo_raises_the_level_which_keeps_older_ones_from_the_metadata_and_the_data_directory(int level)
     {
-        (_roster.Silos, _roster.Level) = ([new(OldSilo, isJoining)], level);
-        string tag = _storage.Tag;
-        FormatLevelRefusal? refusal = await RaiseAsync(await StartAsync());
-        Assert.Equal((true, isTransient), (refusal!.Reason.EndsWith(": 10.0.0.9:11111", StringComparison.Ordinal), refusal.IsTransient));
-        Assert.Equal((tag, false, 0), (_storage.Tag, File.Exists(Fence), _roster.Announced));
-    }
+        Stored.FormatLevel = level;
+        Stored.InitialRestore = "done";
+        ClusterFormat format = FormatOf(await StartAsync());
+        Assert.False(format.IsRaised);
 
-    [Fact]
-    public async Task The_level_keeps_older_silos_from_the_metadata_and_the_data_directory()
-    {
-        _roster.Silos = [new(OldSilo, IsJoining: true)];
-        Assert.Null(await RaiseAsync(await StartAsync()));
-        Assert.Equal((2, 0, 2), (Stored.FormatLevel, Stored.PendingFormatLevel, _roster.Announced));
-        Assert.Equal("c (format level 2: this silo is too old; upgrade it to Grid 0.2.0 or later)", Stored.ClusterId);
+        await format.RaiseAsync();
+
+        Assert.True(format.IsRaised);
+        Assert.Equal([FormatLevels.Current], _roster.Announced);
+        Assert.Equal((FormatLevels.Current, 64, "f", "done"), (Stored.FormatLevel, Stored.ShardCount, Stored.Founding, Stored.InitialRestore));
+        Assert.Equal("c (format level 4: this silo is too old; upgrade it to Grid 0.4.0 or later)", Stored.ClusterId);
         byte[] fence = await File.ReadAllBytesAsync(Fence, Token);
-        Assert.Equal(
-            "475249444A524E4C0200000031000000FFE30B540200000000000000000000003100000000000000003CCF490CE7F43FAE",
-            Convert.ToHexString(fence));
-        Assert.Contains("format version 2", Assert.Throws<JournalFormatException>(() => SegmentHeader.Read(fence, out _)).Message);
-        Assert.Equal(2, FormatOf(await StartAsync(hasDisk: false)).Level);
+        Assert.Contains("format version 4", Assert.Throws<JournalFormatException>(() => SegmentHeader.Read(fence, out _)).Message);
+    }
+
+    /// <summary>The bytes are golden: version 0.2.0 wrote them.</summary>
+    [Fact]
+    public async Task A_data_directory_of_an_earlier_level_opens_and_gets_the_current_one()
+    {
+        byte[] fence =
+            Convert.FromHexString("475249444A524E4C0200000031000000FFE30B540200000000000000000000003100000000000000003CCF490CE7F43FAE");
+        Assert.Equal(fence, FormatFence.Encode(2));
+        Directory.CreateDirectory(Path.GetDirectoryName(Fence)!);
+        await File.WriteAllBytesAsync(Fence, fence, Token);
+
+        await StartAsync();
+
+        Assert.Equal(FormatLevels.Current, FormatFence.Decode(await File.ReadAllBytesAsync(Fence, Token)));
     }
 
     [Fact]
-    public async Task An_old_silo_that_joins_during_the_change_is_seen_and_the_change_is_withdrawn()
+    public async Task A_cluster_that_has_the_level_is_neither_written_nor_notified()
     {
-        _roster.Level = FormatLevels.Initial;
-        _storage.Writes = () => _roster.Silos = [new(OldSilo, IsJoining: false)];
-        ServiceProvider silo = await StartAsync();
-        Assert.False((await RaiseAsync(silo))!.IsTransient);
-        Assert.Equal((0, 0, "c", 1), (Stored.FormatLevel, Stored.PendingFormatLevel, Stored.ClusterId, FormatOf(silo).Level));
+        await FormatOf(await StartAsync(hasDisk: false)).RaiseAsync();
+        string tag = _storage.Tag;
+        _roster.Announced.Clear();
+
+        Assert.Null(await FormatOf(await StartAsync()).TryRaiseAsync());
+
+        Assert.Equal(tag, _storage.Tag);
+        Assert.Empty(_roster.Announced);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_change_whose_silo_failed_is_completed_by_the_next_use_or_withdrawn(bool isUsed)
+    [Fact]
+    public async Task A_failed_attempt_is_a_transient_refusal_and_the_next_one_starts_again()
     {
-        _roster.OnRead = () =>
-        {
-            if (Stored.PendingFormatLevel != 0)
-                throw new TimeoutException("The silo fails after its first write.");
-        };
-        Assert.True((await RaiseAsync(await StartAsync(hasDisk: false)))!.IsTransient);
-        Assert.StartsWith("c (format level 2", Stored.ClusterId, StringComparison.Ordinal);
+        ClusterFormat format = FormatOf(await StartAsync());
+        _storage.Writes = static () => throw new TimeoutException("The store is down.");
+        Assert.Equal(new("the cluster metadata is unavailable: The store is down.", IsTransient: true), await format.TryRaiseAsync());
+        Assert.False(format.IsRaised);
 
-        _roster.OnRead = null;
-        ServiceProvider other = await StartAsync();
-        ClusterWatch watch = ActivatorUtilities.CreateInstance<ClusterWatch>(other);
+        _storage.Writes = null;
+
+        Assert.Null(await format.TryRaiseAsync());
+        Assert.Equal(FormatLevels.Current, Stored.FormatLevel);
+    }
+
+    [Fact]
+    public async Task The_metadata_of_another_cluster_keeps_its_level()
+    {
+        ClusterFormat format = FormatOf(await StartAsync());
+        Stored.ClusterId = "other";
+
+        await Assert.ThrowsAsync<OrleansConfigurationException>(format.RaiseAsync);
+
+        Assert.Equal((0, "other"), (Stored.FormatLevel, Stored.ClusterId));
+    }
+
+    [Fact]
+    public async Task A_higher_level_that_a_later_version_has_left_pending_is_withdrawn()
+    {
+        ServiceProvider silo = await StartAsync();
+        await FormatOf(silo).RaiseAsync();
+        Stored.PendingFormatLevel = 5;
+        ClusterWatch watch = ActivatorUtilities.CreateInstance<ClusterWatch>(silo);
         await watch.InspectAsync(Token);
-        Assert.Equal((2, 1), (Stored.PendingFormatLevel, FormatOf(other).Level));
-        if (isUsed)
-            Assert.Null(await RaiseAsync(other));
+        Assert.Equal(5, Stored.PendingFormatLevel);
+
         _time.Advance(TimeSpan.FromSeconds(10));
         await watch.InspectAsync(Token);
-        Assert.Equal((isUsed ? 2 : 0, 0, isUsed, isUsed), (Stored.FormatLevel, Stored.PendingFormatLevel, Stored.ClusterId != "c", File.Exists(Fence)));
+
+        Assert.Equal((FormatLevels.Current, 0), (Stored.FormatLevel, Stored.PendingFormatLevel));
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_level_that_the_store_has_lost_is_restored_even_after_a_restart(bool isStateLost)
+    public async Task A_level_that_the_store_has_lost_is_restored(bool isStateLost)
     {
-        Assert.Null(await RaiseAsync(await StartAsync()));
-        _storage.Value = Initial;
-        ServiceProvider restarted = await StartAsync();
-        if (isStateLost)
-            _storage.Value = null;
-        await ActivatorUtilities.CreateInstance<ClusterWatch>(restarted).InspectAsync(Token);
-        Assert.Equal(2, Stored.FormatLevel);
-        Assert.StartsWith("c (format level 2", Stored.ClusterId, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_request_in_the_background_names_the_old_silos_and_succeeds_after_their_upgrade()
-    {
-        (_roster.Silos, _roster.Level) = ([new(OldSilo, IsJoining: false)], FormatLevels.Commands);
         ServiceProvider silo = await StartAsync();
-        ClusterFormat format = silo.GetRequiredService<ClusterFormat>();
-        Assert.Null(await RaiseAsync(silo));
-        Assert.NotNull(await RaiseAsync(silo, FormatLevels.Extended));
-        Assert.EndsWith("version 0.3.0 or later: 10.0.0.9:11111", format.RaiseInBackground(FormatLevels.Extended), StringComparison.Ordinal);
-        Assert.Equal((2, 0), (Stored.FormatLevel, Stored.PendingFormatLevel));
+        await FormatOf(silo).RaiseAsync();
+        _storage.Value = isStateLost ? null : Initial;
 
-        TaskCompletionSource started = new();
-        (_roster.Level, _roster.OnRead) = (FormatLevels.Extended, () => started.TrySetResult());
-        _time.Advance(TimeSpan.FromSeconds(1));
-        format.RaiseInBackground(FormatLevels.Extended);
-        await started.Task.WaitAsync(TimeSpan.FromMinutes(1), Token);
-        Assert.Null(await RaiseAsync(silo, FormatLevels.Extended));
-        Assert.Null(await RaiseAsync(silo));
-        Assert.Equal((3, 3, 3), (Stored.FormatLevel, format.AnnouncedLevel, FormatFence.Decode(await File.ReadAllBytesAsync(Fence, Token))));
-        Assert.Equal("c (format level 3: this silo is too old; upgrade it to Grid 0.3.0 or later)", Stored.ClusterId);
+        await ActivatorUtilities.CreateInstance<ClusterWatch>(silo).InspectAsync(Token);
+
+        Assert.Equal(FormatLevels.Current, Stored.FormatLevel);
+        Assert.StartsWith("c (format level 4", Stored.ClusterId, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -153,10 +156,7 @@ public sealed class ClusterFormatTests : IDisposable
         Assert.Contains("has format level 5", Assert.Throws<OrleansConfigurationException>(() => new SiloFormat(Path.GetDirectoryName(Fence))).Message);
     }
 
-    private static SiloFormat FormatOf(ServiceProvider silo) => silo.GetRequiredService<ClusterBootstrap>().Store.Format;
-
-    private static Task<FormatLevelRefusal?> RaiseAsync(ServiceProvider silo, int level = FormatLevels.Commands) =>
-        silo.GetRequiredService<ClusterFormat>().RaiseAsync(level);
+    private static ClusterFormat FormatOf(ServiceProvider silo) => silo.GetRequiredService<ClusterFormat>();
 
     private async Task<ServiceProvider> StartAsync(bool hasDisk = true)
     {
@@ -178,23 +178,14 @@ public sealed class ClusterFormatTests : IDisposable
 
     private sealed class Roster : ISiloRoster
     {
-        public RosterSilo[] Silos { get; set; } = [];
+        public List<int> Announced { get; } = [];
 
-        public int? Level { get; set; }
+        public Task<RosterSilo[]> ReadAsync() => Task.FromResult<RosterSilo[]>([]);
 
-        public int Announced { get; private set; }
-
-        /// <summary>Throws to simulate a failure.</summary>
-        public Action? OnRead { get; set; }
-
-        public Task<RosterSilo[]> ReadAsync()
+        public Task AnnounceLevelAsync(int level)
         {
-            OnRead?.Invoke();
-            return Task.FromResult(Silos);
+            Announced.Add(level);
+            return Task.CompletedTask;
         }
-
-        public Task<int?> GetSupportedLevelAsync(string silo) => Task.FromResult(Level);
-
-        public Task AnnounceLevelAsync(int level) => Task.FromResult(Announced = level);
     }
 }

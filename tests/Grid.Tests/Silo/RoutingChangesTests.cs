@@ -23,7 +23,6 @@ public sealed class RoutingChangesTests : IRoutingParticipants, IDisposable
     private readonly RoutingChanges _changes;
     private Func<Task<string[]>> _reload = static () => Task.FromResult<string[]>([]);
     private Func<Task> _afterCount = static () => Task.CompletedTask;
-    private FormatLevelRefusal? _levelRefusal;
 
     public RoutingChangesTests()
     {
@@ -54,12 +53,10 @@ public sealed class RoutingChangesTests : IRoutingParticipants, IDisposable
     }
 
     [Fact]
-    public async Task Nothing_is_written_for_a_keyspace_with_entries_or_with_old_silos()
+    public async Task Nothing_is_written_for_a_keyspace_with_entries()
     {
         _entries["a"] = 3;
         Assert.Contains("has 3 entries", (await _changes.SetAsync(["a"], isSingleShard: true))!.Reason);
-        _levelRefusal = FormatLevelRefusal.Outdated(FormatLevels.Commands, ["old:1"]);
-        Assert.EndsWith("old:1", (await _changes.SetAsync(["b"], isSingleShard: true))!.Reason, StringComparison.Ordinal);
         Assert.Null(_storage.Value);
     }
 
@@ -128,8 +125,6 @@ public sealed class RoutingChangesTests : IRoutingParticipants, IDisposable
         KeyspaceRouting routing = new RoutingCopy(_folder).Read()!.ToRouting(64);
         Assert.Equal((9, 7, true, true), (routing.Version, routing.Floor, routing.IsSingleShard("a"), routing.HasChangedSince(7, "b")));
     }
-
-    Task<FormatLevelRefusal?> IRoutingParticipants.RaiseFormatLevelAsync(int level) => Task.FromResult(_levelRefusal);
 
     Task<string[]> IRoutingParticipants.ReloadEverywhereAsync() => _reload();
 

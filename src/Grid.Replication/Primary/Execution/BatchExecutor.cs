@@ -287,7 +287,6 @@ internal sealed partial class BatchExecutor
     private PrimaryKeyspace? ExecuteOperation(ref BatchRun run, in Operation operation)
     {
         PrimaryKeyspace? keyspace = Keyspaces.Find(operation.Keyspace);
-        run.IsAboveFormatLevel |= operation.IsCommand && Commands.Host.FormatLevel() < FormatLevels.Commands;
         if (run.Reply.Length > ReplyBytesMax || !HasRoomFor(run.Reply, MinFreeReplyBytes))
         {
             run.Answer(OperationStatus.Overloaded);
@@ -305,7 +304,7 @@ internal sealed partial class BatchExecutor
             return keyspace;
         if (run.Header.Repeats && _sessions.AnswerRepeated(ref run, keyspace, operation))
             return keyspace;
-        if ((run.IsAboveFormatLevel || run.NeedsRoutingCheck) && Reject(ref run, keyspace, operation))
+        if (run.NeedsRoutingCheck && Reject(ref run, keyspace, operation))
             return keyspace;
         if (run.Following is not null && run.IsBarredByLink(keyspace, operation))
             return keyspace;
@@ -364,17 +363,11 @@ internal sealed partial class BatchExecutor
     private bool HasRoomFor(PooledBuffer reply, int bytes) =>
         bytes <= reply.Capacity - reply.Length || Commands.Host.Memory.HasRoomFor(2L * (reply.Length + bytes));
 
-    /// <summary>Writes the rejection and returns true if the format level or the routing does not allow an operation.</summary>
-    /// <remarks>
-    /// Below the level for commands, the batch may have passed a front of version 0.1.0. That front stops checking permissions at the
-    /// first command, so neither the command nor anything after it may run.
-    /// </remarks>
+    /// <summary>Writes the rejection and returns true if the routing does not allow an operation.</summary>
     private bool Reject(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation)
     {
         string name = keyspace?.Data.Name ?? Encoding.UTF8.GetString(operation.Keyspace);
-        OperationStatus status = run.IsAboveFormatLevel
-            ? OperationStatus.FormatLevelTooLow
-            : Commands.KeyCheck!.Check(run.Header.RoutingVersion, name, operation);
+        OperationStatus status = Commands.KeyCheck!.Check(run.Header.RoutingVersion, name, operation);
         if (status == OperationStatus.Invalid && Commands.KeyCheck!.Explain(run.Header.RoutingVersion, name) is { } error)
             new OperationResult { Status = status, HasValue = true, Value = Encoding.UTF8.GetBytes(error) }.Write(run.Reply);
         else if (status != OperationStatus.Ok)

@@ -33,9 +33,6 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>The batch's calls that cross shards, or null if it has none.</summary>
     public OpenBatch? Open;
 
-    /// <summary>The format level that the current command waits for, or 0.</summary>
-    public int AwaitedFormatLevel;
-
     /// <summary>Whether the batch has waited too long, so that an operation must be rejected instead of waiting.</summary>
     public bool IsOverdue;
 
@@ -91,9 +88,6 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
 
     /// <summary>The kind of the plain write for which the current command stands, and whose result the client expects, or null.</summary>
     public OperationKind? PlainWrite;
-
-    /// <summary>Whether the batch has reached a command that the format level does not allow.</summary>
-    public bool IsAboveFormatLevel;
 
     /// <summary>Whether the run is one operation outside a batch. Nothing continues it, so <see cref="MustWait"/> declines it.</summary>
     public bool IsDirect;

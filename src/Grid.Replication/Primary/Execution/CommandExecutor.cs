@@ -68,8 +68,6 @@ internal sealed partial class CommandExecutor(
     /// <summary>Executes an operation of a batch, or evaluates a <paramref name="detached"/> call again.</summary>
     public void Execute(ref BatchRun run, PrimaryKeyspace? keyspace, in Operation operation, CrossShardCall? detached = null)
     {
-        if (run.AwaitedFormatLevel != 0 && AwaitsFormatLevel(ref run, run.AwaitedFormatLevel))
-            return;
         CommandContext context = Context;
         Transaction transaction = context.Transaction;
         (_now, _checkedRouting, _usesOutdatedRemoteKey) = (run.Now, run.NeedsRoutingCheck ? run.Header.RoutingVersion : 0, false);
@@ -95,8 +93,6 @@ internal sealed partial class CommandExecutor(
             bool isWrittenThrough = false;
             if (context.HasYielded)
                 run.MustWait = run.HasYielded = true;
-            else if (context.AwaitedFormatLevel != 0 && !run.IsOverdue)
-                (run.MustWait, run.AwaitedFormatLevel) = (true, context.AwaitedFormatLevel);
             else if (context.AwaitsRetry && MayAwaitRetry(run, detached))
                 AwaitRetry(ref run, detached);
             else if (run.IsDirect && (transaction.Remote is not null || _reply.Buffer.Length > MaxDirectReplyBytes))
@@ -249,14 +245,6 @@ internal sealed partial class CommandExecutor(
         }
 
         return false;
-    }
-
-    /// <summary>Makes a command continue to wait, without evaluating it again, until the level has risen or cannot.</summary>
-    private bool AwaitsFormatLevel(ref BatchRun run, int level)
-    {
-        run.MustWait = !run.IsOverdue && Host.FormatLevel() < level && Host.RequestFormatLevel(level) is null;
-        run.AwaitedFormatLevel = run.MustWait ? level : 0;
-        return run.MustWait;
     }
 
     /// <summary>Records the offsets that the reply depends on, and deletes the expired entries that the command treated as missing.</summary>

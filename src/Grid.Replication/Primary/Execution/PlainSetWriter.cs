@@ -76,7 +76,6 @@ internal sealed class PlainSetWriter(PrimaryTerm term, MemoryLimits limits, Reta
     private bool IsUnobstructed(in BatchRun run, PrimaryKeyspace keyspace) =>
         !run.Header.Repeats
         && !run.NeedsRoutingCheck
-        && !run.IsAboveFormatLevel
         && run.DiskProblem is null
         && run.Reply.Length <= BatchExecutor.ReplyBytesMax - (MaxSets * OperationResult.OverheadMax)
         && keyspace.Backing is null or { Settings: { Mode: StoreMode.WriteBehind, IsPending: false, Problem: null, Rules: null } }

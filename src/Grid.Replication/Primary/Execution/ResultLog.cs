@@ -25,15 +25,9 @@ internal sealed class ResultLog(PrimaryTerm term, BatchExecutor executor)
     /// <summary>Returns the ID of a client's result session. It is older than any client, so its eviction makes none unknown.</summary>
     public static ulong IdOf(ulong client) => ~client & RandomBits;
 
-    /// <summary>Logs a result, unless the format level or a limit prevents that.</summary>
+    /// <summary>Logs a result, unless a limit prevents that.</summary>
     public void Append(in BatchRun run, PrimaryKeyspace keyspace, in OperationKeys keys, ReadOnlySpan<byte> result)
     {
-        if (executor.Commands.Host.FormatLevel() < FormatLevels.Commands)
-        {
-            _ = executor.Commands.Host.RequestFormatLevel(FormatLevels.Commands);
-            return;
-        }
-
         if (executor.Sessions.OpenForResult(run, result.Length) is not { } session || session.TryFind(keys.Number, out _))
             return;
 

@@ -67,7 +67,7 @@ internal static class ScriptReplies
             case LuaType.Number:
                 reply.Integer((long)value.Number);
                 break;
-            case LuaType.Boolean when isResp3 && HasAllTypes(reply):
+            case LuaType.Boolean when isResp3 && reply.IsResp3:
                 reply.Raw(value.IsTrue ? "#t\r\n"u8 : "#f\r\n"u8);
                 break;
             case LuaType.Boolean when isResp3 || value.IsTrue:
@@ -107,7 +107,7 @@ internal static class ScriptReplies
         }
         else if (table["big_number"] is { Type: LuaType.String } digits)
         {
-            if (HasAllTypes(reply))
+            if (reply.IsResp3)
                 WriteLine(reply, RespType.BigNumber, digits);
             else
                 reply.Bulk(ToLine(digits));
@@ -141,13 +141,9 @@ internal static class ScriptReplies
         }
     }
 
-    /// <summary>Returns whether the reply can have booleans, big numbers and verbatim strings, which a port of 0.2.0 can't read.</summary>
-    private static bool HasAllTypes(RespWriter reply) =>
-        reply.IsResp3 && Sandbox.Current.Run.Context.DemandFormatLevelIfPossible(FormatLevels.Extended, "This RESP3 result");
-
     private static void WriteVerbatim(RespWriter reply, string format, string text)
     {
-        if (!HasAllTypes(reply))
+        if (!reply.IsResp3)
         {
             reply.Bulk(LuaValues.ToBytes(text));
             return;

@@ -36,7 +36,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
     {
         if (_silos.Count == 0)
             await RefreshPrimariesAsync(cancellation);
-        if (_silos.Count == 0 || _silos.Any(silo => silo.Value.Failures > 0 || silo.Value.IsOld || Lacks(silo.Key, CommitHoldGrain.Type)))
+        if (_silos.Count == 0 || _silos.Any(static silo => silo.Value.Failures > 0))
             return null;
         IBackupLogGrain coordinator = _grains.GetGrain<IBackupLogGrain>(_silos.Values.First().Key);
         BackupCursor[]? cut = null;
@@ -55,7 +55,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
         BackupLogReply[] replies = await ReadAllAsync(gaps: null);
         int answered = replies.SelectMany(static reply => reply.Runs).DistinctBy(static run => run.Shard).Count();
 
-        // A silo without primaries must leave the list, because it would prevent cuts if it has version 0.5.0.
+        // A silo without primaries must leave the list, because its failure would prevent cuts.
         _hasAllPrimaries = replies.Count(static reply => reply.Runs.Length > 0) == _silos.Count && answered == Shards;
         return await LogGaps.FillAsync(replies, ReadAllAsync);
 
@@ -69,8 +69,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
 
     public async Task<BackupMetadata> ReadMetadataAsync(CancellationToken cancellation)
     {
-        ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-        FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, status, cancellation);
+        FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, cancellation);
         if (IncludesUsers)
         {
             long version = await BackupUsers.ReadVersionAsync(cluster, cancellation);
@@ -82,7 +81,7 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
         IEnumerable<FollowStatus> syncing =
             links.Where(static link => link is { IsReadable: false, IsRestore: false, State: not FollowState.Promoted });
         return new BackupMetadata(
-            await KeyspaceDefinition.ReadAllAsync(cluster.Grid, cluster.Operator, status, cancellation),
+            await KeyspaceDefinition.ReadAllAsync(cluster.Grid, cluster.Operator, cancellation),
             _users?.Records,
             [.. syncing.SelectMany(static link => link.Keyspaces)]);
     }
@@ -90,12 +89,9 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
     public async Task<(IBackupSource Source, Func<Task> ConfirmAsync)> BeginBackupAsync(CancellationToken cancellation)
     {
         ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-        ICutSource cut = new OperatorCutSource(cluster.Operator, status.FormatLevel);
+        ICutSource cut = new OperatorCutSource(cluster.Operator);
         return await ClusterSource.BeginAsync(cluster, status, cut, AllowsIncomplete, note, cancellation);
     }
-
-    private bool Lacks(string silo, string grainType) =>
-        ClusterSource.Lacks(cluster.Services.GetRequiredService<IClusterManifestProvider>(), silo, grainType);
 
     private Task<bool> RefreshPrimariesAsync(CancellationToken cancellation) =>
         monitor.TryAsync("find the primaries", () => FindPrimariesAsync(cancellation), cancellation);
@@ -118,14 +114,11 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
 
         async Task CallAsync()
         {
-            if (Lacks(silo, BackupLogGrain.Type))
-                throw new NotSupportedException("a continuous backup needs version 0.5.0 on all silos");
             TimeSpan timeout = CallTimeout.GetDelay(reader.Failures + 1);
             IBackupLogGrain grain = _grains.GetGrain<IBackupLogGrain>(reader.Key);
             if (!reader.HasBegun)
                 await grain.BeginAsync((int)Codec).WaitAsync(CallTimeout.GetDelay(1), cancellation);
             reply = await next(grain).WaitAsync(timeout, cancellation);
-            reader.IsOld = !reply.SupportsCuts;
         }
     }
 
@@ -134,9 +127,6 @@ internal sealed class ClusterLogSource(ClusterConnection cluster, int shards, Ba
         public string Key => key;
 
         public bool HasBegun { get; set; }
-
-        /// <summary>Whether a reply was of version 0.5.0. The manifest shows that sooner, unless the silo has just joined.</summary>
-        public bool IsOld { get; set; }
 
         public int Failures { get; set; }
     }

@@ -70,7 +70,6 @@ internal sealed class SegmentBuilder
     {
         List<LogFile> files = [];
         HashSet<int> answered = [];
-        int current = 0;
         foreach (BackupLogReply reply in replies)
         {
             int at = 0;
@@ -78,22 +77,15 @@ internal sealed class SegmentBuilder
             {
                 // During a handover, two silos can answer for one shard.
                 if (answered.Add(run.Shard))
-                {
-                    current += run.IsCurrent ? 1 : 0;
                     AddRun(run, reply, at, round.To, files);
-                }
-
                 at += run.Bytes;
             }
         }
 
-        // While a silo of version 0.5.0 has primaries, times stay restorable with the guarantees of that version.
         bool isCausal = cut is not null && _cursors.SequenceEqual(cut);
-        bool hasOldPrimary = replies.Any(static reply => reply is { SupportsCuts: false, Runs.Length: > 0 });
-        bool hasEnd = isCausal || (hasOldPrimary && current == _cursors.Length);
         bool isSettled = NoteConversions(replies);
         bool isClockSteady = round.From <= round.To && !(round.From <= _header.LastComplete?.To);
-        bool isComplete = hasEnd && isSettled && isClockSteady && round.To - round.From <= MaxLag;
+        bool isComplete = isCausal && isSettled && isClockSteady && round.To - round.From <= MaxLag;
         if (isComplete)
             Cover(round);
         if (isComplete || files.Count > 0)

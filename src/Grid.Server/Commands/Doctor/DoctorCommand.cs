@@ -121,16 +121,12 @@ internal static class DoctorCommand
             DiskChecks.Check(status, findings);
             BackingStoreChecks.Check(status, DateTimeOffset.UtcNow, findings);
             TransactionReport transactions =
-                await TransactionsCommand.AskAsync(cluster.Operator, status, TransactionChecks.MinAge, cancellation);
+                await TransactionsCommand.AskAsync(cluster.Operator, TransactionChecks.MinAge, cancellation);
             TransactionChecks.Check(transactions, findings);
-            if (status.FormatLevel >= FormatLevels.Fourth)
-            {
-                IKeyspaceRouteGrain routes = KeyspaceRouteCommand.GrainOf(cluster);
-                RoutingChecks.Check(await OperatorCalls.ReadAsync(routes.GetConversionAsync, cancellation), findings);
-            }
-
+            IKeyspaceRouteGrain routes = KeyspaceRouteCommand.GrainOf(cluster);
+            RoutingChecks.Check(await OperatorCalls.ReadAsync(routes.GetConversionAsync, cancellation), findings);
             RoutingChecks.Check(transactions, findings);
-            FollowChecks.Check(await FollowCalls.GetLinksAsync(cluster, status, cancellation), findings);
+            FollowChecks.Check(await FollowCalls.GetLinksAsync(cluster, cancellation), findings);
             SiloChecks.Check(silos, NameOf, findings);
             ConfigurationChecks.CheckGrace(silos, NameOf, findings);
             if (IsRemote(settings, gateways))

@@ -46,7 +46,7 @@ internal static class FollowCommand
                 IsDryRun = parsed.GetValue(dryRun),
             };
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
-            LinkRequests requests = RequestsTo(await FollowCalls.OpenAsync(cluster, cancellation));
+            LinkRequests requests = RequestsTo(FollowCalls.GrainOf(cluster));
             try
             {
                 return Announce(await requests.FollowAsync(request).WaitAsync(cancellation), request);
@@ -132,7 +132,7 @@ internal static class FollowCommand
         command.SetAction(async (parsed, cancellation) =>
         {
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
-            IFollowGrain grain = await FollowCalls.OpenAsync(cluster, cancellation);
+            IFollowGrain grain = FollowCalls.GrainOf(cluster);
             string link = parsed.GetValue(name) ?? await grain.GetLinksAsync().WaitAsync(cancellation) switch
             {
                 [var only] => only.Name,

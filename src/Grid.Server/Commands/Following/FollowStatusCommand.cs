@@ -19,7 +19,7 @@ internal static class FollowStatusCommand
         {
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-            FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, status, cancellation);
+            FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, cancellation);
             if (parsed.GetValue(json))
                 Terminal.WriteJson(links);
             else if (links.Length == 0)

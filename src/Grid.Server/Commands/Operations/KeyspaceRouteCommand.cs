@@ -59,18 +59,8 @@ internal static class KeyspaceRouteCommand
         return route;
     }
 
-    /// <exception cref="CommandException">No silo supports prefix rules.</exception>
-    public static IKeyspaceRouteGrain GrainOf(ClusterConnection cluster)
-    {
-        try
-        {
-            return cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IKeyspaceRouteGrain>(0);
-        }
-        catch (ArgumentException unknown)
-        {
-            throw new CommandException(ExitCode.Failed, "prefix rules need version 0.4.0 on all silos.", unknown);
-        }
-    }
+    public static IKeyspaceRouteGrain GrainOf(ClusterConnection cluster) =>
+        cluster.Services.GetRequiredService<IGrainFactory>().GetGrain<IKeyspaceRouteGrain>(0);
 
     private static Option<string[]> Rules(string name, string description)
     {

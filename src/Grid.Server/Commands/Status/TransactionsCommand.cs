@@ -38,7 +38,7 @@ internal static class TransactionsCommand
         {
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
-            TransactionReport report = await AskAsync(cluster.Operator, status, TimeSpan.FromSeconds(parsed.GetValue(olderThan)), cancellation);
+            TransactionReport report = await AskAsync(cluster.Operator, TimeSpan.FromSeconds(parsed.GetValue(olderThan)), cancellation);
             if (parsed.GetValue(json))
                 Terminal.WriteJson(report);
             else
@@ -50,11 +50,8 @@ internal static class TransactionsCommand
         return command;
     }
 
-    /// <summary>Returns the cluster's report, which is empty if the cluster cannot run transactions yet.</summary>
-    public static async Task<TransactionReport> AskAsync(IGridOperatorGrain grid, ClusterStatus status, TimeSpan minAge, CancellationToken cancellation) =>
-        status.FormatLevel < FormatLevels.Extended
-            ? new TransactionReport()
-            : await OperatorCalls.ReadAsync(() => grid.GetTransactionsAsync((int)minAge.TotalMilliseconds), cancellation);
+    public static Task<TransactionReport> AskAsync(IGridOperatorGrain grid, TimeSpan minAge, CancellationToken cancellation) =>
+        OperatorCalls.ReadAsync(() => grid.GetTransactionsAsync((int)minAge.TotalMilliseconds), cancellation);
 
     /// <summary>Prints the tables. Keys are user data, so they are never interpreted as markup or control characters.</summary>
     internal static void Show(TransactionReport report, IAnsiConsole console)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Grid.Client.Compatibility;
 using Grid.Silo.Contracts;
 using Microsoft.Extensions.Logging;
 
@@ -8,12 +9,13 @@ namespace Grid.Silo.Membership.Peers;
 /// <remarks>Thread-safe.</remarks>
 internal sealed partial class OutdatedSilos(IClusterMembershipService cluster, SiloMembership membership, ILogger<OutdatedSilos> logger)
 {
-    private const string OldestVersion = "0.6.0";
+    private const string OldestVersion = SupportedSilos.OldestVersion;
 
     private readonly ConcurrentDictionary<string, bool> _removing = new(StringComparer.Ordinal);
 
-    /// <summary>Returns whether a silo's own report is of a release before <see cref="OldestVersion"/>, which added the field.</summary>
-    public static bool IsOutdated(in SiloFacts report) => report.Slowness is not { RedirectsClients: true };
+    /// <summary>Returns whether a silo's own report is of a release before <see cref="OldestVersion"/>.</summary>
+    /// <remarks>Versions 0.6.0 and 0.7.0 state no <see cref="SiloProtocol"/>. Only a field of 0.6.0 separates them from older ones.</remarks>
+    public static bool IsOutdated(in SiloFacts report) => report.Protocol == 0 && report.Slowness is not { RedirectsClients: true };
 
     /// <summary>Fails this silo's start if a member of the cluster is outdated.</summary>
     /// <exception cref="OrleansConfigurationException">The member is outdated.</exception>

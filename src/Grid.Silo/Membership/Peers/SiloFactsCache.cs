@@ -80,7 +80,7 @@ internal sealed partial class SiloFactsCache(
             {
                 Suspensions = SuspensionFacts.From(membership.Current.Suspensions),
                 IsDebugged = Debugger.IsAttached,
-                SupportedFormatLevel = FormatLevels.Supported,
+                SupportedFormatLevel = FormatLevels.Current,
                 Slowness = role.Demotion,
                 Tenure = (int)role.Tenure,
                 IsDiskFailing = disk.Trouble is not null,
@@ -136,9 +136,6 @@ internal sealed partial class SiloFactsCache(
 
     /// <summary>Returns whether a silo reports that its application has taken its heap.</summary>
     public bool LacksHeap(string silo) => DemotionOf(silo)?.Cause == (int)DemotionCause.Memory;
-
-    /// <summary>Returns whether a silo is known to run a version that supports a format level.</summary>
-    public bool Supports(string silo, int formatLevel) => Of(silo).SupportedFormatLevel >= formatLevel;
 
     /// <inheritdoc/>
     public int[]? FindPrimaries(string silo) => Find(silo)?.Shards;

@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Cluster.Tests.LeasedCaches;
 using Grid.Cluster.Tests.Server;
 using Grid.Formats.Operations;
 using Xunit;
@@ -34,13 +35,12 @@ public sealed class OldClientTests
         await ExpectEntriesAsync(cluster, "first");
 
         // The current client holds leases on the keys that the old one then writes.
-        await UseLatestFormatAsync(cluster);
         await cluster.Grid.ConfigureKeyspaceAsync("second", new KeyspaceSettings { LeasedCache = true }, Token);
         IKeyspace<int, string> cached = cluster.Grid.GetKeyspace<int, string>("second");
         for (int key = 0; key < EntryCalls.KeyCount; key++)
             await cached.SetAsync(key, "outdated", cancellationToken: Token);
         for (int key = 0; key < EntryCalls.KeyCount; key++)
-            Assert.Equal("outdated", (await cached.GetAsync(key, cancellationToken: Token)).Value);
+            await LeasedCacheTests.UntilCachedAsync(cached, key);
 
         (await RunAsync(program, gateways, "second")).Expect(0);
         await ExpectEntriesAsync(cluster, "second");
@@ -65,7 +65,6 @@ public sealed class OldClientTests
         string tool = await Release.All.Single(static release => release.Version == "0.3.0").BuildToolAsync();
         using TemporaryDirectory home = new();
         await using GridProcesses cluster = await StartClusterAsync(home);
-        await UseLatestFormatAsync(cluster);
         await EntryCalls.RunAsync(cluster.Grid, "saved");
         string backup = home.Sub("backup");
 
@@ -86,12 +85,6 @@ public sealed class OldClientTests
             Silos,
             settings,
             static cluster => cluster.UntilAsync("each silo has every shard", RunTime, static status => GridProcesses.IsWhole(status, Silos)));
-    }
-
-    private static async Task UseLatestFormatAsync(GridProcesses cluster)
-    {
-        await cluster.Grid.GetKeyspace<string, decimal>("prices").IncrementAsync("tea", 1.5m, cancellationToken: Token);
-        Assert.Equal(FormatLevels.Supported, (await cluster.StatusAsync()).FormatLevel);
     }
 
     private static async Task ExpectEntriesAsync(GridProcesses cluster, string name)

@@ -47,11 +47,27 @@ internal sealed record Release(string Version, string Commit, IReadOnlyList<Type
     /// <summary>Identifies the release in the name of a test.</summary>
     public string Name => $"{Version} ({Commit[..7]})";
 
+    /// <summary>Returns the project of a program in the folder <c>src</c> of a release, which can also build its server.</summary>
+    public static string ProjectFile(bool withServer) => $"""
+        <Project Sdk="Microsoft.NET.Sdk">
+          <PropertyGroup>
+            <OutputType>Exe</OutputType>
+            <IsPackable>false</IsPackable>
+            <ServerGarbageCollection>false</ServerGarbageCollection>
+          </PropertyGroup>
+          <ItemGroup>
+            <FrameworkReference Include="Microsoft.AspNetCore.App" />
+            <ProjectReference Include="../Grid.Client/Grid.Client.csproj" />
+            {(withServer ? ServerReference : "")}
+          </ItemGroup>
+        </Project>
+        """;
+
     /// <summary>Returns the program. Its arguments are the gateways and a name for its keyspaces, and it exits with 0 on success.</summary>
-    public async Task<string> BuildProgramAsync() => Path.Combine(await BuildAsync(references: ""), "client", "calls");
+    public async Task<string> BuildProgramAsync() => Path.Combine(await BuildAsync(withServer: false), "client", "calls");
 
     /// <summary>Returns the release's <c>grid</c> command.</summary>
-    public async Task<string> BuildToolAsync() => Path.Combine(await BuildAsync(ServerReference), "server", "grid");
+    public async Task<string> BuildToolAsync() => Path.Combine(await BuildAsync(withServer: true), "server", "grid");
 
     /// <summary>Loads the program as a library, which binds it to the current assemblies without a compilation, and runs its calls.</summary>
     public async Task RunAsLibraryAsync(IGrid grid, string name)
@@ -61,24 +77,11 @@ internal sealed record Release(string Version, string Commit, IReadOnlyList<Type
             await (Task)library.GetType(calls.FullName!)!.GetMethod(nameof(EntryCalls.RunAsync))!.Invoke(null, [grid, name])!;
     }
 
-    private Task<string> BuildAsync(string references)
+    private Task<string> BuildAsync(bool withServer)
     {
         Dictionary<string, string> files = Calls.Append(typeof(Expect))
             .ToDictionary(static type => $"{type.Name}.cs", static type => PreviousRelease.ReadSource($"OldClients/{type.Name}.cs"));
-        files["calls.csproj"] = $"""
-            <Project Sdk="Microsoft.NET.Sdk">
-              <PropertyGroup>
-                <OutputType>Exe</OutputType>
-                <IsPackable>false</IsPackable>
-                <ServerGarbageCollection>false</ServerGarbageCollection>
-              </PropertyGroup>
-              <ItemGroup>
-                <FrameworkReference Include="Microsoft.AspNetCore.App" />
-                <ProjectReference Include="../Grid.Client/Grid.Client.csproj" />
-                {references}
-              </ItemGroup>
-            </Project>
-            """;
+        files["calls.csproj"] = ProjectFile(withServer);
         files["Program.cs"] = $"""
             using Grid.Client;
             using {typeof(Release).Namespace};

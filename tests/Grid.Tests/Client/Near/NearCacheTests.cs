@@ -338,7 +338,6 @@ public sealed class NearCacheTests : IAsyncDisposable
 
         public ValueTask<ClusterInfo> GetAsync() => new(new ClusterInfo(1, 65536, 1 << 26, "test")
         {
-            FormatLevel = FormatLevels.Extended,
             SingleShardKeyspaces = [],
             RoutingVersion = RoutingVersion,
         });

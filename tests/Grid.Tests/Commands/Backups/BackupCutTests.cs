@@ -21,8 +21,8 @@ public sealed class BackupCutTests
         List<long?> sums = [];
         for (int seed = 0; seed < Seeds; seed++)
         {
-            // The format level rises, and the first transfer begins, before or at any step of the first backup.
-            using TransferringCluster cluster = new(Shards, seed) { FaultRate = faultRate, CallsAtOldLevel = seed % 2 * seed, IdleCalls = seed };
+            // The first transfer begins before or at any step of the first backup.
+            using TransferringCluster cluster = new(Shards, seed) { FaultRate = faultRate, IdleCalls = seed };
             SimFolder folder = new(new SimRandom(1));
             for (int backup = 0; backup < 3; backup++)
             {

@@ -16,6 +16,9 @@ internal sealed class LogRig(int shards) : IDisposable
 
     public DateTimeOffset Now { get; set; } = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
+    /// <summary>Whether to store rounds as version 0.5.0 did, which are complete without being causal.</summary>
+    public bool HasOldRounds { get; set; } = true;
+
     /// <summary>Reads a round a second later, by default a complete one, and returns its end.</summary>
     public DateTimeOffset Read(Func<BackupCursor?[], IEnumerable<BackupLogReply>>? read = null)
     {
@@ -27,7 +30,7 @@ internal sealed class LogRig(int shards) : IDisposable
     public DateTimeOffset Read(DateTimeOffset began, BackupCursor[]? cut, Func<BackupCursor?[], IEnumerable<BackupLogReply>> read)
     {
         BackupLogReply[] replies = [.. read(_builder.CopyCursors())];
-        _builder.Add(new TimeRange(began, Now), replies, Cluster.Metadata, cut);
+        _builder.Add(new TimeRange(began, Now), replies, Cluster.Metadata, HasOldRounds ? FindEnds(replies) : cut);
         Array.ForEach(replies, static reply => reply.Files?.Release());
         return Now;
     }
@@ -37,6 +40,12 @@ internal sealed class LogRig(int shards) : IDisposable
     public SegmentHeader Upload()
     {
         LogSegment segment = _builder.Seal();
+        if (HasOldRounds)
+        {
+            LogRound[] rounds = [.. segment.Header.Rounds.Select(static round => round with { IsCausal = false })];
+            segment = LogSegment.Create(segment.Header with { Rounds = rounds }, segment.Files.Span);
+        }
+
         Store.Files[BackupNames.Segment(segment.Header.Number)] = segment.Bytes;
         return _stored = segment.Header;
     }
@@ -65,5 +74,14 @@ internal sealed class LogRig(int shards) : IDisposable
     {
         Cluster.Dispose();
         Store.Dispose();
+    }
+
+    /// <summary>Returns the ends of the logs if the replies have reached all of them, and otherwise null.</summary>
+    private BackupCursor[]? FindEnds(BackupLogReply[] replies)
+    {
+        BackupLogRun[] runs = [.. replies.SelectMany(static reply => reply.Runs).DistinctBy(static run => run.Shard)];
+        return runs.Count(static run => run.IsCurrent) == Cluster.Shards
+            ? [.. runs.OrderBy(static run => run.Shard).Select(static run => run.End!)]
+            : null;
     }
 }

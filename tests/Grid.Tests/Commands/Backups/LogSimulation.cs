@@ -29,7 +29,7 @@ internal sealed class LogSimulation(int seed) : IDisposable
     private readonly bool[] _isHeld = new bool[Shards];
     private int _sequence;
 
-    /// <summary>Whether one shard's silo has version 0.5.0, so that the rounds have no cuts.</summary>
+    /// <summary>Whether the rounds have no cuts, like those that version 0.5.0 has stored.</summary>
     public bool HasOldSilo { get; init; }
 
     /// <summary>Whether a restore must have the numbered keys without a gap.</summary>
@@ -47,6 +47,7 @@ internal sealed class LogSimulation(int seed) : IDisposable
             await Rig.BackUpAsync();
         for (int shard = 0; shard < Shards; shard++)
             Rig.Cluster.Write(shard, static log => Mutation.WriteCreateKeyspace(log, Staging, StagingKeyspace.Name));
+        Rig.HasOldRounds = HasOldSilo;
         CausalCut cuts = new(ReadCommittedAsync, new FakeTimeProvider());
         string[] silos = [.. Enumerable.Range(0, Shards).Select(static shard => $"{shard}")];
         for (int round = 1; round <= rounds; round++)
@@ -142,7 +143,7 @@ internal sealed class LogSimulation(int seed) : IDisposable
             Advance();
             int maxBytes = _random.Next(15) == 0 ? 100 : 1 << 20;
             if (_random.Next(25) > 0)
-                yield return Rig.Cluster.ReadLog(shard, cursors, maxBytes, cut) with { SupportsCuts = !HasOldSilo || shard > 0 };
+                yield return Rig.Cluster.ReadLog(shard, cursors, maxBytes, cut);
         }
     }
 

@@ -180,7 +180,7 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
     public Task<IReadOnlyList<BackupLogReply>> ReadLogsAsync(
         BackupCursor?[] cursors, BackupCursor[]? cut, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyList<BackupLogReply>>(
-            [.. Enumerable.Range(0, Shards).Select(shard => ReadLog(shard, cursors, cut: cut) with { SupportsCuts = true })]);
+            [.. Enumerable.Range(0, Shards).Select(shard => ReadLog(shard, cursors, cut: cut))]);
 
     public Task<BackupMetadata> ReadMetadataAsync(CancellationToken cancellation) => Task.FromResult(Metadata);
 
@@ -201,7 +201,7 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
     {
         public async Task<BackupStart> BeginAsync(BackupRequest request)
         {
-            BackupStart start = await backup.BeginAsync(isOldTool ? request with { SupportedFormatLevel = 0 } : request, branches, FormatLevels.Supported);
+            BackupStart start = await backup.BeginAsync(isOldTool ? request with { SupportedFormatLevel = 0 } : request, branches);
             if (start.Content == BackupContent.Unchanged)
                 await backup.DisposeAsync();
             return start;

@@ -37,9 +37,6 @@ internal sealed class TransferringCluster : IBackupSource, ICutSource, IDisposab
 
     public bool IsCut { get; init; } = true;
 
-    /// <summary>The number of calls before the cluster can run transactions.</summary>
-    public int CallsAtOldLevel { get; set; }
-
     /// <summary>The number of calls before the first transfer.</summary>
     public int IdleCalls { get; set; }
 
@@ -59,7 +56,7 @@ internal sealed class TransferringCluster : IBackupSource, ICutSource, IDisposab
         return new Read(this, shard, await _replicas.OpenAsync(shard, again, cancellation));
     }
 
-    public Task<IReadOnlyList<ShardMark>?> GetMarksAsync(CancellationToken cancellation)
+    public Task<IReadOnlyList<ShardMark>> GetMarksAsync(CancellationToken cancellation)
     {
         // The shards are asked one after another, and in any order.
         List<ShardMark> marks = [];
@@ -71,7 +68,7 @@ internal sealed class TransferringCluster : IBackupSource, ICutSource, IDisposab
                 marks.Add(new ShardMark(shard, primary.Epoch, primary.Decided, _inFlight.Count(one => one.Home == shard), primary.LogEnd));
         }
 
-        return Task.FromResult<IReadOnlyList<ShardMark>?>(CallsAtOldLevel > 0 ? null : [.. marks.OrderBy(static mark => mark.Shard)]);
+        return Task.FromResult<IReadOnlyList<ShardMark>>([.. marks.OrderBy(static mark => mark.Shard)]);
     }
 
     public Task SetPausedAsync(bool isPaused)
@@ -88,7 +85,7 @@ internal sealed class TransferringCluster : IBackupSource, ICutSource, IDisposab
 
     private void Advance()
     {
-        if (CallsAtOldLevel-- > 0 || IdleCalls-- > 0)
+        if (IdleCalls-- > 0)
             return;
         int home = _random.Next(Shards);
         if (HasFault())

@@ -78,8 +78,11 @@ internal sealed class MemoryTarget : IImportTarget
         }
     }
 
-    public ValueTask<bool> UnloadAsync(string keyspace, byte[] key, long load, CancellationToken cancellation) =>
-        new(Run(keyspace, "GRID.UNLOAD", Encoding.Latin1.GetString(key), $"{load}").ToPlainText() == "1");
+    public ValueTask UnloadAsync(string keyspace, byte[] key, long load, CancellationToken cancellation)
+    {
+        Run(keyspace, "GRID.UNLOAD", Encoding.Latin1.GetString(key), $"{load}");
+        return default;
+    }
 
     public ValueTask<byte[]?> ReadPieceAsync(string keyspace, ReadOnlySpan<byte> key, long rank, CancellationToken cancellation) =>
         new(ReadPiece(Name(keyspace, key), rank));

@@ -186,18 +186,6 @@ public sealed class RemoteViewTests : IDisposable
     }
 
     [Fact]
-    public void Older_silos_are_named_and_scripts_that_only_declare_other_keys_still_run()
-    {
-        _rig.Shards[0].Host = _rig.Shards[0].Host with
-        {
-            FormatLevel = static () => FormatLevels.Commands,
-            RequestFormatLevel = static _ => "silo b is older",
-        };
-        Assert.Matches("^CROSSSLOT .* needs format level 3, but silo b is older$", Text("RENAME", "0a", "1a"));
-        Assert.Equal("1", Text("EVAL", "return redis.call('INCR', KEYS[1])", "2", "0a", "1a"));
-    }
-
-    [Fact]
     public void A_call_that_writes_too_much_changes_nothing()
     {
         _rig.Shards[1].Run(["RPUSH", "1list", .. Enumerable.Repeat(new string('x', 1 << 20), 2)]);

@@ -41,9 +41,9 @@ public sealed class QueryFormatTests
         Query query = new(
             Filter(o => o.Total > 100 && o.Tags.Contains("x")))
         { Order = [new(Translate(o => o.Total, static (t, e) => t.Value(e)), true)] };
-        Level2Query written = Level2Format.TryEncode(query)!;
-        Assert.Equal((Level2Query, true), (Convert.ToHexString(written.Encoded), written.IsExact));
-        Assert.Equal(query.Filter, Query.Decode(written.Encoded).Filter);
+        byte[] written = Level2Format.TryEncode(query)!;
+        Assert.Equal(Level2Query, Convert.ToHexString(written));
+        Assert.Equal(query.Filter, Query.Decode(written).Filter);
         Assert.Equal(Level2Index, Convert.ToHexString(Index(o => new { o.Tags, o.Total }).Encode()));
         Assert.Equal("tags[],total", IndexDefinition.Decode(Convert.FromHexString(Level2Index)).Name);
     }
@@ -124,15 +124,6 @@ public sealed class QueryFormatTests
 
         static string Outcome(TermEvaluator evaluator, BoundTerm[] terms, byte[] entry) =>
             evaluator.TryRead([], entry) ? $"{string.Join(' ', terms.Select(evaluator.Holds))} {evaluator.TakeRules()}" : "not JSON";
-    }
-
-    [Fact]
-    public void A_default_needs_level_3_only_if_it_affects_the_result()
-    {
-        Assert.True(Level2Format.TryEncode(new Query(Filter(o => o.Currency == "NOK")))!.IsExact);
-        Level2Query assuming = Level2Format.TryEncode(new Query(Filter(o => o.Currency == "EUR")))!;
-        Assert.Equal((false, "currency"), (assuming.IsExact, Assert.Single(assuming.Assumed).ToString()));
-        Assert.Null(Level2Format.TryEncode(new Query(Extended)));
     }
 
     [Fact]

@@ -16,8 +16,6 @@ internal sealed class SimPortHost(SimSilo silo, SimPortSettings settings) : IRes
 
     public IRespSettings Settings => settings;
 
-    public int FormatLevel => FormatLevels.Supported;
-
     public UserTable Users => UserTable.Empty;
 
     public IAuditLog Audit => this;
@@ -29,8 +27,6 @@ internal sealed class SimPortHost(SimSilo silo, SimPortSettings settings) : IRes
     public bool HasSuspendedSilos => false;
 
     public ITopicBus CreateLocalTopics() => null!;
-
-    public bool AllSilosSupport(int formatLevel) => true;
 
     public SiloUsage GetUsage() => throw new NotSupportedException();
 
