@@ -40,7 +40,7 @@ internal sealed class Suites(Report report, CancellationToken stop)
         string[] format = ["dotnet", "format", "whitespace", ".", "--folder", "--verify-no-changes", "--exclude", "artifacts", "**/obj/**"];
         Task background = Task.WhenAll(
             RunAsync(new Step("formatter", format) { IsIdle = true, Variables = ["DOTNET_TC_QuickJit=0", .. CompilerVariables] }),
-            RunAsync(new Step("site", [ProgramOf("Grid.Docs"), "site"]) { IsIdle = true }),
+            RunAsync(new Step("site", [ProgramOf("tools/Grid.Docs"), "site"]) { IsIdle = true }),
             TestAsync(Tests("mutants", "Grid.Mutants.Tests", isIdle: true, "-maxThreads", "1")),
             RunComputingAsync());
 
@@ -51,8 +51,8 @@ internal sealed class Suites(Report report, CancellationToken stop)
             await TestAsync(ClusterRun(Extended, "Suite=Extended") with { Timeout = TimeSpan.FromHours(3) });
     }
 
-    private static string ProgramOf(string project) =>
-        Path.GetFullPath($"tests/{project}/bin/Release/net10.0/{project}{(OperatingSystem.IsWindows() ? ".exe" : "")}");
+    private static string ProgramOf(string folder) =>
+        Path.GetFullPath($"tests/{folder}/bin/Release/net10.0/{Path.GetFileName(folder)}{(OperatingSystem.IsWindows() ? ".exe" : "")}");
 
     /// <summary>Starts the test program itself, because <c>dotnet test</c> would add three processes and a minute of CPU time.</summary>
     private static Step Tests(string name, string project, bool isIdle, params string[] options)

@@ -1,4 +1,4 @@
-# An application with an embedded Grid cache (tests/Grid.Carts), without volumes or an external store.
+# An application with an embedded Grid cache (tests/samples/Grid.Carts), without volumes or an external store.
 # See src/docs/guides/existing-application.md.
 apiVersion: apps/v1
 kind: Deployment

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Caching;
 
-/// <summary>Runs the <c>tests/Grid.Shop</c> web application on three servers, one of which is killed and restarted.</summary>
+/// <summary>Runs the <c>tests/samples/Grid.Shop</c> web application on three servers, one of which is killed and restarted.</summary>
 [Collection(Processes.Name)]
 [Trait(Suite.Name, Suite.Extended)]
 public sealed class ShopTests : IAsyncDisposable

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Embedding;
 
-/// <summary>A process of the <c>tests/Grid.Carts</c> application, with or without Grid, to which a browser keeps a stream open.</summary>
+/// <summary>A process of <c>tests/samples/Grid.Carts</c>, with or without Grid, to which a browser keeps a stream open.</summary>
 internal sealed class CartsInstance : IAsyncDisposable
 {
     /// <summary>The processes live only for seconds, so tiered recompilation is not worthwhile.</summary>
@@ -30,7 +30,8 @@ internal sealed class CartsInstance : IAsyncDisposable
             "--Logging:LogLevel:Default=Warning", "--Logging:LogLevel:Grid=Information", "--Logging:LogLevel:Microsoft.Extensions=None",
         ];
         string ownProject = typeof(CartsInstance).Assembly.GetName().Name!;
-        string build = AppContext.BaseDirectory.Replace(ownProject, hasGrid ? "Grid.Carts" : "Grid.Carts.Plain", StringComparison.Ordinal);
+        string project = hasGrid ? "samples/Grid.Carts" : "samples/Grid.Carts.Plain";
+        string build = AppContext.BaseDirectory.Replace(ownProject, project, StringComparison.Ordinal);
         HasGrid = hasGrid;
         Process = ChildProcess.Start(Path.Combine(build, hasGrid ? "carts" : "carts-plain"), arguments, folder, Runtime);
         Http = new HttpClient(new SocketsHttpHandler { MaxResponseDrainSize = 0, ResponseDrainTimeout = TimeSpan.Zero })

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.TypeChanges;
 
-/// <summary>Deploys the two releases of <c>tests/Grid.Checkout</c> to three processes, each of which hosts a silo.</summary>
+/// <summary>Deploys the two releases of <c>tests/samples/Grid.Checkout</c> to three processes, each of which hosts a silo.</summary>
 [Collection(Processes.Name), Trait(Suite.Name, Suite.Extended)]
 public sealed class RolloutTests : IAsyncDisposable
 {
@@ -105,7 +105,7 @@ public sealed class RolloutTests : IAsyncDisposable
             $"--{EmbeddedHost.LongTimeout}", "--Silo:StartWaitSeconds=120", "--Logging:LogLevel:Default=Warning",
         ];
         string project = isNext ? "Grid.Checkout.Next" : "Grid.Checkout";
-        string build = AppContext.BaseDirectory.Replace(typeof(RolloutTests).Assembly.GetName().Name!, project, StringComparison.Ordinal);
+        string build = AppContext.BaseDirectory.Replace("Grid.Cluster.Tests", $"samples/{project}", StringComparison.Ordinal);
         string program = Path.Combine(build, OperatingSystem.IsWindows() ? $"{project}.exe" : project);
         _processes[instance] = ChildProcess.Start(program, arguments, _folder.Sub($"{instance}"), Runtime);
         _isNext[instance] = isNext;

@@ -15,7 +15,7 @@ public sealed partial class CodeStyleTests
     [Fact]
     public void The_enforced_rules_are_the_listed_ones()
     {
-        string list = File.ReadAllText(Path.Combine(Page.Root, "tests", "Grid.CodeStyle", "EnforcedRules.cs"));
+        string list = File.ReadAllText(Path.Combine(Page.Root, "tests", "tools", "Grid.CodeStyle", "EnforcedRules.cs"));
         string[] listed = Rules(ListedRule().Matches(list));
 
         // The analyzer of IDE0051 reports IDE0052 too.

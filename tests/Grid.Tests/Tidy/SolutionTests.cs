@@ -9,7 +9,13 @@ namespace Grid.Tests.Tidy;
 /// <summary>Checks that the solution, its filter and the picture of the architecture agree with the projects.</summary>
 public sealed partial class SolutionTests
 {
-    private const string TestFolder = "Tests";
+    /// <summary>The directory of each solution folder that is not part of the product.</summary>
+    private static readonly Dictionary<string, string> TestFolders = new()
+    {
+        ["Tests"] = "tests",
+        ["Samples"] = "tests/samples",
+        ["Development tools"] = "tests/tools",
+    };
 
     /// <summary>The solution folder of each project.</summary>
     private static readonly Dictionary<string, string> Folders = ReadFolders();
@@ -17,8 +23,9 @@ public sealed partial class SolutionTests
     [Fact]
     public void Every_project_is_in_a_solution_folder()
     {
-        Assert.Equal(ProjectsIn("src"), Folders.Keys.Where(static project => Folders[project] != TestFolder).Order());
-        Assert.Equal(ProjectsIn("tests"), Folders.Keys.Where(static project => Folders[project] == TestFolder).Order());
+        Assert.Equal(ProjectsIn("src"), Folders.Keys.Where(static project => !TestFolders.ContainsKey(Folders[project])).Order());
+        foreach ((string folder, string directory) in TestFolders)
+            Assert.Equal(ProjectsIn(directory), Folders.Keys.Where(project => Folders[project] == folder).Order());
     }
 
     [Fact]

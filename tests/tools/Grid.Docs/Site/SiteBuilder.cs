@@ -12,7 +12,7 @@ internal static class SiteBuilder
     public static string Build()
     {
         string project = Path.GetDirectoryName(Path.GetDirectoryName(OwnPath()))!;
-        string root = Path.GetFullPath(Path.Combine(project, "..", ".."));
+        string root = Path.GetFullPath(Path.Combine(project, "..", "..", ".."));
         string output = Path.Combine(root, "artifacts", "docs");
         if (Directory.Exists(output))
             Directory.Delete(output, recursive: true);

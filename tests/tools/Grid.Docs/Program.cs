@@ -3,7 +3,7 @@ using Grid.Docs.Figures;
 using Grid.Docs.Site;
 
 const string Usage = """
-    Usage: dotnet run -c Release --project tests/Grid.Docs -- COMMAND
+    Usage: dotnet run -c Release --project tests/tools/Grid.Docs -- COMMAND
       site                                   Build the documentation site in artifacts/docs/site. A broken link is an error.
       figures REPORTS ROOT                   Write the reports of tests/figures into the README and the manual under ROOT.
       chart REPORT.json TITLE [ROW,...]      Print the output of 'grid bench peers --json' as an SVG chart.
