@@ -1,5 +1,5 @@
 using Grid.Replication;
-using Grid.Tests.Registers.Simulated;
+using Grid.Tests.Consensus.Simulated;
 using Grid.Tests.Simulation;
 
 namespace Grid.Mutants.Tests;

@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
+using Grid.Core.Tests.Replication;
 using Grid.Replication;
 using Grid.Storage;
+using Grid.Tests.Consensus.Simulated;
 using Grid.Tests.Disk.Simulated;
 using Grid.Tests.Following.Simulated;
 using Grid.Tests.Regions.Simulated;
-using Grid.Tests.Registers.Simulated;
-using Grid.Tests.Replication;
 using Grid.Tests.Simulation;
 using Xunit;
 using Xunit.Sdk;

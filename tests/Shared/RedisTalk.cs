@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Grid.Tests.Engine;
+using Grid.Core.Tests.Commands;
 
 namespace Grid.Testing;
 

@@ -10,7 +10,7 @@ using Grid.Server;
 using Grid.Server.Certificates;
 using Grid.Server.Clusters;
 using Grid.Server.Configuration;
-using Grid.Tests.Commands;
+using Grid.Tests.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

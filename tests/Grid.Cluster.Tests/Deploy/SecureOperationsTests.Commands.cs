@@ -4,7 +4,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
 using Grid.Cluster.Tests.WorkQueues;
 using Grid.Server;
-using Grid.Tests.Commands;
+using Grid.Tests.Server;
 using Grid.WorkQueues;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

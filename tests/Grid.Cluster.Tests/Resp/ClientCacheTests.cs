@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using Grid.Cluster.Tests.Replication;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Grid.Tests.Engine;
+using Grid.Core.Tests.Commands;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp;

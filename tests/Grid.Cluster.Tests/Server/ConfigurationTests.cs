@@ -1,7 +1,7 @@
 using Grid.Server;
 using Grid.Server.Configuration;
 using Grid.Silo;
-using Grid.Tests.Commands;
+using Grid.Tests.Server;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Server;

@@ -2,7 +2,7 @@ using System.Net.Http.Headers;
 using System.Text;
 using Grid.Client;
 using Grid.Cluster.Tests.Server;
-using Grid.Tests.Commands;
+using Grid.Tests.Server;
 using Grid.WorkQueues;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using Grid.Cluster.Tests.Server;
-using Grid.Tests.Commands;
+using Grid.Tests.Server;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Upgrades;

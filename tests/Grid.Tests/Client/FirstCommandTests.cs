@@ -6,11 +6,11 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
 using Grid.Commands;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
-using Grid.Tests.Engine;
-using Grid.Tests.Replication.Rigs;
 using Grid.Transport;
 using Xunit;
 

@@ -2,9 +2,9 @@ using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Replication.Sessions;
-using Grid.Tests.Replication.Rigs;
 using Grid.Transport;
 using Xunit;
 

@@ -5,11 +5,11 @@ using Grid.Client.Contracts;
 using Grid.Client.Feeds;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
 using Grid.Testing;
-using Grid.Tests.Replication.Rigs;
 using Grid.Transport;
 using Xunit;
 

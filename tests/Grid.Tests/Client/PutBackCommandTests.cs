@@ -1,5 +1,5 @@
 using Grid.Client.Operations;
-using Grid.Tests.Engine;
+using Grid.Core.Tests.Commands;
 using Xunit;
 
 namespace Grid.Tests.Client;

@@ -2,10 +2,10 @@ using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
-using Grid.Tests.Replication.Rigs;
 using Grid.Transport;
 using Xunit;
 

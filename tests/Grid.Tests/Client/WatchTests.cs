@@ -4,10 +4,10 @@ using Grid.Client.Feeds;
 using Grid.Client.Hosting;
 using Grid.Client.Pipelines;
 using Grid.Client.Routes;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Replication.Primary;
 using Grid.Testing;
-using Grid.Tests.Replication.Rigs;
 using Grid.Transport;
 using Xunit;
 

@@ -1,3 +1,4 @@
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
 using Grid.Node.Copies;
@@ -8,9 +9,7 @@ using Grid.Replication.Disk;
 using Grid.Replication.Log;
 using Grid.Silo.Snapshots;
 using Grid.Storage;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Silo;
-using Grid.Tests.Simulation;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;

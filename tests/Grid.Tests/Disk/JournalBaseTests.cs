@@ -1,3 +1,4 @@
+using Grid.Core.Tests.Disk.Simulated;
 using Grid.Formats.Buffers;
 using Grid.Formats.Snapshots;
 using Grid.Replication.Copies;
@@ -8,7 +9,6 @@ using Grid.Replication.Records;
 using Grid.Replication.Replica;
 using Grid.Storage;
 using Grid.Tests.Disk.Simulated;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Disk;

@@ -9,7 +9,6 @@ using Grid.Silo.Telemetry;
 using Grid.Storage;
 using Grid.Tests.Disk.Simulated;
 using Grid.Tests.Silo;
-using Grid.Tests.Simulation;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;

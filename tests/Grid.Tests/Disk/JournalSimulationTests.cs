@@ -1,6 +1,5 @@
 using Grid.Storage;
 using Grid.Tests.Disk.Simulated;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Disk;

@@ -1,10 +1,10 @@
+using Grid.Core.Tests.Disk.Simulated;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
 using Grid.Storage;
 using Grid.Tests.Disk.Simulated;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Disk;

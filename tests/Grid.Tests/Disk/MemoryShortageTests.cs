@@ -1,3 +1,5 @@
+using Grid.Core.Tests.Disk.Simulated;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Disks;
@@ -7,9 +9,6 @@ using Grid.Replication.Disk;
 using Grid.Replication.Log;
 using Grid.Replication.Replica;
 using Grid.Replication.Sessions;
-using Grid.Tests.Disk.Simulated;
-using Grid.Tests.Replication.Rigs;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Disk;

@@ -6,7 +6,6 @@ using Grid.Replication.Disk;
 using Grid.Replication.Log;
 using Grid.Replication.Records;
 using Grid.Storage;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Disk;

@@ -1,10 +1,10 @@
 using System.Text;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Following;
 using Grid.Formats.Operations;
 using Grid.Tests.Following.Simulated;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Following;

@@ -1,5 +1,5 @@
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Following.Links;
-using Grid.Tests.Formats.Oracles;
 using Xunit;
 
 namespace Grid.Tests.Following;

@@ -1,10 +1,10 @@
 using Grid.Client;
 using Grid.Client.Commands;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Following.Links;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Tests.Following.Simulated;
-using Grid.Tests.Replication.Rigs;
 
 namespace Grid.Tests.Following;
 

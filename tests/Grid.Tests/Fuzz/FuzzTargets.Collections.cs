@@ -1,7 +1,8 @@
 using System.Text;
+using Grid.Core.Tests.Commands;
 using Grid.Formats.Collections;
 using Grid.Formats.Rdb;
-using Grid.Tests.Engine;
+using Grid.Tests.Commands;
 using Grid.Tests.Formats.Rdb;
 using Xunit;
 

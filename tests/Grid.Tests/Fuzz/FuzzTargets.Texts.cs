@@ -14,7 +14,7 @@ using Grid.Server.Web.Admin;
 using Grid.Silo.Hosting;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Users;
-using Grid.Tests.Commands.Transfer;
+using Grid.Tests.Server.Transfer;
 using Orleans.Serialization;
 
 namespace Grid.Tests.Fuzz;

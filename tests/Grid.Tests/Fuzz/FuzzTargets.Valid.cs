@@ -4,6 +4,9 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Grid.Client.Contracts;
 using Grid.Consensus;
+using Grid.Core.Tests.Formats;
+using Grid.Core.Tests.Formats.Rdb;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Mutations;
@@ -16,9 +19,6 @@ using Grid.Replication.Records;
 using Grid.Replication.Sessions;
 using Grid.Storage;
 using Grid.Testing;
-using Grid.Tests.Formats;
-using Grid.Tests.Formats.Rdb;
-using Grid.Tests.Replication.Rigs;
 using OperationStatus = Grid.Formats.Operations.OperationStatus;
 
 namespace Grid.Tests.Fuzz;
@@ -36,7 +36,9 @@ internal static partial class FuzzTargets
         Bytes(Requests.Build([Op.Add("n", -3)], number: 2, acknowledgedBelow: 2, firstOperation: 7, settledBelow: 5, repeats: true)),
     ];
 
-    private static byte[][] VoterMessages => [.. File.ReadLines(SiblingPath("../Registers/golden-voters-1.txt")).Select(static line => Convert.FromHexString(line.Split(' ')[1]))];
+    private static byte[][] VoterMessages =>
+        [.. File.ReadLines(SiblingPath("../../Grid.Core.Tests/Consensus/golden-voters-1.txt"))
+            .Select(static line => Convert.FromHexString(line.Split(' ')[1]))];
 
     private static string SiblingPath(string file, [CallerFilePath] string own = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(own)!, file));
 

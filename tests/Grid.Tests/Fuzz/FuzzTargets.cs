@@ -6,6 +6,11 @@ using Grid.Client.Contracts.Operator;
 using Grid.Client.Hosting;
 using Grid.Client.Security;
 using Grid.Consensus;
+using Grid.Core.Tests.Formats;
+using Grid.Core.Tests.Formats.Rdb;
+using Grid.Core.Tests.Formats.Snapshots;
+using Grid.Core.Tests.Formats.Vcs;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats;
 using Grid.Formats.Aof;
 using Grid.Formats.Binary;
@@ -21,11 +26,6 @@ using Grid.Security.OrleansInternals;
 using Grid.Security.Users;
 using Grid.Server.Backups;
 using Grid.Testing;
-using Grid.Tests.Formats;
-using Grid.Tests.Formats.Rdb;
-using Grid.Tests.Formats.Snapshots;
-using Grid.Tests.Formats.Vcs;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Security;
 using Grid.Tests.Transport;
 using Grid.Transport.Connections;
@@ -83,7 +83,7 @@ internal static partial class FuzzTargets
         ["bases"] = new([JournalFiles.Base], JournalFiles.ReadBase) { Inputs = 2_000, AllocatedMax = 64 << 20, Repair = SealRdb },
         ["voters"] = new(VoterMessages, static input => Expect<MalformedException>(() => ReadVoter(input))),
         ["voters' frames"] = new([Frame(VoterMessages[0]), [.. Frame(VoterMessages[1]), .. Frame([])]], ReadVoterFrames),
-        ["backups"] = new([File.ReadAllBytes(SiblingPath("../Commands/Backups/Format1/backup-000002.json"))], static input => Expect<BackupException>(() => ManifestText.Read(Encoding.UTF8.GetString(input), "backup-000002.json"))) { Inputs = 10_000 },
+        ["backups"] = new([File.ReadAllBytes(SiblingPath("../Server/Backups/Format1/backup-000002.json"))], static input => Expect<BackupException>(() => ManifestText.Read(Encoding.UTF8.GetString(input), "backup-000002.json"))) { Inputs = 10_000 },
         ["tokens"] = new([Encoding.ASCII.GetBytes(Issuer.Issue("shop"))], static input => Tokens.ValidateAsync(Encoding.UTF8.GetString(input)).Wait()) { Inputs = 5_000 },
         ["claims of tokens"] = new([Claims], static input => CurveTokens.ValidateAsync(Curve.Issue(input)).Wait()) { Inputs = 500 },
         ["issuers' keys"] = new([Encoding.ASCII.GetBytes(TestIssuer.KeySet(Issuer, new TestIssuer(isCurve: true)))], static input => Expect<InvalidDataException>(() => IssuerKeys.Parse(Encoding.UTF8.GetString(input)))) { Inputs = 2_000 },

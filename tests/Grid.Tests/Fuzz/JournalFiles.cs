@@ -6,7 +6,6 @@ using Grid.Replication.Disk;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
 using Grid.Storage;
-using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Fuzz;
 
@@ -69,5 +68,6 @@ internal static class JournalFiles
         }
     }
 
-    private static string[] Lines([CallerFilePath] string own = "") => File.ReadAllLines(Path.Combine(Path.GetDirectoryName(own)!, "..", "Disk", "golden-journal-1.txt"));
+    private static string[] Lines([CallerFilePath] string own = "") =>
+        File.ReadAllLines(Path.Combine(Path.GetDirectoryName(own)!, "../../Grid.Core.Tests/Disk/golden-journal-1.txt"));
 }

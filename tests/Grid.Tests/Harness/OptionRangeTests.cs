@@ -1,5 +1,5 @@
 using Grid.Server;
-using Grid.Tests.Commands;
+using Grid.Tests.Server;
 using Xunit;
 
 namespace Grid.Tests.Harness;

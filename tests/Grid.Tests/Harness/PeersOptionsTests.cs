@@ -2,7 +2,7 @@ using Grid.Harness.Bench.Peers;
 using Grid.Harness.Bench.Running;
 using Grid.Harness.Processes;
 using Grid.Server;
-using Grid.Tests.Commands;
+using Grid.Tests.Server;
 using Xunit;
 
 namespace Grid.Tests.Harness;

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Grid.Server.Commands;
-using Grid.Tests.Commands;
 using Grid.Tests.Replication.Rigs;
+using Grid.Tests.Server;
 using Xunit;
 
 namespace Grid.Tests.Pages;

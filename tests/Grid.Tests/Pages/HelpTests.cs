@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Grid.Server;
 using Grid.Server.Help;
-using Grid.Tests.Commands;
+using Grid.Tests.Server;
 using Xunit;
 
 namespace Grid.Tests.Pages;

@@ -1,10 +1,10 @@
 using System.Text;
 using Grid.Client;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Following.Psync;
 using Grid.Formats.Collections;
 using Grid.Formats.Operations;
 using Grid.Tests.Following;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Psync;

@@ -1,8 +1,8 @@
 using System.Text;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Following.Links;
 using Grid.Following.Psync;
 using Grid.Tests.Following;
-using Grid.Tests.Formats.Oracles;
 using Xunit;
 
 namespace Grid.Tests.Psync;

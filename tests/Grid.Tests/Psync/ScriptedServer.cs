@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Grid.Core.Tests.Commands;
 using Grid.Following.Psync;
-using Grid.Tests.Engine;
 
 namespace Grid.Tests.Psync;
 

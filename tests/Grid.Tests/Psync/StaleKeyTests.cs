@@ -2,11 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Grid.Client;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Following.Links;
 using Grid.Following.Psync;
 using Grid.Formats.Following;
 using Grid.Tests.Following;
-using Grid.Tests.Formats.Oracles;
 using Xunit;
 
 namespace Grid.Tests.Psync;

@@ -1,5 +1,4 @@
 using Grid.Tests.Regions.Simulated;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Regions;

@@ -1,10 +1,10 @@
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Links;
 using Grid.Formats.Operations;
 using Grid.Node.Time;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Replication;

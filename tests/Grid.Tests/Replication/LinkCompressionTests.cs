@@ -1,10 +1,10 @@
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Links;
 using Grid.Formats.Vcs;
 using Grid.Replication.CommandStream;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Silo;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Replication;

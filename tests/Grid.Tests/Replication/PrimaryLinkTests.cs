@@ -1,10 +1,10 @@
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Links;
 using Grid.Formats.Mutations;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Streams;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Replication;

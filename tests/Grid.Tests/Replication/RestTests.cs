@@ -1,10 +1,10 @@
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Links;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
 using Grid.Replication.Time;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Replication;

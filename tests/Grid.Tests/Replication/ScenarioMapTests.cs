@@ -45,7 +45,7 @@ public sealed partial class ScenarioMapTests
 
     /// <summary>Finds all tests by scanning the sources, because some of them are in other assemblies.</summary>
     private static IEnumerable<(string Type, string Method)> Tests() =>
-        from project in (string[])["Grid.Tests", "Grid.Cluster.Tests"]
+        from project in (string[])["Grid.Core.Tests", "Grid.Tests", "Grid.Cluster.Tests"]
         from file in Directory.EnumerateFiles(Path.Combine(Here(), "..", "..", project), "*.cs", SearchOption.AllDirectories)
         where !file.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal)
         from Match method in Methods().Matches(File.ReadAllText(file))

@@ -1,3 +1,4 @@
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Links;
 using Grid.Formats.Vcs;
 using Grid.Replication.Links;

@@ -1,8 +1,8 @@
 using System.Net.Sockets;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Formats.Operations;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
-using Grid.Tests.Formats.Oracles;
 using Xunit;
 
 namespace Grid.Tests.Resp;

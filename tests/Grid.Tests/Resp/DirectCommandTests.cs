@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Grid.Commands;
 using Grid.Commands.Transactions;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
@@ -9,7 +10,6 @@ using Grid.Replication.Time;
 using Grid.Resp.Data;
 using Grid.Resp.Sessions;
 using Grid.Silo.Telemetry;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Silo;
 using Grid.Tests.Telemetry;
 using Microsoft.Extensions.DependencyInjection;

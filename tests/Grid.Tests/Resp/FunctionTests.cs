@@ -1,9 +1,9 @@
 using System.Text;
+using Grid.Core.Tests.Commands;
 using Grid.Formats.Operations;
 using Grid.Formats.Rdb;
 using Grid.Resp.Commands;
 using Grid.Resp.Sessions;
-using Grid.Tests.Engine;
 using Xunit;
 
 namespace Grid.Tests.Resp;

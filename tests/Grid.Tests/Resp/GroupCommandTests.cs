@@ -1,8 +1,8 @@
 using System.Text;
 using Grid.Commands;
+using Grid.Core.Tests.Commands;
 using Grid.Resp.Scripting;
 using Grid.Tests.Client;
-using Grid.Tests.Engine;
 using Xunit;
 
 namespace Grid.Tests.Resp;

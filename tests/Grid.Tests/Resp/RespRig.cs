@@ -5,6 +5,8 @@ using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
 using Grid.Commands.Transactions;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Shards;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
@@ -20,8 +22,6 @@ using Grid.Silo.Features;
 using Grid.Silo.Metadata;
 using Grid.Silo.Topics;
 using Grid.Tests.Client;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Shards;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 

@@ -1,9 +1,9 @@
 using System.Text;
+using Grid.Core.Tests.Commands;
 using Grid.Formats.Operations;
 using Grid.Resp.Data;
 using Grid.Resp.Sessions;
 using Grid.Tests.Client;
-using Grid.Tests.Engine;
 using Grid.Tests.Simulation;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Text;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Operations;
-using Grid.Tests.Engine;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Resp;
 using Xunit;
 

@@ -2,6 +2,7 @@ using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Routing;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
@@ -10,7 +11,6 @@ using Grid.Formats.Operations;
 using Grid.Replication.Regions;
 using Grid.Server.Commands.Doctor;
 using Grid.Silo.Keyspaces;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Routing;

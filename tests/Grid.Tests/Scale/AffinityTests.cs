@@ -1,8 +1,8 @@
 using System.Text;
 using Grid.Client.Routing;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Node.Primaries;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Silo;
 using Xunit;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Net.Sockets;
 using Grid.Commands;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Resp.Scripting;
 using Grid.Silo;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
-using Grid.Tests.Formats.Oracles;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

@@ -1,14 +1,14 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Grid.Commands;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Replication.Capacity;
 using Grid.Resp.Scripting;
 using Grid.Resp.Scripting.Runtime;
 using Grid.Silo;
-using Grid.Tests.Engine;
-using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

@@ -1,5 +1,6 @@
 using System.Text;
 using Grid.Commands;
+using Grid.Core.Tests.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Resp.Scripting;
@@ -10,7 +11,6 @@ using Grid.Silo;
 using Grid.Silo.Features;
 using Grid.Silo.Metadata;
 using Grid.Silo.Topics;
-using Grid.Tests.Engine;
 using Grid.Tests.Pages;
 using Grid.Tests.Topics;
 using Microsoft.Extensions.Logging.Abstractions;

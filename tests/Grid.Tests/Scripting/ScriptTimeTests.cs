@@ -1,9 +1,9 @@
 using System.Text;
 using Grid.Commands;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Shards;
 using Grid.Resp.Scripting;
 using Grid.Silo;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Shards;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

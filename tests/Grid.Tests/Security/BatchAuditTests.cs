@@ -1,11 +1,11 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
+using Grid.Core.Tests.Commands;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Security;
 using Grid.Security.Users;
 using Grid.Silo.Events;
-using Grid.Tests.Engine;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

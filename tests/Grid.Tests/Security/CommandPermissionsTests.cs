@@ -1,5 +1,7 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Commands;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
@@ -7,8 +9,6 @@ using Grid.Security;
 using Grid.Security.Users;
 using Grid.Silo.Commands;
 using Grid.Silo.Metadata;
-using Grid.Tests.Engine;
-using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.Logging;
 using Xunit;
 

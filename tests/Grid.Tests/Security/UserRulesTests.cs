@@ -1,13 +1,13 @@
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
 using Grid.Security.Users;
 using Grid.Silo.Security.Users;
 using Grid.Silo.Users;
-using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.Options;
 using Xunit;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Primaries;
@@ -12,7 +13,6 @@ using Grid.Silo.Membership.Peers;
 using Grid.Silo.Shards;
 using Grid.Silo.Time;
 using Grid.Storage;
-using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;

@@ -1,9 +1,9 @@
+using Grid.Core.Tests.Formats;
 using Grid.Formats.Buffers;
 using Grid.Formats.Links;
 using Grid.Node.FullSync;
 using Grid.Silo;
 using Grid.Tests.Client;
-using Grid.Tests.Formats;
 using Grid.Tests.Streams;
 using Microsoft.Extensions.Options;
 using Xunit;

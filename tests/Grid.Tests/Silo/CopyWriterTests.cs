@@ -11,7 +11,6 @@ using Grid.Silo.Disks;
 using Grid.Silo.Events;
 using Grid.Silo.Telemetry;
 using Grid.Storage;
-using Grid.Tests.Simulation;
 using Grid.Transport;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;

@@ -1,13 +1,13 @@
 using System.Net;
 using Grid.Client.Hosting;
 using Grid.Consensus;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Replication.Suspension;
 using Grid.Silo;
 using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata.Consensus;
-using Grid.Tests.Formats.Oracles;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Xunit;

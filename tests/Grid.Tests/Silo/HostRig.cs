@@ -1,4 +1,5 @@
 using Grid.Commands;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
@@ -8,7 +9,6 @@ using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
 using Grid.Storage;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Simulation;
 using Grid.Tests.Transport;
 using Grid.Transport;

@@ -1,9 +1,9 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Node.Time;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Silo.Shards;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Silo;

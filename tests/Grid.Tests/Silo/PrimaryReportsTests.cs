@@ -1,7 +1,7 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Silo;

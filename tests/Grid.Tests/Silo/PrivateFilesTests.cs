@@ -1,9 +1,9 @@
 using System.Runtime.Versioning;
 using Grid.Consensus;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Node.Disks;
 using Grid.Node.Files;
 using Grid.Server.Transfer;
-using Grid.Tests.Formats.Oracles;
 using Microsoft.Win32.SafeHandles;
 using Xunit;
 

@@ -1,10 +1,10 @@
 using Grid.Client.Local;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Operations;
 using Grid.Node.Primaries;
 using Grid.Replication.Primary;
 using Grid.Replication.Time;
 using Grid.Silo.Requests;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Transport;
 using Grid.Transport;
 using Xunit;

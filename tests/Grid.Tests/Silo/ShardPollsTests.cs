@@ -12,7 +12,6 @@ using Grid.Silo.Metadata;
 using Grid.Silo.Records;
 using Grid.Silo.Services;
 using Grid.Storage;
-using Grid.Tests.Simulation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;

@@ -1,4 +1,6 @@
 using System.Diagnostics.Metrics;
+using Grid.Core.Tests.Formats.Snapshots;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Lz4;
 using Grid.Formats.Snapshots;
 using Grid.Node.FullSync;
@@ -6,8 +8,6 @@ using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Silo;
 using Grid.Tests.Client;
-using Grid.Tests.Formats.Snapshots;
-using Grid.Tests.Replication.Rigs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;

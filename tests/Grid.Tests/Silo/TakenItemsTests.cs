@@ -1,7 +1,7 @@
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Links;
 using Grid.Node.Primaries;
 using Grid.Replication.Primary;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Silo;

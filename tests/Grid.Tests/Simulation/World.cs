@@ -12,13 +12,6 @@ using Grid.Tests.Simulation.Stores;
 
 namespace Grid.Tests.Simulation;
 
-/// <summary>An invariant violation, with the information needed to reproduce it.</summary>
-public sealed class SimulationException(string message, long atMs = 0) : Exception(message)
-{
-    /// <summary>The virtual time of the violation, in milliseconds.</summary>
-    public long AtMs => atMs;
-}
-
 /// <summary>
 /// A single-threaded cluster on virtual time: silos with their copies, primaries and replicas, the calls and streams between them, the
 /// shard record store, clients and a nemesis. The same seed gives the same run.

@@ -1,11 +1,11 @@
 using System.Diagnostics;
+using Grid.Core.Tests.Replication.Rigs;
+using Grid.Core.Tests.Replication.Transactions;
 using Grid.Formats.Operations;
 using Grid.Formats.Transactions;
 using Grid.Node.Telemetry;
 using Grid.Replication.Primary;
 using Grid.Replication.Transactions;
-using Grid.Tests.Replication.Rigs;
-using Grid.Tests.Replication.Transactions;
 using Xunit;
 
 namespace Grid.Tests.Telemetry;

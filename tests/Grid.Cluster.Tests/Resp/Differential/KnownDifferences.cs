@@ -1,4 +1,4 @@
-using Grid.Tests.Engine.Differential;
+using Grid.Core.Tests.Commands.Differential;
 
 namespace Grid.Cluster.Tests.Resp.Differential;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp.Differential;

@@ -2,9 +2,9 @@ using System.Net;
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
 using Grid.Commands;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
 using Grid.Testing;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp.Differential;

@@ -1,5 +1,5 @@
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
 
 namespace Grid.Cluster.Tests.Resp.Following;
 

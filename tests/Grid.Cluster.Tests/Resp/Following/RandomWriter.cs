@@ -1,6 +1,6 @@
 using System.Net;
 using Grid.Cluster.Tests.Resp.Differential;
-using Grid.Tests.Engine.Differential;
+using Grid.Core.Tests.Commands.Differential;
 
 namespace Grid.Cluster.Tests.Resp.Following;
 

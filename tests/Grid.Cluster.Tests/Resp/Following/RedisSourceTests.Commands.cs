@@ -2,8 +2,8 @@ using System.Net;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp.Following;

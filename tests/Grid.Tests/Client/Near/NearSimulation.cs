@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
 using Grid.Client.Near;
+using Grid.Core.Tests.Replication.Rigs;
+using Grid.Core.Tests.Replication.Transactions;
 using Grid.Formats.Operations;
 using Grid.Replication.Primary;
-using Grid.Tests.Replication.Rigs;
-using Grid.Tests.Replication.Transactions;
 using Xunit;
 
 namespace Grid.Tests.Client.Near;

@@ -2,7 +2,6 @@ using System.Text;
 using Grid.Client.Near;
 using Grid.Client.Telemetry;
 using Grid.Formats.Operations;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Client.Near;

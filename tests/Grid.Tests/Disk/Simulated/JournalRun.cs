@@ -1,3 +1,4 @@
+using Grid.Core.Tests.Disk.Simulated;
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
 using Grid.Replication.Disk;

@@ -1,9 +1,9 @@
 using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Contracts.Operator;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Following.Links;
 using Grid.Formats.Operations;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Simulation;
 using Xunit;
 

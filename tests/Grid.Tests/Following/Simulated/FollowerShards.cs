@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Text;
 using Grid.Commands;
 using Grid.Commands.Following;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Following;
 using Grid.Formats.Operations;
 using Grid.Replication.Copies;
@@ -9,7 +10,6 @@ using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Replication.Transactions;
 using Grid.Storage;
-using Grid.Tests.Replication.Rigs;
 
 namespace Grid.Tests.Following.Simulated;
 

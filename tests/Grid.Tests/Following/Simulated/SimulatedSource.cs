@@ -4,7 +4,6 @@ using Grid.Following.Links;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;
-using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Following.Simulated;
 

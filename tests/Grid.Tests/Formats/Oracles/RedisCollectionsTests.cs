@@ -1,13 +1,14 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Formats.Checksums;
 using Grid.Formats.Rdb;
 using Grid.Server.Transfer;
 using Grid.Testing;
-using Grid.Tests.Commands.Transfer;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
+using Grid.Tests.Server.Transfer;
 using Xunit;
 
 namespace Grid.Tests.Formats.Oracles;

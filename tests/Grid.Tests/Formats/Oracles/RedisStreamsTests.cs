@@ -1,10 +1,11 @@
 using System.Buffers;
 using System.Text;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Commands.Differential;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Formats.Rdb;
 using Grid.Server.Transfer;
-using Grid.Tests.Commands.Transfer;
-using Grid.Tests.Engine;
-using Grid.Tests.Engine.Differential;
+using Grid.Tests.Server.Transfer;
 using Xunit;
 
 namespace Grid.Tests.Formats.Oracles;

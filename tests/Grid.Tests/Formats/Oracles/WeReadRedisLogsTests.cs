@@ -1,6 +1,7 @@
 using System.Globalization;
+using Grid.Core.Tests.Formats.Oracles;
 using Grid.Server.Transfer;
-using Grid.Tests.Commands.Transfer;
+using Grid.Tests.Server.Transfer;
 using Xunit;
 
 namespace Grid.Tests.Formats.Oracles;

@@ -1,4 +1,5 @@
 using System.Text;
+using Grid.Core.Tests.Formats.Rdb;
 
 namespace Grid.Tests.Formats.Rdb;
 

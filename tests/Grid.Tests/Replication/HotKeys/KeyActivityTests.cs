@@ -1,11 +1,13 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Replication.Rigs;
+using Grid.Formats.Operations;
 using Grid.Replication.Copies;
 using Grid.Replication.HotKeys;
 using Grid.Replication.Primary;
 using Grid.Silo.Operators;
 using Grid.Storage;
-using Grid.Tests.Replication.Rigs;
 using Xunit;
 
 namespace Grid.Tests.Replication.HotKeys;
@@ -36,7 +38,7 @@ public sealed class KeyActivityTests
                 LeasedRead.Find(_rig.Copy, _rig.Copy.Store.Find("ks"), null, "hot"u8, KeyHash.Compute("hot"u8), _rig.Now, out _),
             "set" => () => _rig.Do(Op.Set("hot")),
             "increment" => () => _rig.Do(Op.Add("hot", 1)),
-            _ => () => _rig.Do(PrimaryCommandTests.Write(["INCR", "hot"])),
+            _ => () => _rig.Do(Write(["INCR", "hot"])),
         };
         for (int i = 0; i < 10 * KeySampler.UsesPerSample; i++)
             use();
@@ -69,7 +71,7 @@ public sealed class KeyActivityTests
     {
         _rig.Do(Op.Set("string", LargeValue));
         _rig.Do(Op.Set("small", LargeValue[1..]));
-        _rig.Do(PrimaryCommandTests.Write(["RPUSH", "list", LargeValue, LargeValue]));
+        _rig.Do(Write(["RPUSH", "list", LargeValue, LargeValue]));
         Assert.Equal(["list", "string"], Activity.LargeKeys.Select(static large => large.Key.Text));
         Assert.Equal(LargeValue.Length, Activity.LargeKeys[1].Bytes);
 
@@ -102,4 +104,6 @@ public sealed class KeyActivityTests
         Assert.Equal(LargeKeys.Capacity, Activity.LargeKeys.Length);
         Assert.Equal($"{LargeKeys.Capacity + 1}", Activity.LargeKeys[0].Key.Text);
     }
+
+    private static Op Write(string[] command) => new(OperationKind.WriteCommand, command[1]) { Encoded = CommandRig.Encode(command) };
 }

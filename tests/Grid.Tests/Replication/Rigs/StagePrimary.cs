@@ -1,3 +1,4 @@
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;

@@ -2,11 +2,12 @@ using System.Diagnostics;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Routing;
+using Grid.Core.Tests.Replication.Rigs;
+using Grid.Core.Tests.Replication.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Tests.Client;
-using Grid.Tests.Replication.Rigs;
 using Grid.Tests.Telemetry;
 using Xunit;
 

@@ -1,5 +1,5 @@
+using Grid.Core.Tests.Commands;
 using Grid.Histories;
-using Grid.Tests.Engine;
 
 namespace Grid.Tests.Simulation.Port;
 

@@ -2,10 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Grid.Core.Tests.Commands;
 using Grid.Formats.Buffers;
 using Grid.Histories;
 using Grid.Resp.Sessions;
-using Grid.Tests.Engine;
 
 namespace Grid.Tests.Simulation.Port;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
+using Grid.Core.Tests.Commands;
 using Grid.Histories;
 using Grid.Histories.Transactions;
-using Grid.Tests.Engine;
 
 namespace Grid.Tests.Simulation.Port;
 

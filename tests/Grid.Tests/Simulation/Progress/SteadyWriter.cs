@@ -1,9 +1,9 @@
 using System.Text;
+using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
 using Grid.Formats.Operations;
-using Grid.Tests.Replication.Rigs;
 
 namespace Grid.Tests.Simulation.Progress;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Globalization;
+using Grid.Core.Tests.Disk.Simulated;
 using Grid.Formats.Mutations;
 using Grid.Node.Disks;
 using Grid.Replication.Copies;
@@ -9,7 +10,6 @@ using Grid.Replication.Log;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
 using Grid.Storage;
-using Grid.Tests.Disk.Simulated;
 
 namespace Grid.Benchmarks.Disk;
 

@@ -1,0 +1,180 @@
+using Grid.Commands;
+using Grid.Core.Tests.Commands;
+using Grid.Core.Tests.Replication.Rigs;
+using Grid.Formats.Mutations;
+using Grid.Formats.Operations;
+using Grid.Replication.Copies;
+using Grid.Replication.Log;
+using Grid.Replication.Primary;
+using Grid.Replication.Sessions;
+using Grid.Storage;
+using Xunit;
+
+namespace Grid.Core.Tests.Replication;
+
+/// <summary>Tests how a primary logs large values, reports them to watchers, and waits for a full log or a format level.</summary>
+public sealed class PrimaryLargeValueTests
+{
+    private static readonly PrimaryOptions Alone = new() { Replicas = 0, BacklogBytesMax = 1 << 30 };
+    private static readonly PrimaryOptions Tight = new() { Replicas = 1, UncommittedBytesMax = 2500 };
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_copy_that_applies_the_log_equals_the_primary(int seed)
+    {
+        (PrimaryRig rig, LargeValueCommands commands) = (new(Alone), new(seed));
+        for (int i = 0; i < 600; i++)
+            Assert.Equal(OperationStatus.Ok, rig.Do(Write(commands.Next("ks"))).Done.Only.Status);
+        AssertLogReproducesStore(rig);
+    }
+
+    [Fact]
+    public void A_result_that_exceeds_one_mutation_is_staged_and_appears_at_one_offset()
+    {
+        PrimaryRig rig = new(Alone);
+        for (int i = 0; i < 3; i++)
+            rig.Do(Write(["RPUSH", "list", .. Enumerable.Repeat(new string((char)('a' + i), 100_000), 230)]));
+        ChangeWatcher watcher = new();
+        watcher.Ask(rig);
+        rig.Core.CommandHost = new() { FormatLevel = static () => FormatLevels.Commands, RequestFormatLevel = static _ => "old:1 is too old" };
+        Assert.EndsWith("needs format level 3, but old:1 is too old\r\n", rig.Do(Write("COPY", "list", "copy")).Done.Only.Value);
+
+        rig.Core.CommandHost = CommandHost.Default;
+        Result copied = rig.Do(Write("COPY", "list", "copy")).Done.Only;
+        Assert.Equal((":1\r\n", ":690\r\n"), (copied.Value, rig.Do(Write("LLEN", "copy")).Done.Only.Value));
+        Assert.Equal((0, 2), (rig.Copy.Store.Staging!.Entries, rig.Copy.Store.Entries));
+        List<Reported> changes = [];
+        while (watcher.Next < copied.Version)
+            changes.AddRange(watcher.Ask(rig)!.Changes);
+        Assert.Equal([("copy", copied.Version)], changes.Select(static change => (change.Key, change.Version)));
+        AssertLogReproducesStore(rig);
+    }
+
+    [Fact]
+    public void Staged_pieces_expire_on_their_own()
+    {
+        PrimaryRig rig = new(Alone);
+        rig.Do(Write("GRID.LOAD", "k", LargeValueCommands.ListPieces("k", 1000)[0]));
+        Assert.Equal(1, rig.Copy.Store.Staging!.Entries);
+
+        // The next term must find the keyspace too.
+        rig = new PrimaryRig(Alone, rig.Copy, rig.Core.Record.WithPrimary(rig.Copy.Name, 2, [], Guid.NewGuid()));
+        rig.PassTime(Grid.Commands.Transactions.Transaction.StagedLifetimeMs);
+        rig.Wait(10_000);
+        Assert.Equal(0, rig.Copy.Store.Staging!.Entries);
+    }
+
+    [Fact]
+    public void A_watcher_gets_the_full_value_of_every_change_or_a_notice_that_it_missed_one()
+    {
+        (PrimaryRig rig, string text) = (new(Alone), new('x', 2000));
+        ulong start = rig.Do(Op.Set("a", text), Op.Set("b", text)).Done.Results[1].Version;
+        rig.Do(Write("APPEND", "a", "1"), Write("APPEND", "b", "1"), Write("APPEND", "b", "2"));
+        ChangeWatcher onA = new(1, "a") { Next = start, Lineage = rig.Core.Record.Mark }, onB = new(2, "b") { Next = start, Lineage = onA.Lineage };
+        Assert.Equal((false, "1"), Suffixes(onA));
+        Assert.Equal((true, "12"), Suffixes(onB));
+
+        rig.Do(Write("APPEND", "b", "3"), Write("APPEND", "b", "4"));
+        Assert.Equal((false, "123 1234"), Suffixes(onB));
+
+        (bool Missed, string Values) Suffixes(ChangeWatcher watcher) => watcher.Ask(rig) is { } answer
+            ? (answer.Missed, string.Join(' ', answer.Changes.Select(change => change.Value[text.Length..])))
+            : default;
+    }
+
+    [Fact]
+    public void A_watcher_sees_a_rename_as_a_delete_and_a_change_without_a_value()
+    {
+        (PrimaryRig rig, ChangeWatcher watcher) = (new(Alone), new());
+        rig.Do(Write("RPUSH", "a", "x"));
+        watcher.Ask(rig);
+        rig.Do(Write("RENAME", "a", "b"));
+        Assert.Equal([(MutationKind.Delete, "a"), (MutationKind.Expire, "b")], watcher.Ask(rig)!.Changes.Select(static c => (c.Kind, c.Key)));
+    }
+
+    [Fact]
+    public void The_old_key_of_a_rename_is_missing_only_after_the_commit()
+    {
+        PrimaryRig rig = new PrimaryRig(Tight).With("b");
+        rig.Do(Write("RPUSH", "a", "x"));
+        rig.Acknowledge("b");
+        rig.Do(Write("RENAME", "a", "b"));
+        Assert.True(rig.Do(Op.Get("a")).IsWaiting);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Writes_that_fill_the_log_wait_for_its_commit_and_keep_their_order(int replicas)
+    {
+        PrimaryRig rig = new PrimaryRig(Tight with { Replicas = replicas }).With(replicas == 0 ? [] : ["b"]);
+        Op[] writes = [.. Enumerable.Range(0, 20).Select(static i => Op.Set("k", $"{i,1000}"))];
+        Ticket third = rig.DoInOrder(3, Op.Get("k")), second = rig.DoInOrder(2, Op.Set("k", "second"));
+        Ticket first = rig.Execute(Requests.Build(writes, number: 1, client: 7, epoch: 1));
+        for (int i = 0; i < 20; i++)
+        {
+            if (replicas > 0)
+                rig.Acknowledge("b");
+            rig.Wait(50);
+        }
+
+        Assert.Equal(Enumerable.Repeat(OperationStatus.Ok, 21), first.Done.Results.Append(second.Done.Only).Select(static r => r.Status));
+        Assert.Equal("second", third.Done.Only.Value);
+    }
+
+    [Fact]
+    public void Writes_are_rejected_when_a_full_log_does_not_commit()
+    {
+        PrimaryRig rig = new PrimaryRig(Tight with { MaxLogStallMs = 200 }).With("b");
+        Ticket batch = rig.Do([.. Enumerable.Repeat(Op.Set("k", new string('x', 3000)), 2)]);
+        rig.Wait(250, "b");
+        Assert.Equal(OperationStatus.Overloaded, rig.Do(Op.Set("other")).Done.Only.Status);
+        rig.Acknowledge("b");
+        Assert.Equal([OperationStatus.Ok, OperationStatus.Overloaded], batch.Done.Results.Select(static result => result.Status));
+    }
+
+    [Theory]
+    [InlineData(null, "-TRYAGAIN Loading a large collection needs format level 3")]
+    [InlineData("a silo is too old", "+OK")]
+    public void A_command_stops_waiting_for_a_format_level_that_does_not_come(string? problem, string reply)
+    {
+        (PrimaryRig rig, string? reported) = (new(Alone), null);
+        rig.Core.CommandHost = new() { FormatLevel = static () => FormatLevels.Commands, RequestFormatLevel = _ => reported };
+        Ticket load = rig.Do(FirstPiece());
+        reported = problem;
+        rig.Wait(problem is null ? 6000 : 50);
+        Assert.StartsWith(reply, load.Done.Only.Value);
+    }
+
+    [Fact]
+    public void A_command_that_needs_a_higher_format_level_waits_for_it()
+    {
+        (PrimaryRig rig, int level) = (new(Alone), FormatLevels.Commands);
+        rig.Core.CommandHost = new() { FormatLevel = () => level };
+        Ticket batch = rig.Do(Op.Add("n", 1), FirstPiece(), Op.Add("n", 1));
+        rig.Wait(200);
+        Assert.True(batch.IsWaiting);
+        level = FormatLevels.Extended;
+        rig.Wait(50);
+        Assert.Equal(("+OK\r\n", 2), (batch.Done.Results[1].Value, batch.Done.Results[2].Number));
+    }
+
+    private static Op FirstPiece() => Write("GRID.LOAD", "k", LargeValueCommands.ListPieces("k", 1000)[0]);
+
+    private static Op Write(params string[] arguments) => new(OperationKind.WriteCommand, arguments[1]) { Encoded = CommandRig.Encode(arguments) };
+
+    private static void AssertLogReproducesStore(PrimaryRig rig)
+    {
+        using ShardStore replica = new(new PagePool());
+        SessionTable sessions = new();
+        for (long next = 1; next <= rig.Core.LogEnd;)
+        {
+            LogSlice slice = rig.Copy.Log.Read(next, 1 << 20, rig.Core.LogEnd);
+            MutationApplier.Apply(replica, sessions, slice);
+            next += slice.Count;
+        }
+
+        Assert.Equal(LargeValueTests.DigestOf(rig.Copy.Store), LargeValueTests.DigestOf(replica));
+    }
+}
