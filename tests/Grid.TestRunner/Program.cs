@@ -13,7 +13,7 @@ internal static class Program
           --ci    All seeds, and the cluster tests, mutants, examples, formatter and documentation site
           --all   The same, and the extended suite
 
-        --filter builds one project of the folder tests, such as Grid.Cluster.Tests, and runs the tests whose full names contain the text.
+        --filter builds one project of the folder tests, such as Grid.Core.Tests, and runs the tests whose full names contain the text.
         """;
 
     private static async Task<int> Main(string[] args)

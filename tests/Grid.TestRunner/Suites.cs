@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace Grid.TestRunner;
 
 /// <summary>Defines which tests run, and which of them run concurrently.</summary>
@@ -6,25 +8,25 @@ namespace Grid.TestRunner;
 /// </remarks>
 internal sealed class Suites(Report report, CancellationToken stop)
 {
+    private const string CoreTests = "Grid.Core.Tests";
     private const string UnitTests = "Grid.Tests";
     private const string ClusterTests = "Grid.Cluster.Tests";
     private const string Extended = "extended";
 
     /// <summary>The namespaces of Grid.Tests whose tests use no sockets or timeouts.</summary>
-    private static readonly string[] Computing =
-    [
-        "Simulation", "Replication", "Storage", "Formats", "Client", "Histories", "Harness", "Following", "Regions", "Layout", "Scale",
-        "Engine.Shards",
-    ];
+    private static readonly string[] Computing = ["Simulation", "Replication", "Client", "Harness", "Following", "Regions", "Scale"];
 
     /// <summary>Settings that shorten the garbage collections of the compiler and the formatter. Tests must not inherit them.</summary>
     private static readonly string[] CompilerVariables =
         ["DOTNET_gcConcurrent=0", "DOTNET_GCDynamicAdaptationMode=0", "DOTNET_GCgen0size=0x10000000"];
 
+    /// <summary>The TRX files of the test steps of this run.</summary>
+    private readonly ConcurrentQueue<string> _results = [];
+
     public async Task RunQuickAsync()
     {
         Environment.SetEnvironmentVariable("GRID_QUICK", Environment.GetEnvironmentVariable("GRID_QUICK") ?? "1");
-        if (await BuildAsync(ClusterTests) && await BuildAsync(UnitTests))
+        if (await BuildAsync(ClusterTests) && await BuildAsync(UnitTests) && await BuildAsync(CoreTests))
             await Task.WhenAll(RunComputingAsync(), RunWithSocketsAsync());
     }
 
@@ -49,15 +51,23 @@ internal sealed class Suites(Report report, CancellationToken stop)
         await background;
         if (isExtended)
             await TestAsync(ClusterRun(Extended, "Suite=Extended") with { Timeout = TimeSpan.FromHours(3) });
+        foreach (string line in SlowestTests.Describe(_results))
+            report.Print(line);
     }
 
     private static string ProgramOf(string folder) =>
         Path.GetFullPath($"tests/{folder}/bin/Release/net10.0/{Path.GetFileName(folder)}{(OperatingSystem.IsWindows() ? ".exe" : "")}");
 
     /// <summary>Starts the test program itself, because <c>dotnet test</c> would add three processes and a minute of CPU time.</summary>
-    private static Step Tests(string name, string project, bool isIdle, params string[] options)
+    private Step Tests(string name, string project, bool isIdle, params string[] options)
     {
         string durations = Path.GetFullPath($"tests/{project}/TestResults/{name}.trx");
+
+        // If the step crashes, the file of an earlier run must not count as its result.
+        if (File.Exists(durations))
+            File.Delete(durations);
+        _results.Enqueue(durations);
+
         string maxSeconds = isIdle || name == Extended ? "2400" : "600";
         return new Step(name, [ProgramOf(project), "-noLogo", "-noColor", "-longRunning", maxSeconds, "-result-trx", durations, .. options])
         {
@@ -71,7 +81,9 @@ internal sealed class Suites(Report report, CancellationToken stop)
     private Task RunComputingAsync()
     {
         string filter = string.Join('|', Computing.Select(static name => $"FullyQualifiedName~{UnitTests}.{name}."));
-        return TestAsync(Tests("computing", UnitTests, isIdle: true, "-filterVSTest", filter));
+        return Task.WhenAll(
+            TestAsync(Tests("core", CoreTests, isIdle: true)),
+            TestAsync(Tests("computing", UnitTests, isIdle: true, "-filterVSTest", filter)));
     }
 
     private async Task RunWithSocketsAsync()
@@ -96,7 +108,7 @@ internal sealed class Suites(Report report, CancellationToken stop)
     private Task RunSmokeAsync() => TestAsync(Tests("smoke", ClusterTests, isIdle: false, "-filterVSTest", "Suite=Smoke"));
 
     /// <summary>These tests start their silos from the ReadyToRun build.</summary>
-    private static Step ClusterRun(string name, string filter) =>
+    private Step ClusterRun(string name, string filter) =>
         Tests(name, ClusterTests, isIdle: false, "-filterVSTest", filter) with { Variables = ["GRID_TEST_IMAGE=1"] };
 
     private async Task TestAsync(Step step, bool isQuiet = false)

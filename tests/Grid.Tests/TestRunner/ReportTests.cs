@@ -44,6 +44,24 @@ public sealed class ReportTests
         Assert.StartsWith("failed", await new Step("", ["no-such-program"]).RunAsync(static _ => { }, token), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_slowest_tests_come_from_the_complete_result_files()
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory();
+        string[] files = [.. ((string[])["complete", "truncated", "missing"]).Select(name => Path.Combine(folder.FullName, name))];
+        IEnumerable<string> results = Enumerable.Range(10, 30)
+            .Select(static i => $"<UnitTestResult testName='A.T{i}' duration='00:01:{i}.5000000' />");
+        File.WriteAllText(files[0], $"<TestRun xmlns='urn:trx'><Results>{string.Concat(results)}</Results></TestRun>");
+        File.WriteAllText(files[1], "<TestRun>");
+
+        string[] lines = [.. SlowestTests.Describe(files)];
+        folder.Delete(recursive: true);
+
+        Assert.Equal(21, lines.Length);
+        Assert.Equal("    99.5 s  A.T39", lines[1]);
+        Assert.Equal("    80.5 s  A.T20", lines[^1]);
+    }
+
     private static string Totals(int total, int failed, int skipped) =>
         $"   Grid.Tests  Total: {total}, Errors: 0, Failed: {failed}, Skipped: {skipped}, Not Run: 0, Time: 1.5s";
 
