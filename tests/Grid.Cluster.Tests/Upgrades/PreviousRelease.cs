@@ -62,6 +62,16 @@ internal sealed class PreviousRelease
         }
         """;
 
+    /// <summary>Edits that point the release's tests to the fixtures and samples that have moved since. Empty it at each release.</summary>
+    private static readonly (string Released, string Current)[] Moves =
+    [
+        ("using Grid.Tests.Commands", "using Grid.Tests.Server"),
+        ("using Grid.Tests.Engine", "using Grid.Core.Tests.Commands"),
+        ("tests/Grid.Checkout", "tests/samples/Grid.Checkout"),
+        ("tests/Grid.Shop", "tests/samples/Grid.Shop"),
+        ("typeof(RolloutTests).Assembly.GetName().Name!, project", "\"Grid.Cluster.Tests\", $\"samples/{project}\""),
+    ];
+
     private static readonly TimeSpan BuildTime = TimeSpan.FromMinutes(8);
     private static readonly Lazy<Task<PreviousRelease>> Instance = new(CreateAsync);
 
@@ -88,16 +98,26 @@ internal sealed class PreviousRelease
         return (await RunAsync(root, await FindGitAsync(root), ["grep", "-h", "", Commit, "--", pattern])).Expect(0).Output;
     }
 
-    /// <summary>Returns the release's text of each file that matches a path pattern of Git, and was changed or deleted since.</summary>
-    /// <returns>The texts by their paths in the repository.</returns>
-    public static async Task<Dictionary<string, string>> ReadChangedFilesAsync(string pattern)
+    /// <summary>Returns the release's source files in a folder under <c>tests</c> that were changed, moved or deleted since.</summary>
+    public static async Task<List<ReleasedFile>> ReadChangedFilesAsync(string folder)
     {
         string root = ConfigurationPagesTests.Root();
         string git = await FindGitAsync(root);
-        string[] diff = ["diff", "--name-only", "--no-renames", "--diff-filter=MD", Commit, "--", pattern];
-        Dictionary<string, string> files = [];
-        foreach (string path in (await RunAsync(root, git, diff)).Expect(0).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
-            files[path] = (await RunAsync(root, git, ["show", $"{Commit}:{path}"])).Expect(0).Output;
+
+        // Compare all projects, because a file can move to another one.
+        string[] diff = ["diff", "--name-status", "--find-renames", "-l0", "--diff-filter=MDR", Commit, "--", "tests/*.cs"];
+        List<ReleasedFile> files = [];
+        foreach (string line in (await RunAsync(root, git, diff)).Expect(0).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        {
+            string[] paths = line.Split('\t')[1..];
+            if (!paths[0].StartsWith($"{folder}/", StringComparison.Ordinal))
+                continue;
+            string text = (await RunAsync(root, git, ["show", $"{Commit}:{paths[0]}"])).Expect(0).Output;
+            foreach ((string released, string current) in Moves)
+                text = text.Replace(released, current, StringComparison.Ordinal);
+            files.Add(new ReleasedFile(paths[0], text) { CurrentPath = paths[^1] });
+        }
+
         return files;
     }
 

@@ -4,13 +4,16 @@ namespace Grid.Cluster.Tests.Upgrades;
 
 /// <summary>A source file of a test project, as the previous release had it.</summary>
 /// <remarks>A member begins after an empty line, with an indentation of four spaces.</remarks>
-/// <param name="Path">The path in the repository.</param>
+/// <param name="Path">The path in the release's repository.</param>
 /// <param name="Text">The release's text.</param>
 internal sealed partial record ReleasedFile(string Path, string Text)
 {
     private const string ExtendedTrait = "[Trait(Suite.Name, Suite.Extended)]";
 
     private static readonly string[] ApplicationNamespaces = ["Client", "Silo", "Caching", "OrleansProviders", "Streams"];
+
+    /// <summary>The path that the file has now, unless it was deleted.</summary>
+    public string CurrentPath { get; init; } = Path;
 
     public IEnumerable<string> Tests => MembersOf(Text).Select(TestIn).OfType<string>();
 
@@ -36,7 +39,7 @@ internal sealed partial record ReleasedFile(string Path, string Text)
     }
 
     private static IEnumerable<string> MembersOf(string text) => MemberBoundary()
-        .Split(Import().Replace(text.ReplaceLineEndings("\n"), ""))
+        .Split(ImportOrNamespace().Replace(text.ReplaceLineEndings("\n"), ""))
         .Select(static member => member.Trim())
         .Where(static member => member.Length > 0);
 
@@ -45,8 +48,8 @@ internal sealed partial record ReleasedFile(string Path, string Text)
     [GeneratedRegex(@"\n\n(?= {4}\S)|^[{}]$", RegexOptions.Multiline)]
     private static partial Regex MemberBoundary();
 
-    [GeneratedRegex(@"^using [\w.]+;\n", RegexOptions.Multiline)]
-    private static partial Regex Import();
+    [GeneratedRegex(@"^(?:using|using static|namespace) [\w.]+;\n", RegexOptions.Multiline)]
+    private static partial Regex ImportOrNamespace();
 
     [GeneratedRegex(@"^using Grid\.([\w.]+);", RegexOptions.Multiline)]
     private static partial Regex GridImport();

@@ -47,7 +47,7 @@ public sealed class ReleasedTests
         List<ReleasedFile> files = [];
         HashSet<string> tests = [];
         string[] retired = ReadRetired();
-        foreach (ReleasedFile file in await ReadChangedFilesAsync($"tests/{name}/*.cs"))
+        foreach (ReleasedFile file in await PreviousRelease.ReadChangedFilesAsync($"tests/{name}"))
         {
             string[] selected = [.. ChangedTestsOf(file).Except(retired).Except(Suite.IsFullRun ? [] : file.ExtendedTests)];
             bool isIncluded = name switch
@@ -73,7 +73,7 @@ public sealed class ReleasedTests
     [Fact]
     public async Task Every_retired_test_has_changed_since_the_previous_release()
     {
-        ReleasedFile[] files = await ReadChangedFilesAsync("tests/*.cs");
+        List<ReleasedFile> files = await PreviousRelease.ReadChangedFilesAsync("tests");
 
         Assert.Empty(ReadRetired().Except(files.SelectMany(static file => ChangedTestsOf(file).Append(file.Path))));
     }
@@ -85,6 +85,7 @@ public sealed class ReleasedTests
     [InlineData("Limit = 1", "Limit = 2", "First Second")]
     [InlineData(Sample, "", "First Second")]
     [InlineData("using Grid.Client;", "using Grid.Silo;", "")]
+    [InlineData("using Grid.Client;", "using static Grid.Silo.Limits;\n\nnamespace Grid.Moved;", "")]
     [InlineData("    }\n}", "    }\n\n    [Fact]\n    public void Third() => Check(3);\n}", "")]
     public void An_edit_selects_the_tests_that_it_can_affect(string before, string after, string expected)
     {
@@ -112,12 +113,9 @@ public sealed class ReleasedTests
         Assert.True(outcome.ExitCode == 0, $"{Advice}\n{output}\n{outcome.Errors}");
     }
 
-    private static async Task<ReleasedFile[]> ReadChangedFilesAsync(string pattern) =>
-        [.. (await PreviousRelease.ReadChangedFilesAsync(pattern)).Select(static file => new ReleasedFile(file.Key, file.Value))];
-
     private static IEnumerable<string> ChangedTestsOf(ReleasedFile file)
     {
-        string current = Path.Combine(ConfigurationPagesTests.Root(), file.Path);
+        string current = Path.Combine(ConfigurationPagesTests.Root(), file.CurrentPath);
         return file.TestsChangedIn(File.Exists(current) ? File.ReadAllText(current) : "");
     }
 
