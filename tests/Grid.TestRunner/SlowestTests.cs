@@ -14,7 +14,7 @@ internal static class SlowestTests
         .SelectMany(Read)
         .OrderByDescending(static test => test.Seconds)
         .Take(Count)
-        .Select(static test => FormattableString.Invariant($"{test.Seconds,8:F1} s  {test.Name[..Math.Min(test.Name.Length, MaxNameLength)]}"))
+        .Select(static test => FormattableString.Invariant($"{test.Seconds,8:F1} s  {string.Concat(test.Name.Take(MaxNameLength))}"))
         .Prepend("The slowest tests:");
 
     private static IEnumerable<(string Name, double Seconds)> Read(string file)

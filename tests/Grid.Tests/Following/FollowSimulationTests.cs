@@ -1,5 +1,4 @@
 using Grid.Tests.Following.Simulated;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Following;

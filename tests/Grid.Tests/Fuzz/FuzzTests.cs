@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Fuzz;

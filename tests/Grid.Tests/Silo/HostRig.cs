@@ -239,7 +239,7 @@ internal sealed class HostCall : ReplyToken
 
     protected override void Answer(PooledBuffer reply)
     {
-        Reply = Replication.Rigs.Answer.Read(reply.Span);
+        Reply = Grid.Core.Tests.Replication.Rigs.Answer.Read(reply.Span);
         reply.ReleaseReceived();
     }
 }

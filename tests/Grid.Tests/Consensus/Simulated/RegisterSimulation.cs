@@ -1,5 +1,4 @@
 using Grid.Replication.Consensus;
-using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Consensus.Simulated;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Grid.Replication.Consensus;
-using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Consensus.Simulated;
 

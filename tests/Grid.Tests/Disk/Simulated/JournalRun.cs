@@ -5,7 +5,6 @@ using Grid.Replication.Disk;
 using Grid.Replication.Records;
 using Grid.Replication.Replica;
 using Grid.Storage;
-using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Disk.Simulated;
 

@@ -1,6 +1,5 @@
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
-using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Disk.Simulated;
 

@@ -3,7 +3,6 @@ using Grid.Replication.Copies;
 using Grid.Replication.Log;
 using Grid.Replication.Sessions;
 using Grid.Storage;
-using Grid.Tests.Simulation;
 
 namespace Grid.Tests.Disk.Simulated;
 

@@ -4,7 +4,6 @@ using Grid.Client.Contracts.Operator;
 using Grid.Core.Tests.Replication.Rigs;
 using Grid.Following.Links;
 using Grid.Formats.Operations;
-using Grid.Tests.Simulation;
 using Xunit;
 
 namespace Grid.Tests.Following.Simulated;
