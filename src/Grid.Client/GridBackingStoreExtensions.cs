@@ -5,7 +5,7 @@ using Grid.Client.Stores;
 
 namespace Grid.Client;
 
-/// <summary>Controls the <see cref="IBackingStore{TKey, TValue}"/> of a keyspace, from any client. It needs format level 4.</summary>
+/// <summary>Controls the <see cref="IBackingStore{TKey, TValue}"/> of a keyspace, from any client.</summary>
 /// <remarks>
 /// For a keyspace without a store, the methods that flush, list, retry, discard or evict throw a <see cref="GridCommandException"/> with
 /// the code <c>NOSTORE</c>.

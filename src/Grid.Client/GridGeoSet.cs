@@ -2,7 +2,6 @@ using Grid.Client.Commands;
 using Grid.Client.Serialization;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Client;
 

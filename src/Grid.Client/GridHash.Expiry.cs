@@ -1,7 +1,6 @@
 using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Client;
 

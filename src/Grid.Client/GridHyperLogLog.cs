@@ -1,6 +1,5 @@
 using Grid.Client.Commands;
 using Grid.Client.Serialization;
-using Grid.Formats.Operations;
 
 namespace Grid.Client;
 

@@ -30,7 +30,6 @@ internal sealed record Reply(RespType Type, byte[] Bytes, long Number, Reply[] I
 }
 
 /// <summary>Sends commands to one entry. An argument is a byte array, a string or a number.</summary>
-/// <remarks>A command raises the cluster's format level, so the browser uses none to read or change a string.</remarks>
 internal sealed class EntryCommands(IKeyspace keyspace, byte[] key, CancellationToken token)
 {
     private static readonly ResultReader<Reply> ReadReply = static (operation, in result) =>

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Grid.Client.Serialization;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Client.Commands;
 

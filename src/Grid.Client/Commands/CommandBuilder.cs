@@ -109,7 +109,7 @@ internal sealed class CommandBuilder : IDisposable
         return this;
     }
 
-    /// <summary>Makes the command the last argument of another, which needs format level 3.</summary>
+    /// <summary>Makes the command the last argument of another.</summary>
     public CommandBuilder NestIn(ReadOnlySpan<byte> name, long argument)
     {
         _serialized.Buffer.Write(Written);

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Grid.Client.Compatibility;
 using Grid.Client.Local;
 using Grid.Client.Operations;
 using Grid.Client.Routes;

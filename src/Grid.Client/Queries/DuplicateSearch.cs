@@ -4,7 +4,6 @@ using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries;

@@ -3,7 +3,6 @@ using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Client.Operations;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries;

@@ -1,6 +1,5 @@
 using Grid.Client.Keyspaces;
 using Grid.Formats.Binary;
-using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 
 namespace Grid.Client.Queries;

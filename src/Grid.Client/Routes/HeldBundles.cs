@@ -16,7 +16,7 @@ internal sealed class HeldBundles(IBundleCarrier carrier) : IShardTransport
         return ReceiveAsync(carrier.ExecuteAsync(bundle));
     }
 
-    private async ValueTask<PooledBuffer> ReceiveAsync(ValueTask<BatchBundle> call)
+    private static async ValueTask<PooledBuffer> ReceiveAsync(ValueTask<BatchBundle> call)
     {
         BatchBundle replies = await call.ConfigureAwait(false);
         if (replies.Count == 1 && replies[0].Blob.Length > 0)

@@ -1,5 +1,4 @@
 using Grid.Client.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Client.Transactions;
 

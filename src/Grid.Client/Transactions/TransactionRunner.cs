@@ -4,7 +4,6 @@ using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;
 using Grid.Client.Telemetry;
-using Grid.Formats.Operations;
 using Grid.Transport.Telemetry;
 
 namespace Grid.Client.Transactions;

@@ -5,7 +5,6 @@ using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Commands.Batches;
 

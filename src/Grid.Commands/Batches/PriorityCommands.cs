@@ -1,6 +1,5 @@
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Storage;
 
 namespace Grid.Commands.Batches;

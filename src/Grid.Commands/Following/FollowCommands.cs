@@ -4,7 +4,6 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
 using Grid.Formats.Following;
-using Grid.Formats.Operations;
 
 namespace Grid.Commands.Following;
 

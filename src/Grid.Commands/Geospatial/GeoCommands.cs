@@ -3,7 +3,6 @@ using Grid.Commands.SortedSets;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Commands.Geospatial;
 

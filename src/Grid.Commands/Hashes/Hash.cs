@@ -3,7 +3,6 @@ using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Commands.Hashes;
 

@@ -2,7 +2,6 @@ using Grid.Commands.Strings;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Commands.HyperLogLogs;
 

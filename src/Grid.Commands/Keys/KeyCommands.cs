@@ -2,7 +2,6 @@ using Grid.Commands.Streams;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Commands.Keys;
 

@@ -20,7 +20,7 @@ internal sealed partial class Entry
     internal byte[]? StagedKey { get; set; }
 
     /// <summary>Replaces this entry with another one's collection and expiry, and deletes the other.</summary>
-    /// <remarks>Unless <see cref="MovableBytes"/> of the source is 0, it requires format level 3 and two keys of one shard.</remarks>
+    /// <remarks>Unless <see cref="MovableBytes"/> of the source is 0, it requires two keys of one shard.</remarks>
     public void TakeCollection(Entry source)
     {
         ReadStored();

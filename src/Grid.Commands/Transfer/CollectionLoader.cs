@@ -1,4 +1,3 @@
-using Grid.Commands.Hashes;
 using Grid.Commands.Streams;
 using Grid.Commands.Transactions;
 using Grid.Formats.Binary;

@@ -3,7 +3,6 @@ using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Commands.Transfer;
 
@@ -92,7 +91,9 @@ internal static class PieceCommands
 
     /// <returns>Null if the piece goes to the entry itself.</returns>
     private static Entry? FindStaged(CommandContext context, Entry entry, in CollectionPiece piece) =>
-        piece is { IsFirst: true, IsLast: true } || context.Transaction.IsUnreplicated ? null : OpenStaged(context, entry, load: piece.Version);
+        piece is { IsFirst: true, IsLast: true } || context.Transaction.IsUnreplicated
+            ? null
+            : OpenStaged(context, entry, load: piece.Version);
 
     private static Entry OpenStaged(CommandContext context, Entry entry, ulong load)
     {

@@ -2,7 +2,6 @@ using System.Text;
 using Grid.Commands.Transactions;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Storage;
 using Grid.Storage.SecondaryIndexes;
 

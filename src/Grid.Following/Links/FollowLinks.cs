@@ -1,6 +1,5 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 
 namespace Grid.Following.Links;
 

@@ -1,4 +1,3 @@
-using Grid.Client;
 using Grid.Formats.Operations;
 using Microsoft.Extensions.Logging;
 

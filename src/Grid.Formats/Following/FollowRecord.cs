@@ -7,7 +7,7 @@ using Grid.Formats.Mutations;
 namespace Grid.Formats.Following;
 
 /// <summary>
-/// What one shard has applied of one link. It is a string entry of the <see cref="StagingKeyspace"/>, and requires format level 3.
+/// What one shard has applied of one link. It is a string entry of the <see cref="StagingKeyspace"/>.
 /// </summary>
 /// <param name="token">The link's ID.</param>
 /// <param name="run">The number of the only runner that can change the shard.</param>

@@ -22,10 +22,10 @@ internal enum KeyChangeKind : byte
     /// <summary>Replaces an entry of any type with an empty collection, and edits that.</summary>
     Create = 5,
 
-    /// <summary>Overwrites parts of an existing string, and extends it with zeros as needed. It requires format level 3.</summary>
+    /// <summary>Overwrites parts of an existing string, and extends it with zeros as needed.</summary>
     Patch = 6,
 
-    /// <summary>Removes a collection's entry, and keeps its items for the next change. It requires format level 3.</summary>
+    /// <summary>Removes a collection's entry, and keeps its items for the next change.</summary>
     MoveFrom = 7,
 
     /// <summary>Replaces an entry of any type with the collection of the preceding <see cref="MoveFrom"/>.</summary>
@@ -33,7 +33,7 @@ internal enum KeyChangeKind : byte
 
     /// <summary>
     /// Changes nothing, but lists the keyspace events of the key's change: for each, the letter of its class, its name and a space. A
-    /// mutation has this for all of its user keys or for none. It requires format level 3.
+    /// mutation has this for all of its user keys or for none.
     /// </summary>
     Events = 9,
 }

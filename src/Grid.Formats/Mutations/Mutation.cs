@@ -33,7 +33,7 @@ public enum MutationKind : byte
     /// <summary>Evicts a session and frees its ID.</summary>
     EvictSession = 8,
 
-    /// <summary>Changes any number of keys atomically. It requires format level 2.</summary>
+    /// <summary>Changes any number of keys atomically.</summary>
     Compound = 9,
 }
 

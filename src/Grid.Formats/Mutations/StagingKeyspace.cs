@@ -1,7 +1,7 @@
 namespace Grid.Formats.Mutations;
 
 /// <summary>
-/// The hidden keyspace of a shard in which large collections are built before they move to their keys. It requires format level 3.
+/// The hidden keyspace of a shard in which large collections are built before they move to their keys.
 /// </summary>
 internal static class StagingKeyspace
 {

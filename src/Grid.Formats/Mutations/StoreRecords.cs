@@ -7,7 +7,7 @@ namespace Grid.Formats.Mutations;
 
 /// <summary>
 /// The entry of the staging keyspace which says that a backing store may lack a key's current state. If the key is missing, that state is
-/// a delete. It requires format level 4.
+/// a delete.
 /// </summary>
 /// <remarks>
 /// The key is <c>store-mark:[id u64]</c>, and the value <c>[version u8] [lineage u32] [since varint] [keyspace] [key] [history]</c>.
@@ -78,7 +78,7 @@ internal readonly ref struct UnsavedMark
     }
 }
 
-/// <summary>The entry of the staging keyspace that has the fences of a shard's batches. It requires format level 4.</summary>
+/// <summary>The entry of the staging keyspace that has the fences of a shard's batches.</summary>
 /// <remarks>The key is <c>store-fence:[keyspace]</c>. Version 0.4.0 writes and reads only the first field, which is the epoch.</remarks>
 /// <param name="Sent">The fence of the latest batch that may have been sent.</param>
 /// <param name="Confirmed">The latest fence that the database is known to have stored, or the default.</param>

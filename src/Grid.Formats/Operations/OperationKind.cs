@@ -39,7 +39,7 @@ public enum OperationKind : byte
 
     /// <summary>
     /// Runs a command that does not write. The key selects the shard, the value is the encoded command, and the result's value is the
-    /// reply in RESP. Silos below format level 2 reject it as malformed.
+    /// reply in RESP.
     /// </summary>
     ReadCommand = 11,
 

@@ -21,7 +21,7 @@ internal sealed record IndexDefinition(IReadOnlyList<Term> Columns)
     /// <summary>The first byte of a unique index. Earlier versions reject it as a number of columns.</summary>
     private const byte UniqueMarker = 0x55;
 
-    /// <summary>The state if no two entries may have the same value, and otherwise null. It requires format level 4.</summary>
+    /// <summary>The state if no two entries may have the same value, and otherwise null.</summary>
     public Uniqueness? Unique { get; init; }
 
     /// <summary>The same index without the constraint.</summary>

@@ -11,7 +11,7 @@ internal readonly record struct PreparedPart(int Shard, ulong Version);
 
 /// <summary>
 /// The home's decision to commit a transaction. The record is a string entry of the <see cref="StagingKeyspace"/>, and exists until every
-/// participant has applied its part. An abort has no record. It requires format level 3.
+/// participant has applied its part. An abort has no record.
 /// </summary>
 /// <param name="IsPersisted">See <see cref="PrepareRecord.IsPersisted"/>.</param>
 /// <param name="StartedMs">See <see cref="PrepareRecord.StartedMs"/>.</param>

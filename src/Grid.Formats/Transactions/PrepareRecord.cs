@@ -6,7 +6,7 @@ namespace Grid.Formats.Transactions;
 
 /// <summary>
 /// A shard's promise to apply its part of a transaction if the home commits it. The record is a string entry of the
-/// <see cref="StagingKeyspace"/>, and the keys that it names are locked for as long as it exists. It requires format level 3.
+/// <see cref="StagingKeyspace"/>, and the keys that it names are locked for as long as it exists.
 /// </summary>
 internal readonly ref struct PrepareRecord
 {

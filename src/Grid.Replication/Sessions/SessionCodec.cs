@@ -12,7 +12,7 @@ internal static class SessionCodec
 
     private const byte Version = 1;
 
-    /// <summary>Starts a part with replies. Such parts follow the sessions, and occur only at format level 2.</summary>
+    /// <summary>Starts a part with replies. Such parts follow the sessions.</summary>
     private const byte RepliesPart = 2;
     private const int PartBytes = 64 << 10;
     private const int SessionBytesMax = 8 + (2 * BufferFields.VarIntBytesMax) + (2 * BufferFields.VarLongBytesMax);

@@ -213,7 +213,7 @@ internal static class BlockingCommands
         /// <summary>How many of its first keys can end the wait.</summary>
         public int MaxKeys { get; init; } = int.MaxValue;
 
-        /// <summary>Whether its keys are tried one after another if older silos prevent a call on several shards.</summary>
+        /// <summary>Whether its keys are tried one after another if a change of the routing prevents a call on several shards.</summary>
         public bool TriesEachKey { get; init; }
 
         /// <summary>Whether a key that gets another type during the wait ends it with an error.</summary>

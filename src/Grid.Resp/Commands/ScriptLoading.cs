@@ -2,7 +2,6 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Buffers;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
 using Grid.Resp.Scripting;
 using Grid.Resp.Sessions;

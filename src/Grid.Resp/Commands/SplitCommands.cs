@@ -8,10 +8,7 @@ using Grid.Resp.Sessions;
 namespace Grid.Resp.Commands;
 
 /// <summary>Runs multi-key commands whose keys are on several shards as one call for each shard, which is not atomic.</summary>
-/// <remarks>
-/// That is needed for a command that is too large for a transaction, and while older silos keep the cluster below format level 3. Any other
-/// command is first sent whole, which raises the level.
-/// </remarks>
+/// <remarks>That is needed for a command that is too large for a transaction.</remarks>
 internal static class SplitCommands
 {
     /// <summary>The memory that a member of an intermediate set counts for, in addition to its bytes.</summary>
@@ -29,18 +26,10 @@ internal static class SplitCommands
     private static RespRouter Deferred(AsyncRespHandler split) => (session, command, _, encoded) =>
         session.Defer(command, new RespRequest(encoded), (_, request, reply) => RunAsync(session, request, split, reply), Scheduling.Exclusive);
 
-    private static async Task RunAsync(RespSession session, RespRequest request, AsyncRespHandler split, RespWriter reply)
+    private static Task RunAsync(RespSession session, RespRequest request, AsyncRespHandler split, RespWriter reply)
     {
-        CommandSpec spec = session.Server.Commands.Resolve(request.Arguments).Spec!;
-        byte[]? whole = ShardCommands.ExceedsTransaction(spec, request.Arguments, request.Encoded)
-            ? null
-            : await ShardCommands.CallAsync(session, request).ConfigureAwait(false);
-        if (whole is null)
-            session.Server.OnTooLargeToBeAtomic(spec.Name);
-        if (whole is null || RespErrors.IsCrossShard(whole))
-            await split(session, request, reply).ConfigureAwait(false);
-        else
-            reply.Raw(whole);
+        session.Server.OnTooLargeToBeAtomic(session.Server.Commands.Resolve(request.Arguments).Spec!.Name);
+        return split(session, request, reply);
     }
 
     /// <summary>Sends each shard the command with only its keys.</summary>

@@ -1,7 +1,5 @@
 using System.Text;
-using Grid.Client;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Resp.Protocol;
 using Grid.Resp.Sessions;
 

@@ -3,7 +3,6 @@ using System.Text;
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 
 namespace Grid.Resp.Scripting;
 

@@ -1,7 +1,6 @@
 using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Node.Settings;
 using Grid.Resp.Scripting.Runtime;
 using Microsoft.Extensions.Logging;

@@ -2,7 +2,6 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
-using Grid.Formats.Operations;
 
 namespace Grid.Resp.Scripting;
 

@@ -3,7 +3,6 @@ using Grid.Client;
 using Grid.Client.Commands;
 using Grid.Client.Keyspaces;
 using Grid.Client.Topics;
-using Grid.Formats.Operations;
 
 namespace Grid.Resp.Sessions;
 

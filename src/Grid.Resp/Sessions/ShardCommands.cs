@@ -100,7 +100,7 @@ internal static class ShardCommands
     }
 
     /// <summary>Returns whether a command is too large to run as one transaction on several shards.</summary>
-    public static bool ExceedsTransaction(CommandSpec spec, CommandArguments arguments, ReadOnlySpan<byte> encoded) =>
+    private static bool ExceedsTransaction(CommandSpec spec, CommandArguments arguments, ReadOnlySpan<byte> encoded) =>
         encoded.Length > MaxAtomicBytes || (arguments.Count > MaxAtomicKeys && FindKeys(spec, arguments).Length > MaxAtomicKeys);
 
     /// <summary>Returns whether the keys of a command are on several shards.</summary>

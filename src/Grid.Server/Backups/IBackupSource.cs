@@ -4,7 +4,6 @@ using Grid.Server.Transfer;
 using Grid.Silo.Cuts;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Metadata;
 
 namespace Grid.Server.Backups;
 

@@ -1,6 +1,4 @@
-using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Clusters;

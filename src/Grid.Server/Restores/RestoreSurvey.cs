@@ -1,10 +1,8 @@
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
-using Grid.Server.Backups;
 using Grid.Server.Clusters;
 using Grid.Server.Transfer;
-using Grid.Silo.Features;
 using Grid.Silo.Operators;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;

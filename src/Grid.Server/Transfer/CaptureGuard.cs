@@ -1,8 +1,6 @@
 using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 using Grid.Server.Clusters;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Grid.Server.Transfer;
 

@@ -9,7 +9,6 @@ using Grid.Commands;
 using Grid.Commands.Hashes;
 using Grid.Commands.Transactions;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 

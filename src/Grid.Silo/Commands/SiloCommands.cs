@@ -3,7 +3,6 @@ using Grid.Commands;
 using Grid.Commands.Transactions;
 using Grid.Security;
 using Grid.Security.Users;
-using Grid.Silo.Metadata;
 
 namespace Grid.Silo.Commands;
 

@@ -21,7 +21,7 @@ internal interface IShardReplicationGrain : IGrainWithIntegerKey
     [AlwaysInterleave, OneWay]
     Task AcknowledgeAsync(AcknowledgeCall call);
 
-    /// <summary>Delivers a transaction's message from another shard. It requires format level 3. Losing one is harmless.</summary>
+    /// <summary>Delivers a transaction's message from another shard. Losing one is harmless.</summary>
     [Alias("Receive")]
     [AlwaysInterleave]
     ValueTask ReceiveAsync(byte[] message);

@@ -1,5 +1,4 @@
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 
 namespace Grid.Silo.Cuts;
 

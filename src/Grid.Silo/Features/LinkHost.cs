@@ -3,7 +3,6 @@ using Grid.Following.Links;
 using Grid.Silo.Following;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
-using Grid.Silo.Metadata;
 using FollowLink = Grid.Following.Links.FollowLink;
 using StoredLink = Grid.Silo.Keyspaces.FollowLink;
 

@@ -8,7 +8,7 @@ using Orleans.Placement;
 
 namespace Grid.Silo.Following;
 
-/// <summary>Reaches the <see cref="LinkKeys"/> of one silo. Only silos that support format level 4 have it.</summary>
+/// <summary>Reaches the <see cref="LinkKeys"/> of one silo.</summary>
 [Alias("Grid.ILinkKeysGrain")]
 internal interface ILinkKeysGrain : IGrainWithStringKey
 {

@@ -1,6 +1,5 @@
 using Grid.Client.Contracts.Operator;
 using Grid.Formats.Mutations;
-using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Regions;
 using Grid.Silo.Contracts;

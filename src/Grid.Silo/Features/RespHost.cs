@@ -4,7 +4,6 @@ using Grid.Node.Settings;
 using Grid.Resp.Hosting;
 using Grid.Security;
 using Grid.Security.Users;
-using Grid.Silo.Metadata;
 using Grid.Silo.Topics;
 
 namespace Grid.Silo.Features;

@@ -9,7 +9,7 @@ using Orleans.Services;
 
 namespace Grid.Silo.Resp;
 
-/// <summary>The service through which the Redis ports of silos reach each other. Silos have it from format level 3 on.</summary>
+/// <summary>The service through which the Redis ports of silos reach each other.</summary>
 [Alias("Grid.IRespPeerService")]
 internal interface IRespPeerService : IGrainService
 {

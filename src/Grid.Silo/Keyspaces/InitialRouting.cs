@@ -1,4 +1,3 @@
-using Grid.Client.Contracts;
 using Grid.Formats.Operations;
 using Grid.Silo.Metadata;
 using Grid.Silo.Records;

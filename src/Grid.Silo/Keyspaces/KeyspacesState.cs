@@ -20,13 +20,13 @@ internal sealed class KeyspacesState : IVersioned
     /// <summary>The store that the state was migrated to, and that store's tag; empty if it was not migrated.</summary>
     [Id(2)] public List<string> Moved { get; set; } = [];
 
-    /// <summary>The routing of keyspaces, or null if it has never changed. It exists only from format level 2 on.</summary>
+    /// <summary>The routing of keyspaces, or null if it has never changed.</summary>
     [Id(3)] public RoutingState? Routing { get; set; }
 
     /// <summary>The encoded index definitions in base 64, by keyspace name. Null or empty if there are none.</summary>
     [Id(4)] public Dictionary<string, List<string>>? Indexes { get; set; }
 
-    /// <summary>The links by which keyspaces follow other systems, or null. They exist only from format level 3 on.</summary>
+    /// <summary>The links by which keyspaces follow other systems, or null.</summary>
     [Id(5)] public List<FollowLink>? Links { get; set; }
 
     public FollowLink? FindLink(string name) => Links?.Find(link => link.Name == name);

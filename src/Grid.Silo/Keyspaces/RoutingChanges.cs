@@ -1,5 +1,4 @@
 using Grid.Client;
-using Grid.Client.Contracts;
 using Grid.Client.Feeds;
 using Grid.Client.Keyspaces;
 using Grid.Client.Pipelines;

@@ -31,13 +31,13 @@ internal sealed record RoutingState
     /// <summary>Identifies the change in progress; empty if there is none.</summary>
     [Id(5)] public string ChangeId { get; set; } = "";
 
-    /// <summary>The <see cref="PrefixRules.Text"/> by keyspace, or null. Rules exist only from format level 4 on.</summary>
+    /// <summary>The <see cref="PrefixRules.Text"/> by keyspace, or null.</summary>
     [Id(6)] public Dictionary<string, string>? Rules { get; set; }
 
     /// <summary>The latest conversion, or null. While it is active, it is the change in progress, and only a run can end it.</summary>
     [Id(7)] public RuleConversion? Conversion { get; set; }
 
-    /// <summary>For each keyspace with a backing store, whether that receives the writes, or null. It needs format level 4.</summary>
+    /// <summary>For each keyspace with a backing store, whether that receives the writes, or null.</summary>
     [Id(8)]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Dictionary<string, bool>? Stores { get; set; }

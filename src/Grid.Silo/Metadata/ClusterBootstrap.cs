@@ -43,7 +43,8 @@ internal sealed partial class ClusterBootstrap(
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
 
     private readonly ClusterStateStore _store = new(services, settings.Current.RecordStorage);
-    private readonly SiloFormat _format = new(settings.Current.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "copies"));
+    private readonly SiloFormat _format =
+        new(settings.Current.FolderOf(SiloAddress.FromParsableString(membership.Local).Endpoint, "copies"));
     private readonly ClusterOwner _owner = new(services);
     private readonly ClusterMark _mark = new(settings.Current, SiloAddress.FromParsableString(membership.Local));
     private readonly TaskCompletionSource _whenKnown = new(TaskCreationOptions.RunContinuationsAsynchronously);

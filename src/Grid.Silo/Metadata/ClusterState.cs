@@ -41,7 +41,7 @@ public sealed class ClusterState : IMovable
     /// <summary>The format level, or 0 for the initial level. It never decreases.</summary>
     [Id(6)] public int FormatLevel { get; set; }
 
-    /// <summary>The level that a silo of another version is about to establish, or 0. Silos that do not support it cannot start meanwhile.</summary>
+    /// <summary>The level that another version is about to establish, or 0. Silos that do not support it cannot start meanwhile.</summary>
     [Id(7)] public int PendingFormatLevel { get; set; }
 
     /// <summary>In the claim of a new cluster, the keyspaces that get the prefix rule for BullMQ. Otherwise null.</summary>

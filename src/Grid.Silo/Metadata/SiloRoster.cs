@@ -1,7 +1,5 @@
-using Grid.Formats.Operations;
 using Grid.Silo.Contracts;
 using Grid.Silo.Membership;
-using Grid.Silo.Membership.Peers;
 
 namespace Grid.Silo.Metadata;
 

@@ -2,14 +2,12 @@ using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Keyspaces;
-using Grid.Formats.Operations;
 using Grid.Formats.Queries;
 using Grid.Security;
 using Grid.Security.Users;
 using Grid.Silo.Contracts;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Membership;
-using Grid.Silo.Metadata;
 using Orleans.Concurrency;
 using Orleans.Serialization.Invocation;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 using Grid.Security.Users;
 using Grid.Silo.Contracts;
 using Grid.Silo.Operators;

@@ -40,7 +40,7 @@ public enum FrameKind : byte
 
     // 11 is retired.
 
-    /// <summary>A transaction's message from another silo, at format level 3. The id is the receiving shard, and there is no reply.</summary>
+    /// <summary>A transaction's message from another silo. The id is the receiving shard, and there is no reply.</summary>
     ShardMessage = 12,
 
     /// <summary>The silo that opened the connection also accepts requests on it. Sent only if the handshake offered to use them.</summary>

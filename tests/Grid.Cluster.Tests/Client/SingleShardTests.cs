@@ -11,7 +11,6 @@ using Grid.Formats.Commands;
 using Grid.Formats.Operations;
 using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata;
-using Grid.Silo.Records;
 using Grid.Transport;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

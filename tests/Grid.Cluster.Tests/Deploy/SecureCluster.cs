@@ -1,9 +1,7 @@
 using System.Net;
 using Grid.Client;
-using Grid.Client.Contracts;
 using Grid.Client.Contracts.Operator;
 using Grid.Cluster.Tests.Server;
-using Grid.Formats.Operations;
 using Grid.Harness.Networks;
 using Grid.Security.Users;
 using Grid.Server;

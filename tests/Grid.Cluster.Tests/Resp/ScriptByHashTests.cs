@@ -1,9 +1,6 @@
 using Grid.Cluster.Tests.Replication;
 using Grid.Cluster.Tests.Server;
-using Grid.Formats.Operations;
 using Grid.Resp.Commands;
-using Grid.Resp.Hosting;
-using Grid.Silo.Features;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Resp;

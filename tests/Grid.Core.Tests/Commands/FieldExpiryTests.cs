@@ -1,7 +1,5 @@
 using System.Text;
-using Grid.Commands;
 using Grid.Formats.Collections;
-using Grid.Formats.Operations;
 using Xunit;
 
 namespace Grid.Core.Tests.Commands;

@@ -1,9 +1,7 @@
 using System.Buffers;
 using System.Text;
-using Grid.Commands;
 using Grid.Formats.Collections;
 using Grid.Formats.Mutations;
-using Grid.Formats.Operations;
 using Grid.Replication.Copies;
 using Grid.Replication.Sessions;
 using Grid.Storage;

@@ -1,4 +1,3 @@
-using Grid.Commands;
 using Grid.Core.Tests.Commands;
 using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Operations;

@@ -1,4 +1,3 @@
-using Grid.Commands;
 using Grid.Core.Tests.Commands;
 using Grid.Core.Tests.Replication.Rigs;
 using Grid.Formats.Mutations;
@@ -130,8 +129,6 @@ public sealed class PrimaryLargeValueTests
         rig.Acknowledge("b");
         Assert.Equal([OperationStatus.Ok, OperationStatus.Overloaded], batch.Done.Results.Select(static result => result.Status));
     }
-
-    private static Op FirstPiece() => Write("GRID.LOAD", "k", LargeValueCommands.ListPieces("k", 1000)[0]);
 
     private static Op Write(params string[] arguments) => new(OperationKind.WriteCommand, arguments[1]) { Encoded = CommandRig.Encode(arguments) };
 

@@ -1,6 +1,7 @@
 using System.Reflection;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
+using Grid.Formats.Operations;
 using Grid.Transport;
 using Xunit;
 
@@ -28,7 +29,11 @@ public sealed class FrontTransportTests
     private object? Find(MethodInfo call, object?[] arguments)
     {
         if (call.ReturnType == typeof(IGridManagementGrain))
-            return Played.Of<IGridManagementGrain>(static (_, _) => new ValueTask<ClusterInfo>(new ClusterInfo(1, 1, 1, "played")));
+        {
+            ClusterInfo info = new(1, 1, 1, "played") { FormatLevel = FormatLevels.Current };
+            return Played.Of<IGridManagementGrain>((_, _) => new ValueTask<ClusterInfo>(info));
+        }
+
         return call.ReturnType == typeof(IFrontGrain) ? Played.Of<IFrontGrain>((_, _) => new ValueTask<FrontInfo>(Describe((long)arguments[0]!))) : null;
     }
 

@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
 using Grid.Client.Routes;
+using Grid.Formats.Operations;
 using Grid.Testing;
 using Grid.Tests.Transport;
 using Grid.Transport;
@@ -162,7 +163,11 @@ public sealed class RouteRefreshTests : IConnector, IDisposable
     private object? FindGrain(MethodInfo call, object?[] arguments)
     {
         if (call.ReturnType == typeof(IGridManagementGrain))
-            return Played.Of<IGridManagementGrain>(static (_, _) => new ValueTask<ClusterInfo>(new ClusterInfo(1, 1, 1, "test")));
+        {
+            ClusterInfo info = new(1, 1, 1, "test") { FormatLevel = FormatLevels.Current };
+            return Played.Of<IGridManagementGrain>((_, _) => new ValueTask<ClusterInfo>(info));
+        }
+
         return call.ReturnType == typeof(IFrontGrain) ? Played.Of<IFrontGrain>((_, _) => new ValueTask<FrontInfo>(Describe((long)arguments[0]!))) : null;
     }
 

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Grid.Core.Tests.Commands;
 using Grid.Core.Tests.Commands.Differential;
 using Grid.Core.Tests.Formats.Oracles;
-using Grid.Formats.Operations;
 using Xunit;
 
 namespace Grid.Tests.Resp;

@@ -1,4 +1,3 @@
-using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
 using Grid.Tests.Client;
 using Xunit;

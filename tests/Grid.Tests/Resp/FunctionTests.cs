@@ -1,6 +1,5 @@
 using System.Text;
 using Grid.Core.Tests.Commands;
-using Grid.Formats.Operations;
 using Grid.Formats.Rdb;
 using Grid.Resp.Commands;
 using Grid.Resp.Sessions;

@@ -85,8 +85,7 @@ public sealed class RespAtomicityTests : IDisposable
     [InlineData("EXISTS a b", ":1", "-TRYAGAIN later", "-TRYAGAIN later$")]
     public void A_split_command_claims_that_nothing_changed_only_if_that_is_true(string command, string first, string second, string pattern)
     {
-        _client.Send(command);
-        _rig.Run(_rig.InFlight.Single());
+        _client.SendTooManyKeys(command, command.StartsWith("MSET", StringComparison.Ordinal) ? "b 2" : "b");
         _rig.Run(_rig.InFlight[0], $"{first}\r\n");
         _rig.Run(_rig.InFlight[0], $"{second}\r\n");
         Assert.Matches($"^{pattern}", _client.Read());

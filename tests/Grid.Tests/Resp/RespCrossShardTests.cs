@@ -1,5 +1,4 @@
 using System.Text;
-using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
 using Xunit;
 
@@ -102,10 +101,13 @@ public sealed class RespCrossShardTests : IDisposable
     public void A_split_union_counts_each_member_once_toward_the_limit(string command, string expected)
     {
         RespRig.Client client = _rig.Connect();
-        client.Send(command);
-        _rig.Run("SUNION a");
+        client.SendTooManyKeys(command, "e");
         while (_rig.InFlight is [var read])
-            _rig.Run(read, $"*1\r\n${24 << 20}\r\n{new string(read[^1] == 'b' ? 'a' : read[^1], 24 << 20)}\r\n");
+        {
+            char letter = read[^1] == 'b' ? 'a' : read[^1];
+            _rig.Run(read, letter == 'e' ? "*0\r\n" : $"*1\r\n${24 << 20}\r\n{new string(letter, 24 << 20)}\r\n");
+        }
+
         Assert.StartsWith(expected, client.Read(), StringComparison.Ordinal);
     }
 

@@ -19,7 +19,6 @@ using Grid.Security.Users;
 using Grid.Silo;
 using Grid.Silo.Commands;
 using Grid.Silo.Features;
-using Grid.Silo.Metadata;
 using Grid.Silo.Topics;
 using Grid.Tests.Client;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -224,6 +223,14 @@ internal sealed class RespRig : IRespData, ILocalPrimaries, IDisposable
         public EndPoint? RemoteEndPoint => null;
 
         public EndPoint? LocalEndPoint => null;
+
+        /// <summary>Sends a command, and repeats the arguments of one more key until it is too large for a transaction.</summary>
+        public void SendTooManyKeys(string command, string repeated)
+        {
+            string[] words = $"{command} {string.Join(' ', Enumerable.Repeat(repeated, ShardCommands.MaxAtomicKeys))}".Split(' ');
+            string arguments = string.Concat(words.Select(static word => $"${word.Length}\r\n{word}\r\n"));
+            _ = Session.ReceiveAsync(Encoding.ASCII.GetBytes($"*{words.Length}\r\n{arguments}"));
+        }
 
         /// <summary>Sends inline commands in one write.</summary>
         /// <returns>Whether the session accepts more input.</returns>

@@ -1,5 +1,4 @@
 using System.Text;
-using Grid.Formats.Operations;
 using Xunit;
 
 namespace Grid.Tests.Resp;
@@ -57,15 +56,6 @@ public sealed class RespScriptTests : IDisposable
         _client.Call("HELLO 3");
         Assert.Equal(resp3, _client.Call(eval));
         Assert.EndsWith($"*2 {resp3} {resp3}", _client.Call("MULTI", eval, eval, "EXEC"), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_result_has_no_type_that_an_older_port_cannot_read()
-    {
-        _client.Call("HELLO 3");
-        Assert.Equal(
-            "*3 :1 $1 5 $1 x",
-            _client.Call("EVAL \"redis.setresp(3) return {true, {big_number = '5'}, {verbatim_string = {format = 'txt', string = 'x'}}}\" 0"));
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using Grid.Formats.Operations;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
 

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Grid.Formats.Operations;
 using Grid.Resp.Sessions;
 using Grid.Storage.Retention;
 using Xunit;

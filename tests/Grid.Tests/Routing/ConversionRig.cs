@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Commands;
-using Grid.Client.Contracts;
 using Grid.Client.Routing;
 using Grid.Commands;
 using Grid.Commands.Relocation;

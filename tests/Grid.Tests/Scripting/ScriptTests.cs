@@ -9,7 +9,6 @@ using Grid.Resp.Sessions;
 using Grid.Security;
 using Grid.Silo;
 using Grid.Silo.Features;
-using Grid.Silo.Metadata;
 using Grid.Silo.Topics;
 using Grid.Tests.Pages;
 using Grid.Tests.Topics;

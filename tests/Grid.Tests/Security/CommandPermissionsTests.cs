@@ -8,7 +8,6 @@ using Grid.Replication.Primary;
 using Grid.Security;
 using Grid.Security.Users;
 using Grid.Silo.Commands;
-using Grid.Silo.Metadata;
 using Microsoft.Extensions.Logging;
 using Xunit;
 

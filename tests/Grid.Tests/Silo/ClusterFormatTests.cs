@@ -1,4 +1,3 @@
-using Grid.Client.Contracts;
 using Grid.Formats.Journal;
 using Grid.Formats.Operations;
 using Grid.Silo;

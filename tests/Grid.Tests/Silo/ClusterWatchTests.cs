@@ -1,4 +1,5 @@
 using Grid.Client.Contracts.Operator;
+using Grid.Formats.Operations;
 using Grid.Silo;
 using Grid.Silo.Events;
 using Grid.Silo.Hosting;
@@ -55,7 +56,7 @@ public sealed class ClusterWatchTests
     /// <summary>A store that holds the state of an existing cluster, or does not respond.</summary>
     private sealed class OneState : IGrainStorage
     {
-        public ClusterState State { get; } = new() { ShardCount = 1, Bootstrapped = true };
+        public ClusterState State { get; } = new() { ShardCount = 1, Bootstrapped = true, FormatLevel = FormatLevels.Current };
 
         public Exception? Failure { get; set; }
 

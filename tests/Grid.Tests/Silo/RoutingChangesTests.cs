@@ -1,5 +1,4 @@
 using Grid.Client;
-using Grid.Client.Contracts;
 using Grid.Formats.Operations;
 using Grid.Silo;
 using Grid.Silo.Keyspaces;

@@ -1,6 +1,6 @@
 namespace Grid.Client.Contracts.Operator;
 
-/// <summary>Controls the lifetime of a backup or an export of one copy. Only silos that support format level 3 have this interface.</summary>
+/// <summary>Controls the lifetime of a backup or an export of one copy.</summary>
 [Alias("Grid.ICopyReaderGrain")]
 internal interface ICopyReaderGrain : IGrainWithStringKey
 {

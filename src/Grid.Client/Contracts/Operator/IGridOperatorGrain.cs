@@ -114,21 +114,19 @@ public interface IGridOperatorGrain : IGrainWithIntegerKey
     [AlwaysInterleave]
     Task<IExportGrain> OpenExportAsync(int shard);
 
-    /// <summary>Returns the transactions in doubt and the keys with the most conflicts. Call this only from format level 3 on.</summary>
+    /// <summary>Returns the transactions in doubt and the keys with the most conflicts.</summary>
     /// <param name="minAgeMs">The age below which a transaction is not listed.</param>
     [Alias("GetTransactions")]
     [AlwaysInterleave]
     Task<TransactionReport> GetTransactionsAsync(int minAgeMs);
 
-    /// <summary>Returns the marks of the primaries that hold their leases, ordered by shard. Call this only from format level 3 on.</summary>
+    /// <summary>Returns the marks of the primaries that hold their leases, ordered by shard.</summary>
     [Alias("GetMarks")]
     [AlwaysInterleave]
     [ResponseTimeout("00:00:05")]
     Task<IReadOnlyList<ShardMark>> GetMarksAsync();
 
-    /// <summary>
-    /// Stops transactions across shards from starting for at most two seconds, or resumes them. Call this only from format level 3 on.
-    /// </summary>
+    /// <summary>Stops transactions across shards from starting for at most two seconds, or resumes them.</summary>
     [Alias("PauseTransactions")]
     [AlwaysInterleave]
     [ResponseTimeout("00:00:05")]

@@ -18,7 +18,7 @@ internal interface IIndexGrain : IGrainWithIntegerKey
     [Alias("SetIndex")]
     Task<bool> SetIndexAsync(string keyspace, string name, byte[]? definition, bool force = false);
 
-    /// <summary>Returns the ID of a unique index once every silo checks writes against it. It requires format level 4.</summary>
+    /// <summary>Returns the ID of a unique index once every silo checks writes against it.</summary>
     /// <exception cref="GridException">The index cannot be verified now.</exception>
     [Alias("BeginVerification")]
     Task<long> BeginVerificationAsync(string keyspace, string name);

@@ -1,6 +1,5 @@
 using System.Text;
 using Grid.Formats.Commands;
-using Grid.Formats.Operations;
 using Grid.Resp.Scripting.Runtime;
 
 namespace Grid.Resp.Scripting.Libraries;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Grid.Client.Contracts.Operator;
 using Grid.Client.Security;
-using Grid.Formats.Operations;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.Operations;
 using Grid.Server.Commands.Status;

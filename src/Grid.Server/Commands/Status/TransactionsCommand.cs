@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text;
 using Grid.Client.Contracts.Operator;
-using Grid.Formats.Operations;
 using Grid.Server.Clusters;
 using Grid.Server.Formatting;
 using Grid.Server.Terminals;

@@ -14,7 +14,7 @@ internal sealed partial class OutdatedSilos(IClusterMembershipService cluster, S
     private readonly ConcurrentDictionary<string, bool> _removing = new(StringComparer.Ordinal);
 
     /// <summary>Returns whether a silo's own report is of a release before <see cref="OldestVersion"/>.</summary>
-    /// <remarks>Versions 0.6.0 and 0.7.0 state no <see cref="SiloProtocol"/>. Only a field of 0.6.0 separates them from older ones.</remarks>
+    /// <remarks>Versions 0.6.0 and 0.7.0 state no <see cref="SiloProtocol"/>. Only this flag separates them from older ones.</remarks>
     public static bool IsOutdated(in SiloFacts report) => report.Protocol == 0 && report.Slowness is not { RedirectsClients: true };
 
     /// <summary>Fails this silo's start if a member of the cluster is outdated.</summary>

@@ -1,7 +1,6 @@
 using Grid.Client;
 using Grid.Cluster.Tests.LeasedCaches;
 using Grid.Cluster.Tests.Server;
-using Grid.Formats.Operations;
 using Xunit;
 
 namespace Grid.Cluster.Tests.Upgrades.OldClients;

@@ -4,7 +4,6 @@ using Grid.Commands.Transactions;
 using Grid.Core.Tests.Commands;
 using Grid.Core.Tests.Commands.Shards;
 using Grid.Formats.Buffers;
-using Grid.Formats.Operations;
 using Grid.Resp.Scripting;
 using Grid.Silo;
 using Grid.Storage;

@@ -7,6 +7,7 @@ namespace Grid.Tests.Server.Backups;
 /// <summary>Records the log of a <see cref="MemoryCluster"/> step by step, in virtual time.</summary>
 internal sealed class LogRig(int shards) : IDisposable
 {
+    private readonly HashSet<DateTimeOffset> _oldRounds = [];
     private SegmentBuilder _builder = new("test", Guid.NewGuid(), number: 1, shards);
     private SegmentHeader? _stored;
 
@@ -16,21 +17,22 @@ internal sealed class LogRig(int shards) : IDisposable
 
     public DateTimeOffset Now { get; set; } = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    /// <summary>Whether to store rounds as version 0.5.0 did, which are complete without being causal.</summary>
-    public bool HasOldRounds { get; set; } = true;
-
     /// <summary>Reads a round a second later, by default a complete one, and returns its end.</summary>
     public DateTimeOffset Read(Func<BackupCursor?[], IEnumerable<BackupLogReply>>? read = null)
     {
         Now = Now.AddSeconds(1);
-        return Read(Now, cut: null, read ?? ReadAll);
+        return Read(Now, cut: null, read ?? ReadAll, isOld: true);
     }
 
     /// <summary>Reads a round that began with the search for a cut.</summary>
-    public DateTimeOffset Read(DateTimeOffset began, BackupCursor[]? cut, Func<BackupCursor?[], IEnumerable<BackupLogReply>> read)
+    /// <remarks>An old round is stored as by version 0.5.0. It is complete without a cut, and is not causal.</remarks>
+    public DateTimeOffset Read(
+        DateTimeOffset began, BackupCursor[]? cut, Func<BackupCursor?[], IEnumerable<BackupLogReply>> read, bool isOld = false)
     {
         BackupLogReply[] replies = [.. read(_builder.CopyCursors())];
-        _builder.Add(new TimeRange(began, Now), replies, Cluster.Metadata, HasOldRounds ? FindEnds(replies) : cut);
+        _builder.Add(new TimeRange(began, Now), replies, Cluster.Metadata, isOld ? FindEnds(replies) : cut);
+        if (isOld)
+            _oldRounds.Add(Now);
         Array.ForEach(replies, static reply => reply.Files?.Release());
         return Now;
     }
@@ -40,12 +42,9 @@ internal sealed class LogRig(int shards) : IDisposable
     public SegmentHeader Upload()
     {
         LogSegment segment = _builder.Seal();
-        if (HasOldRounds)
-        {
-            LogRound[] rounds = [.. segment.Header.Rounds.Select(static round => round with { IsCausal = false })];
-            segment = LogSegment.Create(segment.Header with { Rounds = rounds }, segment.Files.Span);
-        }
-
+        LogRound[] rounds =
+            [.. segment.Header.Rounds.Select(round => _oldRounds.Contains(round.Ended) ? round with { IsCausal = false } : round)];
+        segment = LogSegment.Create(segment.Header with { Rounds = rounds }, segment.Files.Span);
         Store.Files[BackupNames.Segment(segment.Header.Number)] = segment.Bytes;
         return _stored = segment.Header;
     }

@@ -47,7 +47,6 @@ internal sealed class LogSimulation(int seed) : IDisposable
             await Rig.BackUpAsync();
         for (int shard = 0; shard < Shards; shard++)
             Rig.Cluster.Write(shard, static log => Mutation.WriteCreateKeyspace(log, Staging, StagingKeyspace.Name));
-        Rig.HasOldRounds = HasOldSilo;
         CausalCut cuts = new(ReadCommittedAsync, new FakeTimeProvider());
         string[] silos = [.. Enumerable.Range(0, Shards).Select(static shard => $"{shard}")];
         for (int round = 1; round <= rounds; round++)
@@ -55,7 +54,7 @@ internal sealed class LogSimulation(int seed) : IDisposable
             DateTimeOffset began = Rig.Now = Rig.Now.AddSeconds(1);
             BackupCursor[]? cut = HasOldSilo ? null : await cuts.FindAsync(silos, Shards);
             Array.Clear(_isHeld);
-            Rig.Read(began, cut, cursors => ReadWithFaults(cursors, cut));
+            Rig.Read(began, cut, cursors => ReadWithFaults(cursors, cut), HasOldSilo);
             if (_random.Next(4) == 0)
                 Rig.Upload();
             if (round % 16 == 3)

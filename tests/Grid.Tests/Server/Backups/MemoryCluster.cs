@@ -8,7 +8,6 @@ using Grid.Formats.Buffers;
 using Grid.Formats.Collections;
 using Grid.Formats.Commands;
 using Grid.Formats.Mutations;
-using Grid.Formats.Operations;
 using Grid.Formats.Snapshots;
 using Grid.Node.Copies;
 using Grid.Node.FullSync;
@@ -197,8 +196,12 @@ internal sealed class MemoryCluster : IBackupSource, ILogSource, IShardRules, ID
 
     long IShardRules.DefaultTimeToLiveMs(string keyspace) => 0;
 
-    private sealed class Reading(CopyBackup backup, BranchHistory? branches, bool isOldTool) : IBackupGrain
+    private sealed class Reading(CopyBackup backup, BranchHistory? branches, bool isOldTool) : IBackupGrain, ICopyReaderGrain
     {
+        public Task KeepAliveAsync() => Task.CompletedTask;
+
+        public async Task AbandonAsync() => await backup.DisposeAsync();
+
         public async Task<BackupStart> BeginAsync(BackupRequest request)
         {
             BackupStart start = await backup.BeginAsync(isOldTool ? request with { SupportedFormatLevel = 0 } : request, branches);

@@ -1,7 +1,6 @@
 using System.Net;
 using Grid.Client.Security;
 using Grid.Client.Topics;
-using Grid.Formats.Operations;
 using Grid.Node.Settings;
 using Grid.Resp.Hosting;
 using Grid.Security.Users;
