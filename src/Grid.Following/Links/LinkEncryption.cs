@@ -1,4 +1,3 @@
-using Grid.Formats.Operations;
 using Microsoft.Extensions.Logging;
 
 namespace Grid.Following.Links;
