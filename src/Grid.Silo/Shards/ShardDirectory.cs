@@ -12,8 +12,8 @@ using Orleans.Runtime.GrainDirectory;
 namespace Grid.Silo.Shards;
 
 /// <summary>
-/// The grain directory for primaries and for silo-bound grains. It stores nothing: the shard record decides where a primary is, and the
-/// key decides where a silo-bound grain is.
+/// The grain directory for primaries, silo-bound grains and Grid's stateless workers. It stores nothing: the shard record decides where a
+/// primary is, and the key decides where a silo-bound grain is.
 /// </summary>
 /// <remarks>
 /// Orleans' directory cannot serve these grains. Until a paused silo is declared dead, its registrations stay valid and its partition of
@@ -41,7 +41,10 @@ internal sealed class ShardDirectory(IServiceProvider services) : IGrainDirector
         GrainType grainType, GrainProperties? properties, [NotNullWhen(true)] out IGrainDirectory? grainDirectory)
     {
         string? placement = properties?.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.PlacementStrategy);
-        grainDirectory = placement is nameof(ShardPlacement) or nameof(SiloBoundPlacement) ? this : null;
+
+        // Orleans looks up even a stateless worker before its first call. Operators need these most while other silos are unreachable.
+        bool isWorker = placement is "StatelessWorkerPlacement" && grainType.Value.AsSpan().StartsWith("grid-"u8);
+        grainDirectory = isWorker || placement is nameof(ShardPlacement) or nameof(SiloBoundPlacement) ? this : null;
         return grainDirectory is not null;
     }
 
