@@ -65,9 +65,14 @@ internal static class SiloChecks
         CheckSame("security.differ", "encryption", answered, static silo => silo.Encryption.Length == 0 ? "none" : silo.Encryption, nameOf,
             "Finish the change, applying each step to all silos before the next (src/docs/operating/security.md).", findings);
         foreach (string key in answered.SelectMany(static silo => silo.Settings.Keys).Distinct().Except(OwnSettings).Order(StringComparer.Ordinal))
-            CheckSame("settings.differ", $"values of Grid:{key}", answered, silo => silo.Settings.GetValueOrDefault(key, "none"), nameOf,
+        {
+            // A silo of an earlier version can't have a setting that a later one has added.
+            string[] versions = [.. answered.Where(silo => silo.Settings.ContainsKey(key)).Select(static silo => silo.Version)];
+            SiloExamination[] able = Array.FindAll(answered, silo => versions.Contains(silo.Version));
+            CheckSame("settings.differ", $"values of Grid:{key}", able, silo => silo.Settings.GetValueOrDefault(key, "none"), nameOf,
                 "Use the same silo.json on all silos. For a setting that is read at startup, restart the silos that have the old " +
                 "value.", findings);
+        }
     }
 
     private static void CheckMemory(SiloExamination silo, string name, SiloExamination[] all, Findings findings)

@@ -161,6 +161,21 @@ public sealed partial class DoctorTests
         Assert.DoesNotContain(all.All, static finding => finding.Check == "settings.differ");
     }
 
+    [Theory]
+    [InlineData("0.7.0", false)]
+    [InlineData("0.8.0", true)]
+    public void A_setting_that_an_earlier_version_lacks_is_no_difference(string version, bool isReported)
+    {
+        Findings all = new();
+        SiloExamination upgraded = Silo("a") with { Version = "0.8.0" };
+        Dictionary<string, string> fewer = new(upgraded.Settings);
+        Assert.True(fewer.Remove(nameof(GridOptions.TrialPeriodMs)));
+
+        Silos(all, upgraded, Silo("b") with { Version = version, Settings = fewer });
+
+        Assert.Equal(isReported, all.All.Any(static finding => finding.Check == "settings.differ"));
+    }
+
     [Fact]
     public void Running_silos_are_checked_by_the_settings_that_they_report()
     {
