@@ -96,11 +96,13 @@ internal sealed partial class Oracle
     /// <summary>
     /// Checks that a write is rejected for lack of capacity only while uncommitted data fills it and no lagging replica holds the log back.
     /// </summary>
-    private void CheckRefusal(SimPrimary primary, WireBatch call)
+    private void CheckRefusal(SimPrimary primary, WireBatch call, string? reason)
     {
         ShardPrimary core = primary.Core;
         long uncommitted = primary.Copy.Log.BytesFrom(core.Committed + 1);
-        Require(primary.IsDraining || uncommitted > primary.Options.UncommittedBytesMax, $"12: {call} is refused while {uncommitted} bytes are uncommitted, {primary.Options.UncommittedBytesMax} may be");
+        Require(
+            primary.IsDraining || uncommitted > primary.Options.UncommittedBytesMax,
+            $"12: {call} is refused ({reason}) while {uncommitted} bytes are uncommitted, {primary.Options.UncommittedBytesMax} may be");
         foreach (PrimaryLink link in core.Links.Where(link => link.Pins && !core.RequiredMembers().Contains(link.Copy)))
         {
             long pinned = primary.Copy.Log.BytesFrom(link.NextOffset);

@@ -63,9 +63,13 @@ internal sealed partial class Oracle
         // An operation behind an overdue lock is also rejected at once, and so is a persisted write that an in-sync copy would hold up.
         bool awaitsCopy = call.Header.Durability == WriteDurability.Persisted
             && results is [{ Value: { } reason }] && reason.Contains("in-sync copy", StringComparison.Ordinal);
-        if (results is [{ Status: OperationStatus.Overloaded }] && arrival.Step == world.Steps && !awaitsCopy
+
+        // So is a transaction that needs a shard which has not responded to earlier ones.
+        bool needsSilentShard =
+            results is [{ Value: { } cause }] && cause.Contains("is unavailable, or its keys", StringComparison.Ordinal);
+        if (results is [{ Status: OperationStatus.Overloaded }] && arrival.Step == world.Steps && !awaitsCopy && !needsSilentShard
             && !UsesStore(call.Operations[0]) && !term.Model.Transactions.Unfinished.Any())
-            CheckRefusal(primary, call);
+            CheckRefusal(primary, call, results[0].Value);
         for (int i = 0; i < results.Count; i++)
         {
             world.Count($"Result{results[i].Status}");
