@@ -202,6 +202,8 @@ internal sealed class ClusterTracker(OperationDispatcher dispatcher, IClusterInf
             {
                 // Retry. Calls that time out in the meantime report this fault.
                 _lastFault = fault;
+                if (fault is GridUnavailableException { IsPermanent: true })
+                    dispatcher.Admission.ExpireAll();
             }
 
             await Task.Delay(dispatcher.Settings.Backoff.GetDelay(attempt), dispatcher.Clock.Time).ConfigureAwait(false);

@@ -32,7 +32,7 @@ public static class OperatorCalls
             {
                 if (Stopwatch.GetElapsedTime(began) > WaitLimit)
                     throw new CommandException(ExitCode.Unreachable,
-                        $"the cluster did not return its status within {WaitLimit.TotalSeconds} s: {silence.Message}", silence);
+                        $"the cluster did not return its status within {WaitLimit.TotalSeconds} s: {silence.Message.Split('\n')[0]}", silence);
             }
 
             await Task.Delay(Pause, cancellation);

@@ -25,10 +25,10 @@ internal sealed class CaptureGuard(
     /// <summary>Reads a cluster's state. Conversions matter only without a consistent cut, which detects them itself.</summary>
     public static async Task<RewriteState> ReadStateAsync(ClusterConnection cluster, bool hasCut, CancellationToken cancellation)
     {
-        ClusterInfo info = await cluster.DescribeAsync(cancellation);
         FollowStatus[] links = await FollowCalls.GetLinksAsync(cluster, cancellation);
         if (hasCut)
             return new RewriteState(links);
+        ClusterInfo info = await cluster.DescribeAsync(cancellation);
         IReadOnlyList<ShardMark> marks = info.Conversions == 0 ? [] : await cluster.Operator.GetMarksAsync().WaitAsync(cancellation);
         string? moving = marks.Select(static mark => mark.MovingKeyspace).FirstOrDefault(static name => name is not null);
         return new RewriteState(links, info.Conversions, moving);

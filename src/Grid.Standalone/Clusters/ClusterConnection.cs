@@ -8,11 +8,14 @@ using Grid.Client.Security;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
 using Grid.Server.Telemetry;
+using Grid.Silo.Features;
+using Grid.Silo.Shards;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Metadata;
 using StackExchange.Redis;
 
 namespace Grid.Server.Clusters;
@@ -43,7 +46,7 @@ internal sealed class ClusterConnection : IAsyncDisposable
     public IServiceProvider Services => _host.Services;
 
     /// <summary>Connects within the plan's timeout.</summary>
-    /// <exception cref="CommandException">No silo responded.</exception>
+    /// <exception cref="CommandException">No silo responded, or the silos are too old for this tool.</exception>
     public static async Task<ClusterConnection> OpenAsync(ConnectPlan plan, CancellationToken cancellation)
     {
         IHost host = Build(plan);
@@ -52,7 +55,9 @@ internal sealed class ClusterConnection : IAsyncDisposable
         try
         {
             await host.StartAsync(deadline.Token);
-            return new ClusterConnection(host, plan);
+            ClusterConnection cluster = new(host, plan);
+            await cluster.CheckVersionAsync(deadline.Token);
+            return cluster;
         }
         catch (CommandException)
         {
@@ -70,12 +75,10 @@ internal sealed class ClusterConnection : IAsyncDisposable
         }
     }
 
-    /// <exception cref="CommandException">The responding silo is too old for this tool.</exception>
-    public async Task<ClusterInfo> DescribeAsync(CancellationToken cancellation)
+    public Task<ClusterInfo> DescribeAsync(CancellationToken cancellation)
     {
         IGridManagementGrain gateway = Services.GetRequiredService<IGrainFactory>().GetGrain<IGridManagementGrain>(0);
-        ClusterInfo info = await OperatorCalls.ReadAsync(() => gateway.GetClusterInfo().AsTask(), cancellation);
-        return SupportedSilos.FindProblem(info) is { } problem ? throw new CommandException(ExitCode.Failed, problem) : info;
+        return OperatorCalls.ReadAsync(() => gateway.GetClusterInfo().AsTask(), cancellation);
     }
 
     public async ValueTask DisposeAsync()
@@ -83,6 +86,16 @@ internal sealed class ClusterConnection : IAsyncDisposable
         using CancellationTokenSource deadline = new(StopTime);
         await _host.StopAsync(deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _host.Dispose();
+    }
+
+    /// <summary>Asks for the version only if no silo has a grain that all supported versions have, so most commands save the call.</summary>
+    private async Task CheckVersionAsync(CancellationToken cancellation)
+    {
+        GrainManifest[] silos = [.. Services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values];
+        bool mayBeOutdated = silos.Any(static silo => silo.Grains.ContainsKey(GrainType.Create(ShardDirectory.ShardType)))
+            && !silos.Any(static silo => silo.Grains.ContainsKey(GrainType.Create(RestoreGrain.Type)));
+        if (mayBeOutdated && SupportedSilos.FindProblem(await DescribeAsync(cancellation)) is { } problem)
+            throw new CommandException(ExitCode.Failed, problem);
     }
 
     private static IHost Build(ConnectPlan plan)

@@ -8,5 +8,5 @@ internal sealed class CutOption : Option<bool>
     public CutOption()
         : base("--per-shard") =>
         Description = "Capture each shard at its own point in time, so that transactions across shards may be incomplete. Use this to " +
-            "save the data of a cluster that is short of memory or has lost its quorum.";
+            "save the data of a cluster that is short of memory. Every shard needs a primary.";
 }

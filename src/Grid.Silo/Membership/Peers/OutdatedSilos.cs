@@ -25,7 +25,8 @@ internal sealed partial class OutdatedSilos(IClusterMembershipService cluster, S
             return;
         throw new OrleansConfigurationException(
             $"This silo cannot join the cluster, because silo {SiloAddress.FromParsableString(report.Silo).Endpoint} runs a version of "
-            + $"Grid before {OldestVersion}. Upgrade all silos to {OldestVersion} first, and then to this version.");
+            + $"Grid before {OldestVersion}. Upgrade all silos to {OldestVersion} first, and then through each later release, or stop "
+            + "all silos and start this version on their data directories.");
     }
 
     /// <summary>Declares an outdated silo dead, because it has no check of its own. After a failure, the next poll retries.</summary>
