@@ -23,6 +23,9 @@ internal sealed class Suites(Report report, CancellationToken stop)
     /// <summary>The TRX files of the test steps of this run.</summary>
     private readonly ConcurrentQueue<string> _results = [];
 
+    /// <summary>The number of concurrent clusters. They mostly wait, so two of them leave one of two CPUs idle.</summary>
+    private static int ClusterSlots => Math.Max(Environment.ProcessorCount, 3);
+
     public async Task RunQuickAsync()
     {
         Environment.SetEnvironmentVariable("GRID_QUICK", Environment.GetEnvironmentVariable("GRID_QUICK") ?? "1");
@@ -47,7 +50,7 @@ internal sealed class Suites(Report report, CancellationToken stop)
             RunComputingAsync());
 
         await Task.WhenAll(RunExamplesAndSmokeAsync(), RunRemainingAsync());
-        await TestAsync(ClusterRun("cluster", "Suite!=Smoke&Suite!=Extended"));
+        await TestAsync(ClusterRun("cluster", "Suite!=Smoke&Suite!=Extended", "-maxThreads", $"{ClusterSlots}"));
         await background;
         if (isExtended)
             await TestAsync(ClusterRun(Extended, "Suite=Extended") with { Timeout = TimeSpan.FromHours(3) });
@@ -108,8 +111,8 @@ internal sealed class Suites(Report report, CancellationToken stop)
     private Task RunSmokeAsync() => TestAsync(Tests("smoke", ClusterTests, isIdle: false, "-filterVSTest", "Suite=Smoke"));
 
     /// <summary>These tests start their silos from the ReadyToRun build.</summary>
-    private Step ClusterRun(string name, string filter) =>
-        Tests(name, ClusterTests, isIdle: false, "-filterVSTest", filter) with { Variables = ["GRID_TEST_IMAGE=1"] };
+    private Step ClusterRun(string name, string filter, params string[] options) =>
+        Tests(name, ClusterTests, isIdle: false, ["-filterVSTest", filter, .. options]) with { Variables = ["GRID_TEST_IMAGE=1"] };
 
     private async Task TestAsync(Step step, bool isQuiet = false)
     {

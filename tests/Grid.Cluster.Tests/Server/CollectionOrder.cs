@@ -15,7 +15,7 @@ using Xunit.v3;
 namespace Grid.Cluster.Tests.Server;
 
 /// <summary>
-/// Keeps both slots busy. In-process clusters run while the image is being built, longest first. The sequential collections that need the
+/// Keeps all slots busy. In-process clusters run while the image is being built, longest first. The sequential collections that need the
 /// image start after half of the short tests, and the other half fills the gaps at the end.
 /// </summary>
 public sealed class CollectionOrder : ITestCollectionOrderer

@@ -3,8 +3,8 @@ using Xunit;
 namespace Grid.Cluster.Tests.Server;
 
 /// <summary>
-/// Tests that start multi-process clusters. They run sequentially, alongside at most one other cluster, because a silo without CPU time for
-/// a second is declared dead. On two CPUs, a third concurrent cluster would save no time.
+/// Tests that start multi-process clusters. They run sequentially, alongside only smaller clusters, because a silo without CPU time for a
+/// second is declared dead.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class Processes : ICollectionFixture<GridBinary>
