@@ -16,6 +16,7 @@ public sealed class ShardDirectoryTests
     [InlineData("orders", false)]
     public async Task Only_the_stateless_workers_of_Grid_are_found_without_another_silo(string type, bool isOwn)
     {
+        CancellationToken token = TestContext.Current.CancellationToken;
         await using ServiceProvider services = new ServiceCollection().BuildServiceProvider();
         Dictionary<string, string> declared = [];
         new StatelessWorkerAttribute().Populate(services, typeof(object), GrainType.Create(type), declared);
@@ -24,6 +25,6 @@ public sealed class ShardDirectoryTests
         new ShardDirectory(services).TryResolveGrainDirectory(GrainType.Create(type), properties, out IGrainDirectory? directory);
 
         Assert.Equal(isOwn, directory is not null);
-        Assert.Null(directory is null ? null : await directory.Lookup(GrainId.Create(type, "0")));
+        Assert.Null(directory is null ? null : await directory.Lookup(GrainId.Create(type, "0"), token));
     }
 }
