@@ -34,11 +34,11 @@ public sealed class StoreClusterTests : IAsyncLifetime
     [Fact]
     public async Task Unsaved_entries_and_acknowledged_rows_survive_an_upgrade_a_rollback_and_the_loss_of_all_silos()
     {
-        PreviousRelease previous = await PreviousRelease.GetAsync();
+        string previous = (await PreviousRelease.GetAsync()).PrepareHarness();
         using TemporaryDirectory home = new();
         await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous, [GridProcesses.NoFreezes, .. _database.SiloArguments]);
         string[] settings = [$"ConnectionStrings:grid={cluster.Gateways}"];
-        foreach ((int silo, string binary) in new[] { (0, GridBinary.Harness), (1, GridBinary.Harness), (0, previous.Server) })
+        foreach ((int silo, string binary) in new[] { (0, GridBinary.Harness), (1, GridBinary.Harness), (0, previous) })
         {
             await UseClientAsync(settings, async grid =>
             {
@@ -61,7 +61,7 @@ public sealed class StoreClusterTests : IAsyncLifetime
             await _items.WriteAsync(grid, Through);
             Array.ForEach(silos, silo => cluster.Silo(silo).Kill());
             foreach (int silo in silos)
-                await cluster.StartAgainAsync(silo, previous.Server);
+                await cluster.StartAgainAsync(silo, previous);
             await cluster.UntilHealthyAsync();
         });
         await UseClientAsync(settings, _items.CheckAsync);

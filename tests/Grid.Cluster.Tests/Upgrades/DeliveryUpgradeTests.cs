@@ -25,7 +25,7 @@ public sealed class DeliveryUpgradeTests
     [Fact]
     public async Task Events_subscriptions_and_jobs_survive_a_rolling_upgrade_and_a_rollback()
     {
-        PreviousRelease previous = await PreviousRelease.GetAsync();
+        string previous = (await PreviousRelease.GetAsync()).PrepareHarness();
         using TemporaryDirectory home = new();
         ConsumerSettings consumers = new(0, Durability.Replicated, home.Sub("deliveries"));
         await using MixedCluster cluster =
@@ -35,9 +35,8 @@ public sealed class DeliveryUpgradeTests
             [.. Enumerable.Range(0, 12).Select(key => FaultyStreams.KeyOf($"stream-{key}", faults[key % faults.Length])), "explicit"];
         int sent = 0;
 
-        // The previous release has the consumers in grid itself.
         string current = GridBinary.Harness;
-        foreach ((int silo, string binary) in new[] { (0, current), (1, current), (0, previous.Server), (2, current) })
+        foreach ((int silo, string binary) in new[] { (0, current), (1, current), (0, previous), (2, current) })
         {
             await SendAsync();
             await cluster.ReplaceAsync(silo, binary);

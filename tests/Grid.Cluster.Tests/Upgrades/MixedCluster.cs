@@ -25,8 +25,8 @@ internal sealed partial class MixedCluster : IAsyncDisposable
     /// <summary>A connection string with the gateways of all silos.</summary>
     public string Gateways => string.Join(',', Enumerable.Range(0, Silos).Select(silo => $"127.0.0.1:{Processes.GatewayPort(silo)}"));
 
-    /// <summary>Starts the silos, and waits until the cluster is healthy.</summary>
-    public static async Task<MixedCluster> StartAsync(TemporaryDirectory home, PreviousRelease release, params string[] more)
+    /// <summary>Starts the silos from one program, and waits until the cluster is healthy.</summary>
+    public static async Task<MixedCluster> StartAsync(TemporaryDirectory home, string binary, params string[] more)
     {
         string[] settings =
         [
@@ -34,7 +34,7 @@ internal sealed partial class MixedCluster : IAsyncDisposable
             "--Grid:MinInSync=1", $"--Grid:DataDirectory={home.Sub("data")}", $"--Grid:FlushMs={DiskCluster.FlushMs}",
             "--Grid:RebalanceDelayMs=200", .. more,
         ];
-        return new MixedCluster(await GridProcesses.StartAsync(home.Sub("grid"), Silos, settings, UntilHealthyAsync, release.Server));
+        return new MixedCluster(await GridProcesses.StartAsync(home.Sub("grid"), Silos, settings, UntilHealthyAsync, binary));
     }
 
     /// <summary>Returns a silo's latest process.</summary>

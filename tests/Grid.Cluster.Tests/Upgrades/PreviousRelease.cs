@@ -77,6 +77,15 @@ internal sealed class PreviousRelease
     /// <summary>Returns the release, or skips the calling test if the repository's history doesn't have it.</summary>
     public static Task<PreviousRelease> GetAsync() => Instance.Value;
 
+    /// <summary>Returns the release's <see cref="GridBinary.Harness"/>. It has no launcher of its own, so it gets the current one.</summary>
+    public string PrepareHarness()
+    {
+        string launcher = Path.Combine(_folder, "server", Path.GetFileName(GridBinary.Harness));
+        if (!File.Exists(launcher))
+            File.Copy(GridBinary.Harness, launcher);
+        return launcher;
+    }
+
     /// <summary>Returns the text of the release's files that match a path pattern of Git.</summary>
     public static async Task<string> ReadPagesAsync(string pattern)
     {

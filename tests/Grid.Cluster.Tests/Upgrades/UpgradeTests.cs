@@ -16,7 +16,7 @@ public sealed class UpgradeTests
     {
         PreviousRelease previous = await PreviousRelease.GetAsync();
         using TemporaryDirectory home = new();
-        await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous, GridProcesses.NoFreezes);
+        await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous.Server, GridProcesses.NoFreezes);
         await using MixedClients clients = await MixedClients.StartAsync(previous, cluster.Gateways, "rolling");
         await clients.ExpectProgressAsync($"to silos of {PreviousRelease.Version}");
 
@@ -41,7 +41,7 @@ public sealed class UpgradeTests
         using TemporaryDirectory home = new();
 
         // A frozen silo must survive for as long as the clients may need to continue without it.
-        await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous, "--Grid:MaxPauseMs=600000");
+        await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous.Server, "--Grid:MaxPauseMs=600000");
         await using MixedClients clients = await MixedClients.StartAsync(previous, cluster.Gateways, "mixed");
         await clients.ExpectProgressAsync($"to silos of {PreviousRelease.Version}");
 
