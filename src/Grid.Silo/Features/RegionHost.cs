@@ -43,7 +43,7 @@ internal sealed class RegionHost(
             if (pauses)
                 await source.SetPausedAsync(true);
             await point.SetAsync(default);
-            IReadOnlyList<ShardMark> marks = (await point.GetMarksAsync(default));
+            IReadOnlyList<ShardMark> marks = await point.GetMarksAsync(default);
             point.Confirm(marks);
 
             // A transaction that is in flight now could have a prepare record before the cut, and its decision after it.

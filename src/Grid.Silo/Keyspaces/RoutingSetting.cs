@@ -4,8 +4,7 @@ using Grid.Formats.Operations;
 namespace Grid.Silo.Keyspaces;
 
 /// <summary>A requested value for one part of a keyspace's routing.</summary>
-/// <param name="Feature">The name of that part in messages, in the plural.</param>
-internal abstract record RoutingSetting(string Feature)
+internal abstract record RoutingSetting
 {
     /// <summary>Whether only a keyspace without entries can get the value.</summary>
     public virtual bool NeedsEmptyKeyspace => true;
@@ -37,7 +36,7 @@ internal abstract record RoutingSetting(string Feature)
 }
 
 /// <summary>A value of <see cref="KeyspaceSettings.SingleShard"/>.</summary>
-internal sealed record SingleShardSetting(bool IsSingleShard) : RoutingSetting("single-shard keyspaces")
+internal sealed record SingleShardSetting(bool IsSingleShard) : RoutingSetting
 {
     public override bool IsSetIn(RoutingState routing, string keyspace) => routing.SingleShard.ContainsKey(keyspace) == IsSingleShard;
 
@@ -54,7 +53,7 @@ internal sealed record SingleShardSetting(bool IsSingleShard) : RoutingSetting("
 }
 
 /// <summary>A value of <see cref="KeyspaceSettings.PrefixRules"/>, as a valid <see cref="PrefixRules.Text"/>.</summary>
-internal sealed record PrefixRulesSetting(string Rules) : RoutingSetting("prefix rules")
+internal sealed record PrefixRulesSetting(string Rules) : RoutingSetting
 {
     public override bool IsSetIn(RoutingState routing, string keyspace) => routing.RulesOf(keyspace) == Rules;
 

@@ -56,7 +56,7 @@ internal static class StoreRules
 
 /// <summary>Whether a keyspace has a backing store.</summary>
 /// <param name="StoresWrites">Whether the store receives the writes, or null to remove the store.</param>
-internal sealed record BackingStoreSetting(bool? StoresWrites) : RoutingSetting("backing stores")
+internal sealed record BackingStoreSetting(bool? StoresWrites) : RoutingSetting
 {
     /// <summary>The entries of a keyspace that stores no writes need not match the database.</summary>
     public override bool NeedsEmptyKeyspace => StoresWrites is not false;

@@ -1,4 +1,3 @@
-using System.Reflection;
 using Grid.Client;
 using Grid.Client.Contracts;
 using Grid.Client.Hosting;
@@ -13,12 +12,8 @@ public sealed class ClusterInfoCallsTests
     private readonly Gateway _gateway = new();
     private readonly ClusterInfoCalls _calls;
 
-    public ClusterInfoCallsTests()
-    {
-        IGrainFactory grains = DispatchProxy.Create<IGrainFactory, GatewayFactory>();
-        ((GatewayFactory)(object)grains).Grain = _gateway;
-        _calls = new ClusterInfoCalls(grains);
-    }
+    public ClusterInfoCallsTests() =>
+        _calls = new ClusterInfoCalls(FrontTransportTests.Played.Of<IGrainFactory>((_, _) => _gateway));
 
     [Theory]
     [InlineData("0.6.0", 0, 1)]
@@ -58,14 +53,6 @@ public sealed class ClusterInfoCallsTests
         Assert.Contains("runs Grid 0.5.0, but this client needs 0.6.0", error.Message, StringComparison.Ordinal);
         Assert.False(error.IsOutage);
         Assert.Equal(0, _gateway.Requests);
-    }
-
-    /// <summary>Returns one object for every grain.</summary>
-    public class GatewayFactory : DispatchProxy
-    {
-        public object? Grain { get; set; }
-
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => Grain;
     }
 
     private sealed class Gateway : IGridManagementGrain, IFormatLevelGrain
