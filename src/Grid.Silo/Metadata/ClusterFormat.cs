@@ -47,6 +47,8 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
 
     private async Task RaiseAndAnnounceAsync()
     {
+        if (bootstrap.Known is { FormatLevel: >= FormatLevels.Current })
+            return;
         for (int attempt = 1; ; attempt++)
         {
             StoredValue<ClusterState> stored = await bootstrap.Store.ReadAsync();
@@ -58,6 +60,7 @@ internal sealed partial class ClusterFormat(ClusterBootstrap bootstrap, ISiloRos
             {
                 // Every write stores the current level.
                 await bootstrap.Store.WriteAsync(stored, bootstrap.Owner.Sign(stored.State.Copy()));
+                bootstrap.Known = stored.State;
                 break;
             }
             catch (InconsistentStateException) when (attempt < MaxAttempts)
