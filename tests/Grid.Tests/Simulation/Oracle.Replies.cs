@@ -65,8 +65,7 @@ internal sealed partial class Oracle
             && results is [{ Value: { } reason }] && reason.Contains("in-sync copy", StringComparison.Ordinal);
 
         // So is a transaction that needs a shard which has not responded to earlier ones.
-        bool needsSilentShard =
-            results is [{ Value: { } cause }] && cause.Contains("is unavailable, or its keys", StringComparison.Ordinal);
+        bool needsSilentShard = results is [{ Value: { } cause }] && BlamesSilentShard(primary, cause);
         if (results is [{ Status: OperationStatus.Overloaded }] && arrival.Step == world.Steps && !awaitsCopy && !needsSilentShard
             && !UsesStore(call.Operations[0]) && !term.Model.Transactions.Unfinished.Any())
             CheckRefusal(primary, call, results[0].Value);

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
 using Grid.Formats.Mutations;
 using Grid.Formats.Transactions;
 
@@ -8,6 +10,9 @@ namespace Grid.Tests.Simulation;
 /// </content>
 internal sealed partial class Oracle
 {
+    /// <summary>A shard that has sent a message more recently is not silent. The limit exceeds the duration of a failover.</summary>
+    private const int MinSilenceMs = 5000;
+
     /// <summary>The state of the newest term that has committed. Once the shard has settled, all of it is committed.</summary>
     public PathModel CommittedModel => _committed.Epoch == 0 ? new PathModel() : _terms[_committed.Epoch].Model;
 
@@ -74,4 +79,12 @@ internal sealed partial class Oracle
 
     /// <summary>Returns whether the shard may have lost a write that it had acknowledged with the given durability.</summary>
     public bool MayHaveLost(bool isPersisted) => isPersisted ? Losses > 0 : HasHoles;
+
+    /// <summary>Returns whether a refusal names an unavailable shard from which the primary has really heard nothing.</summary>
+    private static bool BlamesSilentShard(SimPrimary primary, string reason) =>
+        UnavailableShard().Match(reason) is { Success: true } match
+        && primary.SilenceMsOf(int.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)) is null or >= MinSilenceMs;
+
+    [GeneratedRegex(@"shard (\d+) is unavailable, or its keys")]
+    private static partial Regex UnavailableShard();
 }

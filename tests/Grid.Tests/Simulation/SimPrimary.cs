@@ -1,3 +1,4 @@
+using Grid.Formats.Transactions;
 using Grid.Node.Primaries;
 using Grid.Replication.Copies;
 using Grid.Replication.Links;
@@ -22,6 +23,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     private readonly Dictionary<(string, long), ReplicaCapabilities> _attached = [];
     private readonly Dictionary<string, PieceStream> _sendings = [];
     private readonly Dictionary<long, byte[]> _files = [];
+    private readonly Dictionary<int, long> _heardAtMs = [];
     private readonly HashSet<long> _corruptFiles = [];
     private readonly Queue<IThreadPoolWorkItem> _turns = new();
     private readonly List<ReplyToken> _submitted = [];
@@ -149,9 +151,14 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     /// <summary>Delivers a message of a transaction.</summary>
     public void Receive(byte[] message)
     {
-        if (!_gone)
-            Host.Receive(message);
+        if (_gone)
+            return;
+        _heardAtMs[TransactionMessage.Read(message).Sender] = Now.MonotonicMs;
+        Host.Receive(message);
     }
+
+    /// <summary>Returns the time since the last message of a transaction arrived from a shard, or null if none has.</summary>
+    public long? SilenceMsOf(int shard) => _heardAtMs.TryGetValue(shard, out long atMs) ? Now.MonotonicMs - atMs : null;
 
     public void OnPersisted() => Host.Persisted();
 
