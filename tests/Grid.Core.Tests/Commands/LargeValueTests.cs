@@ -28,7 +28,7 @@ public sealed class LargeValueTests : IDisposable
         for (int step = 0; step < 1500; step++)
         {
             string[] command = commands.Next("default");
-            Assert.Equal(reference.Run(command), _rig.Run(command));
+            Assert.Equal(RunWithoutRenaming(reference, command), _rig.Run(command));
             if (random.Next(10) == 0)
                 snapshots.Add((_rig.Store.BeginSnapshot(_rig.Version), new ContentDigest(), DigestOf(_rig.Store)));
             if (random.Next(30) == 0)
@@ -226,6 +226,15 @@ public sealed class LargeValueTests : IDisposable
         ContentDigest digest = new();
         snapshot.Next(digest, int.MaxValue, int.MaxValue);
         return digest.Value;
+    }
+
+    /// <summary>Runs a command, but copies and deletes a value that <c>RENAME</c> would move.</summary>
+    private static string RunWithoutRenaming(CommandRig rig, string[] command)
+    {
+        if (command is not ["RENAME", string from, string to] || from == to || rig.Run("COPY", from, to, "REPLACE") != ":1\r\n")
+            return rig.Run(command);
+        rig.Run("DEL", from);
+        return "+OK\r\n";
     }
 
     private static List<string> Dump(CommandRig rig)

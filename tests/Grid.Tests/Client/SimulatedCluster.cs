@@ -90,14 +90,19 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
 
     public void Queue(IThreadPoolWorkItem work) => _work.Add(work);
 
-    public ValueTask<ClusterInfo> GetAsync() => IsReachable
-        ? new(new ClusterInfo(Shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake")
+    /// <summary>Describes the cluster, and raises its format level as <see cref="ClusterInfoCalls"/> does.</summary>
+    public ValueTask<ClusterInfo> GetAsync()
+    {
+        if (!IsReachable)
+            throw new TimeoutException("nobody there");
+        Array.ForEach(Shards, static shard => shard.LacksFormatLevel = false);
+        return new(new ClusterInfo(Shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake")
         {
             SingleShardKeyspaces = SingleShardKeyspace is null ? [] : [SingleShardKeyspace],
             RoutingVersion = KeyspaceRouting.InitialVersion + (SingleShardKeyspace is null ? 0 : 1) + (2 * Conversions),
             Conversions = Conversions,
-        })
-        : throw new TimeoutException("nobody there");
+        });
+    }
 
     public ValueTask<PooledBuffer> ExecuteAsync(int shard, PooledBuffer request)
     {

@@ -74,6 +74,21 @@ public sealed class OldClientTests
         await ExpectEntriesAsync(cluster, "saved");
     }
 
+    [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
+    public async Task The_tool_names_the_version_of_a_silo_that_is_too_old()
+    {
+        string server = await Release.All.Single(static release => release.Version == "0.3.0").BuildToolAsync();
+        using TemporaryDirectory home = new();
+        string[] ports = [.. Ports.Free(3).Select(static port => $"{port}")];
+        string[] serve = ["serve", "--silo-port", ports[0], "--gateway-port", ports[1], "--http-port", ports[2], "--first", $"127.0.0.1:{ports[0]}"];
+        await using ChildProcess silo = ChildProcess.Start(server, serve, home.Sub("grid"), GridBinary.Runtime);
+
+        CommandOutcome status = await RunAsync(GridBinary.Path, "status", "--gateway", $"127.0.0.1:{ports[1]}", "--timeout", "60");
+
+        Assert.Contains("a silo runs Grid 0.3.0", status.Expect(1).Errors, StringComparison.Ordinal);
+    }
+
     private static Release Find(string name) => Release.All.Single(release => release.Name == name);
 
     private static Task<GridProcesses> StartClusterAsync(TemporaryDirectory home)
