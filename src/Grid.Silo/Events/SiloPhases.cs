@@ -51,18 +51,20 @@ internal sealed partial class SiloPhases(SiloMembership membership, TimeProvider
         return Task.CompletedTask;
     }
 
-    private void Report(PhaseTimeline timeline, Action<string> log)
+    private void Report(PhaseTimeline timeline, Action<LogLevel, string> log)
     {
+        // A single silo waits for no other, and its console should show a new user only how to continue.
+        bool isAlone = membership.Current.Alive.All(silo => silo == membership.Local);
         if (timeline.End(Silo) is { } durations)
-            log(durations);
+            log(isAlone ? LogLevel.Debug : LogLevel.Information, durations);
     }
 
-    [LoggerMessage(EventId = 1960, Level = LogLevel.Information, Message = "The silo started in {Durations}")]
-    private partial void LogStarted(string durations);
+    [LoggerMessage(EventId = 1960, Message = "The silo started in {Durations}")]
+    private partial void LogStarted(LogLevel level, string durations);
 
-    [LoggerMessage(EventId = 1961, Level = LogLevel.Information, Message = "The silo's copies were in sync after {Durations}")]
-    private partial void LogJoined(string durations);
+    [LoggerMessage(EventId = 1961, Message = "The silo's copies were in sync after {Durations}")]
+    private partial void LogJoined(LogLevel level, string durations);
 
-    [LoggerMessage(EventId = 1962, Level = LogLevel.Information, Message = "The silo stopped in {Durations}")]
-    private partial void LogStopped(string durations);
+    [LoggerMessage(EventId = 1962, Message = "The silo stopped in {Durations}")]
+    private partial void LogStopped(LogLevel level, string durations);
 }
