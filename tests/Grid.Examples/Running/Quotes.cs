@@ -15,9 +15,10 @@ internal static partial class Quotes
 
     /// <summary>Returns every page that has C# code and quotes an example.</summary>
     public static IEnumerable<string> Pages() => Directory.EnumerateFiles(Root(), "*.md", new EnumerationOptions { RecurseSubdirectories = true })
-        .Where(static path => !path.Split(Path.DirectorySeparatorChar).Any(static folder => folder is "bin" or "obj" or "node_modules" or ".git"))
-        .Where(static path => File.ReadLines(path).Any(static line => Mark().IsMatch(line)))
-        .Select(static path => Path.GetRelativePath(Root(), path));
+        .Select(static path => Path.GetRelativePath(Root(), path))
+        .Where(static page => !page.Split(Path.DirectorySeparatorChar)
+            .Any(static folder => folder is "artifacts" or "bin" or "obj" or "node_modules" or ".git"))
+        .Where(static page => File.ReadLines(Path.Combine(Root(), page)).Any(static line => Mark().IsMatch(line)));
 
     /// <summary>Returns the C# blocks on a page.</summary>
     public static IEnumerable<Quote> On(string page) => In(File.ReadAllLines(Path.Combine(Root(), page)));
