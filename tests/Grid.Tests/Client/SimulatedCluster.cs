@@ -94,7 +94,7 @@ internal sealed class SimulatedCluster : IShardTransport, IClusterInfoSource, IW
     public ValueTask<ClusterInfo> GetAsync()
     {
         if (!IsReachable)
-            throw new TimeoutException("nobody there");
+            throw new TimeoutException("The cluster is unreachable.");
         Array.ForEach(Shards, static shard => shard.LacksFormatLevel = false);
         return new(new ClusterInfo(Shards.Length, GridLimits.KeyBytesMax, GridLimits.ValueBytesMax, "fake")
         {
