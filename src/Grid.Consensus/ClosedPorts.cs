@@ -1,20 +1,12 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Grid.Replication.Suspension;
 using Grid.Transport.Sockets;
 
 namespace Grid.Consensus;
 
-/// <summary>The outcome of a connection attempt.</summary>
-internal enum PortState
-{
-    Open,
-    Refusing,
-
-    /// <summary>The attempt timed out, was canceled, or found no route.</summary>
-    Silent,
-}
-
-/// <summary>Detects closed ports. A refused connection proves that no process listens; a timeout proves nothing.</summary>
+/// <summary>Checks ports for the <see cref="ExitEvidence"/>.</summary>
 /// <remarks>
 /// Windows answers a reset by sending the SYN again, and reports the refusal only after about 2 s. Probes switch that off, and also wait
 /// long enough for a system on which they cannot.
@@ -52,12 +44,12 @@ internal static class ClosedPorts
         return socket;
     }
 
-    /// <summary>Returns whether a connection attempt is refused within <see cref="Timeout"/>. Returns false if canceled.</summary>
-    public static async Task<bool> RefusesAsync(EndPoint endpoint, CancellationToken cancellation = default) =>
-        await ProbeAsync(endpoint, cancellation).ConfigureAwait(false) == PortState.Refusing;
+    /// <summary>Returns whether no process listens at an endpoint, which can be proven only on this machine.</summary>
+    public static async Task<bool> IsVacantAsync(IPEndPoint endpoint, CancellationToken cancellation) =>
+        IsOnThisMachine(endpoint.Address) && ExitEvidence.IsProof(await CheckAsync(endpoint, cancellation).ConfigureAwait(false));
 
-    /// <summary>Attempts a connection for at most <see cref="Timeout"/>.</summary>
-    public static async Task<PortState> ProbeAsync(EndPoint endpoint, CancellationToken cancellation)
+    /// <summary>Attempts a connection for at most <see cref="Timeout"/>. The state is unknown if the attempt is canceled.</summary>
+    public static async Task<PortState> CheckAsync(IPEndPoint endpoint, CancellationToken cancellation = default)
     {
         using Socket socket = CreateSocket();
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -65,15 +57,18 @@ internal static class ClosedPorts
         try
         {
             await socket.ConnectAsync(endpoint, deadline.Token).ConfigureAwait(false);
-            return PortState.Open;
+            return PortState.Unknown;
         }
-        catch (SocketException failure)
+        catch (SocketException failure) when (failure.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            return failure.SocketErrorCode == SocketError.ConnectionRefused ? PortState.Refusing : PortState.Silent;
+            return IsOnThisMachine(endpoint.Address) ? PortState.Closed : PortState.Refusing;
         }
-        catch (OperationCanceledException)
+        catch (Exception failure) when (failure is SocketException or OperationCanceledException)
         {
-            return PortState.Silent;
+            return PortState.Unknown;
         }
     }
+
+    private static bool IsOnThisMachine(IPAddress address) => IPAddress.IsLoopback(address)
+        || IPGlobalProperties.GetIPGlobalProperties().GetUnicastAddresses().Any(own => own.Address.Equals(address));
 }

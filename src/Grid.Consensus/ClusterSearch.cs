@@ -57,6 +57,9 @@ internal sealed partial class ClusterSearch(
     /// <inheritdoc cref="VoterHandshake.Seeds"/>
     public string[] Seeds { get; private set; } = [.. settings.Silos.Select(static seed => seed.ToString())];
 
+    /// <inheritdoc cref="VoterHandshake.SeedAddresses"/>
+    public string[] Resolved { get; private set; } = [];
+
     private static long NowMs => (long)Stopwatch.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>Records the handshake of a silo with matching settings. Unlike the other methods, it can be called at any time.</summary>
@@ -68,21 +71,33 @@ internal sealed partial class ClusterSearch(
             Election.OnContact(other.Voter.Address, NowMs);
     }
 
-    /// <summary>Forgets a cluster whose voters have exited since this silo found it. Any remaining member reports it again.</summary>
+    /// <summary>
+    /// Forgets a cluster whose voters have been removed or replaced since this silo found it. Any remaining member reports it again.
+    /// </summary>
     public async Task ForgetIfStoppedAsync(VoterSet found, CancellationToken cancellation)
     {
-        if (settings.ServiceName is not { } name)
+        if (Election is null || await ResolveSeedsAsync(cancellation).ConfigureAwait(false) is not { Failure: null } seeds)
             return;
-        HostAddresses answer = await _lookup.ResolveAsync(name.Host, cancellation).ConfigureAwait(false);
-        if (answer is not { Failure: null, Addresses: var listed })
-            return;
-        foreach (IPEndPoint voter in found.Voters.Select(static voter => IPEndPoint.Parse(voter.Address)))
+        foreach (Voter voter in found.Voters)
         {
-            if (listed.Contains(voter.Address) && !await ClosedPorts.RefusesAsync(voter, cancellation).ConfigureAwait(false))
+            IPEndPoint address = IPEndPoint.Parse(voter.Address);
+            if (!seeds.Others.Contains(address))
+                continue;
+            Guid? listening = await peers.IdentifyAsync(AddressOf(address), cancellation).ConfigureAwait(false);
+            if (listening is null ? !await ClosedPorts.IsVacantAsync(address, cancellation).ConfigureAwait(false) : listening == voter.Id)
                 return;
         }
 
         _received.Remove(found.Cluster);
+    }
+
+    /// <summary>Looks up the seeds, and updates <see cref="Resolved"/>.</summary>
+    public async Task<SeedAddresses> ResolveSeedsAsync(CancellationToken cancellation)
+    {
+        SeedAddresses seeds = await SeedAddresses.ResolveAsync(settings, _lookup, cancellation).ConfigureAwait(false);
+        IEnumerable<IPEndPoint> all = seeds.IsListed || settings.Silos.Count == 0 ? seeds.Others.Append(settings.Address) : seeds.Others;
+        Resolved = [.. all.Select(static seed => seed.ToString())];
+        return seeds;
     }
 
     /// <summary>Searches until a cluster is found or bootstrapped.</summary>
@@ -115,7 +130,7 @@ internal sealed partial class ClusterSearch(
     /// <returns>Null if the search must continue.</returns>
     private async Task<VoterSet?> RunRoundAsync(VoterHost own, long began, CancellationToken cancellation)
     {
-        SeedAddresses seeds = await SeedAddresses.ResolveAsync(settings, _lookup, cancellation).ConfigureAwait(false);
+        SeedAddresses seeds = await ResolveSeedsAsync(cancellation).ConfigureAwait(false);
         Seeds = [.. settings.Silos.Select(static seed => seed.ToString()).Union(seeds.Others.Select(static seed => seed.ToString()))];
         remembered.IsNeeded = seeds.Silos == 1;
         AcceptInvitations(seeds);
@@ -206,7 +221,7 @@ internal sealed partial class ClusterSearch(
         CancellationToken cancellation)
     {
         bool[] isVacant = await Task.WhenAll(asked.Zip(handshakes, (silo, handshake) => handshake is null
-            ? ClosedPorts.RefusesAsync(silo, cancellation)
+            ? IsVacantAsync(silo, cancellation)
             : Task.FromResult(!settings.Matches(handshake)))).ConfigureAwait(false);
         Dictionary<string, ElectionState> responses = asked.Zip(handshakes)
             .Where(silo => silo.Second is { SupersededBy: null } handshake && settings.Matches(handshake))
@@ -214,6 +229,10 @@ internal sealed partial class ClusterSearch(
         string[] vacant = [.. asked.Where((_, index) => isVacant[index]).Select(static silo => silo.ToString())];
         return election.EndRound(responses, vacant, hasLookupFailed: seeds.Failure is not null);
     }
+
+    /// <summary>With two address families, a name lists each silo twice, and the address of this silo's family stands for both.</summary>
+    private async Task<bool> IsVacantAsync(IPEndPoint silo, CancellationToken cancellation) =>
+        silo.AddressFamily != settings.Address.AddressFamily || await ClosedPorts.IsVacantAsync(silo, cancellation).ConfigureAwait(false);
 
     /// <summary>The voter's previous address if it has changed and the voter would contact others; otherwise null.</summary>
     private string? FormerAddress(VoterHost own) =>
@@ -241,7 +260,8 @@ internal sealed partial class ClusterSearch(
         "'grid backup' and 'grid restore'. If that cluster is gone, run 'grid records renew'";
 
     private string WhyNot(bool isFirst, int missing, HostPort? silent) => silent is { } silo
-        ? $"silo {silo} from this silo's previous cluster does not respond and is not known to have stopped. Wait until it responds, or stop it to start a new cluster; if its machine is permanently gone, delete {remembered.Place}"
+        ? $"silo {silo} from this silo's previous cluster does not respond and is not known to have stopped. Start it, or repair the " +
+            $"network. If it has stopped for good, delete {remembered.Place}"
         : settings.IsDataless
             ? "this silo has Grid:HoldsData=false, so it never bootstraps one. Start the silos that hold data, and use them as seeds"
         : Election is not null ? Election.Obstacle
@@ -261,8 +281,8 @@ internal sealed partial class ClusterSearch(
                 if (settings.Matches(handshake))
                     Record(handshake);
             }
-            else if (!peers.IsOpen(silo)
-                && !await ClosedPorts.RefusesAsync(new DnsEndPoint(silo.Host, silo.Port), cancellation).ConfigureAwait(false))
+            else if (!IPEndPoint.TryParse(silo.ToString(), out IPEndPoint? endpoint)
+                || !await ClosedPorts.IsVacantAsync(endpoint, cancellation).ConfigureAwait(false))
             {
                 return silo;
             }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using Grid.Client.Hosting;
 using Grid.Node.Time;
 using Grid.Replication.Consensus;
@@ -117,6 +118,7 @@ internal sealed class RegisterNode : IAsyncDisposable
         ServiceId = Settings.ServiceId,
         Installation = Settings.Installation,
         Seeds = _search.Seeds,
+        SeedAddresses = _search.Resolved,
         Voter = Self,
         IsDurable = Voter.IsDurable,
 
@@ -144,6 +146,14 @@ internal sealed class RegisterNode : IAsyncDisposable
 
     /// <summary>Returns whether a silo certainly belongs to this cluster. A silo that has not found its cluster yet does not.</summary>
     public bool IsMember(VoterHandshake other) => other.Set is not null && !IsForeign(other);
+
+    /// <summary>Returns whether the voter that ran at an address now runs at another one, which proves that its process has exited.</summary>
+    public bool HasMovedFrom(IPEndPoint address) => Set?.Voters.FirstOrDefault(voter => voter.Address == address.ToString()) is { } voter
+        && (voter.Id == Voter.Id ? Self.Address : Peers.AddressOf(voter)?.ToString()) != voter.Address;
+
+    /// <summary>Looks up the seeds again, and returns their addresses without this silo's.</summary>
+    public async Task<List<IPEndPoint>> ResolveSeedsAsync(CancellationToken cancellation) =>
+        (await _search.ResolveSeedsAsync(cancellation).ConfigureAwait(false)).Others;
 
     /// <summary>Finds or bootstraps the cluster, and completes when the metadata is usable.</summary>
     /// <exception cref="OrleansConfigurationException">The configuration is wrong, or there are two clusters of this name.</exception>

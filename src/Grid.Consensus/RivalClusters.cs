@@ -19,7 +19,7 @@ internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILog
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource<VoterHandshake> _superseded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Dictionary<Guid, VoterHandshake> _earlyRivals = [];
-    private readonly Dictionary<Guid, long> _startedAtMs = [];
+    private readonly Dictionary<Guid, Start> _starts = [];
     private readonly HashSet<Guid> _withData = [];
     private Guid? _cluster;
     private volatile VoterSet? _foreign;
@@ -50,7 +50,8 @@ internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILog
                 return new ClusterStanding(IsRunning: false, AgeMs: 0, holdsData);
             if (holdsData)
                 _withData.Add(cluster);
-            return new ClusterStanding(IsRunning: true, NowMs - _startedAtMs[cluster], _withData.Contains(cluster));
+            Start start = _starts[cluster];
+            return new ClusterStanding(IsRunning: true, NowMs - start.MonotonicMs, _withData.Contains(cluster), start.UnixMs);
         }
     }
 
@@ -61,7 +62,7 @@ internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILog
         lock (_lock)
         {
             _cluster = cluster;
-            _startedAtMs.TryAdd(cluster, NowMs);
+            _starts.TryAdd(cluster, new Start(NowMs, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
             rivals = [.. _earlyRivals.Values];
             _earlyRivals.Clear();
         }
@@ -105,7 +106,8 @@ internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILog
     {
         if (standing is not { IsRunning: true })
             return;
-        _startedAtMs[cluster] = Math.Min(_startedAtMs.GetValueOrDefault(cluster, long.MaxValue), NowMs - standing.AgeMs);
+        Start known = _starts.GetValueOrDefault(cluster, new Start(long.MaxValue, long.MaxValue));
+        _starts[cluster] = new Start(Math.Min(known.MonotonicMs, NowMs - standing.AgeMs), Math.Min(known.UnixMs, standing.FindStartMs()));
         if (standing.HasData)
             _withData.Add(cluster);
     }
@@ -130,4 +132,7 @@ internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILog
         Message = "The silo at {Address} belongs to another cluster that is also named '{Cluster}' and has its own metadata. This cluster "
             + "continues. If the two are meant to be one cluster, stop one of them. Otherwise, give each its own Grid:Installation")]
     private static partial void LogForeign(ILogger logger, string address, string cluster);
+
+    /// <summary>The start of a cluster. An age is independent of the wall clock, but two clusters measure each other's differently.</summary>
+    private readonly record struct Start(long MonotonicMs, long UnixMs);
 }

@@ -17,8 +17,11 @@ internal sealed record VoterHandshake
     /// <summary>The configured name of the installation, or null.</summary>
     public string? Installation { get; init; }
 
-    /// <summary>The silo's seeds, as configured and as resolved when it started; null from a silo before version 0.7.0.</summary>
+    /// <summary>The silo's seeds, as configured and as resolved when it started, without its own address.</summary>
     public string[]? Seeds { get; init; }
+
+    /// <summary>The addresses to which its seeds last resolved, including its own; null from a silo of version 0.8.0.</summary>
+    public string[]? SeedAddresses { get; init; }
 
     /// <summary>The silo's voter identity, even if it is not in the voter set.</summary>
     public required Voter Voter { get; init; }
@@ -42,7 +45,7 @@ internal sealed record VoterHandshake
     /// <summary>The voter set that the silo uses, or null if it has not found its cluster yet.</summary>
     public VoterSet? Set { get; init; }
 
-    /// <summary>The standing of the silo's cluster, or null from a silo before version 0.4.0.</summary>
+    /// <summary>The standing of the silo's cluster.</summary>
     public ClusterStanding? Standing { get; init; }
 
     /// <summary>A handshake from the cluster of the same name in whose favor this silo is stopping, or null.</summary>

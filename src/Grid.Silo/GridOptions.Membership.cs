@@ -17,9 +17,9 @@ public sealed partial class GridOptions
 
     /// <summary>
     /// The probe timeout, in milliseconds. A frozen or partitioned silo is suspended, and its shards fail over, once it has not responded
-    /// for <see cref="ProbesMissedMax"/> times this value. A process that exits is detected immediately, regardless of this setting. A
-    /// higher value delays failover from a frozen silo. With a lower value, a brief pause for garbage collection or lack of CPU causes a
-    /// failover. Orleans' own probes are not affected.
+    /// for <see cref="ProbesMissedMax"/> times this value. A silo whose port refuses connections is suspended at once, regardless of
+    /// this setting. A higher value delays failover from a frozen silo. With a lower value, a brief pause for garbage collection or lack of
+    /// CPU causes a failover. Orleans' own probes are not affected.
     /// </summary>
     [Setting(Least = 100, Most = 60_000, FixedBecause = "it is read when the silo starts")]
     public int ProbeTimeoutMs { get; set; } = 650;
@@ -32,10 +32,11 @@ public sealed partial class GridOptions
     public int ProbesMissedMax { get; set; } = 2;
 
     /// <summary>
-    /// How long a suspended silo may remain unresponsive before it is declared dead, in milliseconds. A silo that responds again within
-    /// this time keeps its process and its copies. Until then, its shards have one copy fewer, no silo can join, and calls to the
-    /// application's own grains on it wait. If the application configures Orleans' probes, they replace the default of this setting. A silo
-    /// with a debugger attached has no limit. 0 = a silo is declared dead as soon as it is suspended.
+    /// How long a suspended silo may remain unresponsive before it is declared dead, in milliseconds. The time starts again after an
+    /// outage of the cluster metadata. A silo that responds within it keeps its process and its copies. Until then, its shards have one
+    /// copy fewer, no silo can join at another address, and calls to the application's own grains on it wait or fail. If the application
+    /// configures Orleans' probes, they replace the default of this setting. A silo with a debugger attached has no limit. 0 = a silo is
+    /// declared dead as soon as it is suspended.
     /// </summary>
     [Setting(Least = 0, Most = 3_600_000, FixedBecause = "it is read when the silo starts")]
     public int MaxPauseMs { get; set; } = DefaultMaxPauseMs;
@@ -87,9 +88,9 @@ public sealed partial class GridOptions
     public int TrialPeriodMs { get; set; } = 30_000;
 
     /// <summary>
-    /// Whether a cache without a data directory continues without an operator although its missing silos are not known to have stopped,
-    /// as when their machine is gone. It restarts their shards empty, and renews lost metadata when most addresses of the seeds' DNS name
-    /// agree. In return, a silo that may be on the other side of a partition stops serving. Set it on all silos or on none.
+    /// Whether a cache without a data directory restarts a shard empty when all its copies were on silos that have been declared dead,
+    /// although they are not known to have stopped, as when their machine is gone. In return, a silo stops serving while it reaches
+    /// neither all silos nor the cluster metadata. Set it on all silos or on none.
     /// </summary>
     [Setting(FixedBecause = "it is read when the silo starts")]
     public bool RecoverUnattended { get; set; }

@@ -126,6 +126,7 @@ public static class GridSiloExtensions
         services.AddSingleton<CrashDetector>();
         CrashDetector.AddTo(services);
         SuccessorConnections.AddTo(services);
+        StalledConnections.AddTo(services);
         services.AddOptions<GridZoneOptions>();
         services.AddOptions<GridGraceOptions>();
         services.AddSingleton<SiloExaminer>();

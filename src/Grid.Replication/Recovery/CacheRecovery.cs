@@ -2,70 +2,38 @@ using Grid.Replication.Consensus;
 
 namespace Grid.Replication.Recovery;
 
-/// <summary>The justification for a renewal of the metadata.</summary>
-internal enum RenewalBasis
-{
-    /// <summary>This silo must not renew the metadata now.</summary>
-    None,
-
-    /// <summary>No silo of the cluster can be running out of reach.</summary>
-    Proof,
-
-    /// <summary>Most of the addresses that DNS lists agree.</summary>
-    Majority,
-}
-
-/// <summary>The epochs that a silo's copies must exceed before they serve again.</summary>
-internal enum EpochRaise
-{
-    None,
-
-    /// <summary>Those of silos that have failed over with their quorum.</summary>
-    AboveFailover,
-
-    /// <summary>Those of silos that have renewed the metadata.</summary>
-    AboveRenewal,
-}
-
 /// <summary>
-/// Decides when a silo of a cache without disks renews metadata that has lost its quorum, and when it must stop serving because other
-/// silos may do that without it. The argument is in <c>docs/internals/cache-recovery.md</c>.
+/// Decides when a silo of a cache without disks renews metadata that has lost its quorum. It needs proof that no silo of the cluster is
+/// running out of reach. The argument is in <c>docs/internals/cache-recovery.md</c>.
 /// </summary>
-/// <remarks>Reads no clock. Not thread-safe.</remarks>
+/// <remarks>Reads no clock. Not thread-safe. Bounded by the voters and the members.</remarks>
 /// <param name="own">This silo's address.</param>
-internal sealed class CacheRecovery(string own)
+/// <param name="first">The first voter set that this silo knows.</param>
+internal sealed class CacheRecovery(string own, VoterSet first)
 {
-    /// <summary>How long a silo may be on the losing side of a partition before it stops serving.</summary>
-    public const int FenceMs = 4000;
-
-    /// <summary>How long a silo must be on the winning side before it agrees. The other side has stopped serving by then.</summary>
-    public const int AgreeMs = 3 * FenceMs;
-
-    /// <summary>More epochs than a shard uses on the other side of a partition before that stops serving.</summary>
-    private const int EpochMargin = 100;
+    /// <summary>More epochs than a shard has used without this silo before the quorum was lost.</summary>
+    public const int EpochMargin = 100;
 
     /// <summary>More epochs than one renewal adds to a shard, so that the rest covers the moves of its primary.</summary>
     private const int EpochsPerRenewal = 1000;
 
-    private readonly HashSet<Guid> _replaced = [];
-    private string[] _rivals = [];
-    private long? _behindSinceMs;
-    private long? _aheadSinceMs;
-    private long? _winningSinceMs;
-    private bool _mayBeSuperseded;
-    private bool _hasOutranked;
+    private readonly HashSet<Guid> _replacedVoters = [];
+    private readonly HashSet<string> _replacedMembers = [];
 
-    /// <summary>Whether this silo must not serve, because most listed addresses may be running the cluster without it.</summary>
-    public bool IsOutnumbered { get; private set; }
+    /// <summary>The newest voter set that this silo has heard of.</summary>
+    public VoterSet Set { get; private set; } = first;
 
     /// <inheritdoc cref="RecoveryState.AgreedSet"/>
     public long AgreedSet { get; private set; }
 
-    /// <summary>The raise that the last survey has made due. Apply it before <see cref="AgreedSet"/> is reported.</summary>
-    public EpochRaise DueRaise { get; private set; }
+    /// <summary>
+    /// Whether this silo has begun to agree with the last survey. It must add <see cref="EpochMargin"/> to the epochs of its copies before
+    /// it reports <see cref="AgreedSet"/>.
+    /// </summary>
+    public bool MustRaiseEpochs { get; private set; }
 
-    /// <summary>Whether the last survey found a quorum and no rival.</summary>
-    public bool IsCalm { get; private set; } = true;
+    /// <summary>Whether the last survey found a quorum.</summary>
+    public bool HasQuorum { get; private set; } = true;
 
     /// <summary>Returns the epoch in which a lost shard continues after a renewal, when its record may be missing or outdated.</summary>
     /// <param name="epochSeen">The highest epoch that its record or a copy knows.</param>
@@ -80,52 +48,27 @@ internal sealed class CacheRecovery(string own)
     public static long RenewalsAbove(long highestEpoch, long clockEpoch) =>
         1 + ((highestEpoch + (EpochsPerRenewal / 2) - clockEpoch) / EpochsPerRenewal);
 
-    /// <summary>Returns the epoch that a copy must take as seen.</summary>
-    /// <param name="raise">The raise that is due.</param>
-    /// <param name="epochSeen">The highest epoch that the copy has seen.</param>
-    /// <param name="highestEpoch">The highest epoch of any copy on its silo.</param>
-    /// <param name="clockEpoch">The epoch in which a new cache would begin.</param>
-    /// <param name="renewals">The count of renewals so far.</param>
-    public static long Raise(EpochRaise raise, long epochSeen, long highestEpoch, long clockEpoch, long renewals)
+    /// <summary>Adopts a voter set of this cluster if it is newer than <see cref="Set"/>.</summary>
+    public void Learn(VoterSet? set)
     {
-        if (raise != EpochRaise.AboveRenewal)
-            return raise == EpochRaise.None ? epochSeen : epochSeen + EpochMargin;
-        long rivalRenewals = Math.Max(renewals + 1, RenewalsAbove(highestEpoch + (2 * EpochMargin), clockEpoch));
-        return EpochAfterLoss(epochSeen + EpochMargin, clockEpoch, rivalRenewals) + EpochMargin;
+        if (set?.Number > Set.Number)
+            Set = set;
     }
 
     /// <summary>Updates the state, and returns whether this silo must renew the metadata now.</summary>
-    public RenewalBasis Observe(RecoverySurvey survey, long nowMs)
+    public bool Observe(RecoverySurvey survey)
     {
-        VoterSet set = survey.NewestSet;
-        _replaced.RemoveWhere(id => set.Find(id) is null);
-        _replaced.UnionWith(set.Voters.Where(voter => IsReplaced(survey, voter)).Select(static voter => voter.Id));
-        bool hasQuorum = set.Voters.Count(voter => Responds(survey, voter)) >= set.Majority;
-        bool isWinning = !hasQuorum && !survey.HasLookupFailed && IsMost(survey, survey.Responses.ContainsKey)
-            && !set.Voters.Any(voter => MayBeBehindFirewall(survey, voter));
-        _winningSinceMs = isWinning ? _winningSinceMs ?? nowMs : null;
-        UpdateFence(survey, nowMs);
-        bool hasProof = !hasQuorum && HasProof(survey, set);
-        bool agrees = hasProof || nowMs - _winningSinceMs >= AgreeMs;
-        IsCalm = hasQuorum && !IsOutnumbered && _behindSinceMs is null;
-        UpdateRaise(hasQuorum, beginsToAgree: agrees && AgreedSet != set.Number);
-        AgreedSet = agrees ? set.Number : 0;
-
-        bool haveMembersAgreed = survey.Responses.All(silo => silo.Value.Set is null || HasAgreed(survey, silo.Key));
-        if (!haveMembersAgreed || FindRenewer(survey) != own)
-            return RenewalBasis.None;
-        if (hasProof)
-            return RenewalBasis.Proof;
-        return IsMost(survey, silo => HasAgreed(survey, silo)) ? RenewalBasis.Majority : RenewalBasis.None;
+        foreach (SurveyedSilo silo in survey.Responses.Values)
+            Learn(silo.Set);
+        RememberReplaced(survey);
+        HasQuorum = Set.Voters.Count(voter => Responds(survey, voter)) >= Set.Majority;
+        bool agrees = !HasQuorum && HasProof(survey);
+        MustRaiseEpochs = agrees && AgreedSet != Set.Number;
+        AgreedSet = agrees ? Set.Number : 0;
+        return agrees && HaveOthersAgreed(survey) && FindRenewer(survey) == own;
     }
 
     private static bool Responds(RecoverySurvey survey, Voter voter) => survey.Responses.GetValueOrDefault(voter.Address)?.VoterId == voter.Id;
-
-    /// <summary>Two processes can't listen at one address, and a voter without a disk ends with its process.</summary>
-    private static bool IsReplaced(RecoverySurvey survey, Voter voter) =>
-        survey.Responses.ContainsKey(voter.Address) && !Responds(survey, voter);
-
-    private static bool IsMost(RecoverySurvey survey, Func<string, bool> counts) => 2 * survey.Listed.Count(counts) > survey.Listed.Count;
 
     /// <summary>All silos that reach each other choose the same one. It should stay, and be able to write back the cluster's state.</summary>
     private static string? FindRenewer(RecoverySurvey survey) => survey.Responses
@@ -137,58 +80,27 @@ internal sealed class CacheRecovery(string own)
         .Select(static silo => silo.Key)
         .FirstOrDefault();
 
-    /// <summary>
-    /// An outnumbered side can outlive the side that continued without it. A silo without a quorum raises its epochs only when it agrees,
-    /// because it usually just rejoins, and higher epochs would then depose the primaries.
-    /// </summary>
-    private void UpdateRaise(bool hasQuorum, bool beginsToAgree)
+    /// <summary>Two processes can't listen at one address. The proof outlasts the successor, which may be in a crash loop.</summary>
+    private void RememberReplaced(RecoverySurvey survey)
     {
-        _mayBeSuperseded = IsOutnumbered || (_mayBeSuperseded && !IsCalm);
-        bool outranks = _mayBeSuperseded && (beginsToAgree || (hasQuorum && !_hasOutranked));
-        _hasOutranked = _mayBeSuperseded && (_hasOutranked || outranks);
-        DueRaise = outranks ? EpochRaise.AboveRenewal : beginsToAgree ? EpochRaise.AboveFailover : EpochRaise.None;
+        _replacedVoters.RemoveWhere(id => Set.Find(id) is null);
+        _replacedMembers.RemoveWhere(member => !survey.Members.ContainsKey(member));
+        foreach ((string address, SurveyedSilo silo) in survey.Responses.Where(static silo => !silo.Value.IsSearching))
+        {
+            _replacedVoters.UnionWith(Set.Voters.Where(voter => voter.Address == address && voter.Id != silo.VoterId).Select(static voter => voter.Id));
+            if (silo.Set is null)
+                _replacedMembers.UnionWith(survey.Members.Keys.Where(member => survey.Members[member] == address));
+        }
     }
 
-    /// <summary>A firewall that refuses connections hides this side from the voter too, which therefore would not stop serving.</summary>
-    private bool MayBeBehindFirewall(RecoverySurvey survey, Voter voter) =>
-        survey.Refusing.Contains(voter.Address) && survey.Listed.Contains(voter.Address) && !_replaced.Contains(voter.Id);
+    /// <summary>The voters show that this set has no quorum, and the members that none of them has continued with a later set.</summary>
+    private bool HasProof(RecoverySurvey survey) =>
+        Set.Voters.All(voter => Responds(survey, voter) || _replacedVoters.Contains(voter.Id) || survey.Dead.Contains(voter.Address))
+        && survey.Members.All(member => IsAccountedFor(survey, member.Key, member.Value));
 
-    private bool HasAgreed(RecoverySurvey survey, string silo)
-    {
-        long? agreed = silo == own ? AgreedSet : survey.Responses.GetValueOrDefault(silo)?.State?.AgreedSet;
-        return agreed == survey.NewestSet.Number || agreed == RecoveryState.AnySet;
-    }
+    private bool IsAccountedFor(RecoverySurvey survey, string member, string address) =>
+        survey.Responses.GetValueOrDefault(address)?.Set is not null || _replacedMembers.Contains(member) || survey.Vacant.Contains(address);
 
-    /// <summary>A refused connection accounts for a member, which has no quorum without the voters, but never for a voter.</summary>
-    private bool HasProof(RecoverySurvey survey, VoterSet set) =>
-        set.Voters.All(voter => Responds(survey, voter) || _replaced.Contains(voter.Id) || survey.Dead.Contains(voter.Address))
-        && survey.Members.All(member => survey.Responses.ContainsKey(member) || survey.Refusing.Contains(member));
-
-    /// <summary>A tie changes nothing, and a silo resumes only when the other side has had the time to stop.</summary>
-    private void UpdateFence(RecoverySurvey survey, long nowMs)
-    {
-        string[] found = FindRivals(survey);
-        int rivals = found.Length;
-        bool isBehind = 2 * rivals > survey.Listed.Count || (survey.HasLookupFailed && rivals > 0);
-        bool isAhead = !isBehind && 2 * rivals < survey.Listed.Count;
-        _behindSinceMs = isBehind ? _behindSinceMs ?? nowMs : null;
-        _aheadSinceMs = isAhead ? _aheadSinceMs ?? nowMs : null;
-        _rivals = isBehind ? found : _rivals;
-        bool isReunited = rivals == 0 && Array.TrueForAll(_rivals, survey.Responses.ContainsKey);
-        bool mayResume = isReunited || nowMs - _aheadSinceMs >= AgreeMs;
-        IsOutnumbered = IsOutnumbered ? !mayResume : nowMs - _behindSinceMs >= FenceMs;
-    }
-
-    /// <summary>DNS still lists the silos that have stopped in order for a while. They alone can't be another side.</summary>
-    private string[] FindRivals(RecoverySurvey survey)
-    {
-        string[] rivals = [.. survey.Listed.Where(silo => MayBeRival(survey, silo))];
-        bool haveAllExited = Array.TrueForAll(rivals, silo => survey.Exited.Contains(silo) && !survey.Responses.ContainsKey(silo));
-        return haveAllExited && survey.Members.All(survey.Responses.ContainsKey) ? [] : rivals;
-    }
-
-    /// <summary>A listed silo takes a refusing address for a process that is restarting, which must not stop the healthy ones.</summary>
-    private bool MayBeRival(RecoverySurvey survey, string silo) => survey.Responses.TryGetValue(silo, out SurveyedSilo? other)
-        ? other.Set?.Number > survey.Responses[own].Set?.Number
-        : !survey.Listed.Contains(own) || survey.Silent.Contains(silo);
+    private bool HaveOthersAgreed(RecoverySurvey survey) => survey.Responses
+        .All(silo => silo.Key == own || silo.Value.Set is null || silo.Value.State?.AgreedSet == Set.Number);
 }

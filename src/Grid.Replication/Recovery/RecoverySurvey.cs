@@ -20,39 +20,20 @@ internal sealed record RecoveryState(long AgreedSet, bool KnowsCluster, long Hig
 /// <param name="VotesIn">The number of the set in which it votes or last voted; 0 if none.</param>
 /// <param name="IsLeaving">Whether it is stopping or holds no data, so that it renews the metadata only if no other member can.</param>
 /// <param name="State">Its part in the recovery, or null if it takes none.</param>
-internal sealed record SurveyedSilo(Guid VoterId, VoterSet? Set, long VotesIn, bool IsLeaving, RecoveryState? State);
-
-/// <summary>The result of one round of handshakes with the voters, the members and the addresses that DNS lists.</summary>
-internal sealed record RecoverySurvey
+/// <param name="IsForeign">Whether it belongs to another cluster.</param>
+internal sealed record SurveyedSilo(Guid VoterId, VoterSet? Set, long VotesIn, bool IsLeaving, RecoveryState? State, bool IsForeign = false)
 {
-    /// <summary>The newest voter set that this silo knows.</summary>
-    public required VoterSet Set { get; init; }
-
-    /// <summary>The responses by address, including this silo's own.</summary>
-    public required IReadOnlyDictionary<string, SurveyedSilo> Responses { get; init; }
-
-    /// <summary>The addresses that refuse connections. A firewall can do that too.</summary>
-    public required IReadOnlyCollection<string> Refusing { get; init; }
-
-    /// <summary>The addresses that neither accept nor refuse connections.</summary>
-    public required IReadOnlyCollection<string> Silent { get; init; }
-
-    /// <summary>The addresses of the members that have not been declared dead.</summary>
-    public required IReadOnlyCollection<string> Members { get; init; }
-
-    /// <summary>The addresses at which all members have been declared dead.</summary>
-    public required IReadOnlyCollection<string> Dead { get; init; }
-
-    /// <summary>The addresses whose last members have stopped in order.</summary>
-    public IReadOnlyCollection<string> Exited { get; init; } = [];
-
-    /// <summary>The last answer of DNS. It is empty unless the cluster has a DNS name, and may recover without proof.</summary>
-    public required IReadOnlyCollection<string> Listed { get; init; }
-
-    /// <summary>Whether the last lookup has failed, so that <see cref="Listed"/> may be outdated.</summary>
-    public required bool HasLookupFailed { get; init; }
-
-    /// <summary>The newest voter set that this silo or a responding one knows.</summary>
-    public VoterSet NewestSet =>
-        Responses.Values.Select(static silo => silo.Set).Append(Set).OfType<VoterSet>().MaxBy(static set => set.Number)!;
+    /// <summary>Whether it has only just started, and may still find a quorum that the surveying silo doesn't know.</summary>
+    public bool IsSearching => Set is null && !IsForeign && State?.AgreedSet != RecoveryState.AnySet;
 }
+
+/// <summary>The result of one round of handshakes with the voters and the members.</summary>
+/// <param name="Responses">The responses by address, including this silo's own.</param>
+/// <param name="Vacant">The addresses at which no process listens, by <see cref="Suspension.ExitEvidence"/>.</param>
+/// <param name="Members">The address of each member that has not been declared dead, by the member's unique name.</param>
+/// <param name="Dead">The addresses at which all members have been declared dead.</param>
+internal sealed record RecoverySurvey(
+    IReadOnlyDictionary<string, SurveyedSilo> Responses,
+    IReadOnlyCollection<string> Vacant,
+    IReadOnlyDictionary<string, string> Members,
+    IReadOnlyCollection<string> Dead);

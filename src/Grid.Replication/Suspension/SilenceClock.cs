@@ -53,6 +53,13 @@ internal sealed class SilenceClock
         }
     }
 
+    /// <summary>Counts a silo as silent for at least the given time, until it responds.</summary>
+    public void Raise(string silo, long silenceMs, long nowMs)
+    {
+        lock (_lock)
+            _silentSinceMs[silo] = Math.Min(_silentSinceMs.GetValueOrDefault(silo, long.MaxValue), RunningMs(nowMs) - silenceMs);
+    }
+
     /// <summary>Returns whether a silo has not responded since the last round.</summary>
     public bool IsUnanswered(string silo)
     {

@@ -70,10 +70,6 @@ internal interface IGridSiloService : IGrainService
     [Alias("DecideIndexTrial")]
     ValueTask<bool> DecideIndexTrialAsync(string keyspace, string name);
 
-    /// <summary>Returns whether another silo's port refuses connections from this silo.</summary>
-    [Alias("IsGone")]
-    ValueTask<bool> IsGoneAsync(SiloAddress silo);
-
     /// <summary>Returns the silos that this silo agrees to suspend.</summary>
     /// <param name="silos">The candidates.</param>
     /// <param name="version">The version of the suspensions that the decision would replace.</param>

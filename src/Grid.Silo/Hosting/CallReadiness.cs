@@ -1,4 +1,5 @@
 using Grid.Client;
+using Grid.Replication.Suspension;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;

@@ -3,6 +3,7 @@ using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Consensus;
 using Grid.Replication.Recovery;
+using Grid.Replication.Suspension;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
@@ -14,8 +15,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Silo.Operators;
 
-/// <summary>Runs the <see cref="CacheRecovery"/> of a cache without disks: renews its metadata, and fences this silo.</summary>
-/// <remarks>It contacts no silo while all members respond and DNS lists no others.</remarks>
+/// <summary>Runs the <see cref="CacheRecovery"/> of a cache without disks, and fences this silo while it is cut off.</summary>
+/// <remarks>It contacts no silo while all members respond.</remarks>
 internal sealed partial class CacheHealer(
     IServiceProvider services,
     SiloMembership membership,
@@ -26,16 +27,12 @@ internal sealed partial class CacheHealer(
     ClusterBootstrap bootstrap,
     CacheRestart restart,
     CopyHost host,
-    IMembershipTable table,
     GridSettings settings,
     TimeProvider time,
     ILogger<CacheHealer> logger,
     RegisterNode? node = null,
     VoterStatus? voters = null) : SiloLoop
 {
-    private const string Outnumbered =
-        "addresses of the seeds' DNS name are unreachable, and may continue without this silo, as they are the majority or DNS is failing";
-
     private const string CutOff = "it reaches neither all other silos nor the cluster metadata, so the others may continue without it";
 
     /// <summary>A silo that has found its cluster is usually active within this time.</summary>
@@ -45,7 +42,6 @@ internal sealed partial class CacheHealer(
 
     private long _agreedSet;
     private long _highestEpoch;
-    private volatile bool _isOutnumbered;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -71,10 +67,8 @@ internal sealed partial class CacheHealer(
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            bool isCutOff = heartbeat.LongestSilenceMs >= limits.SuspendMs + CacheRecovery.FenceMs
-                && suspicions.SuspensionsAgeMs >= CacheRecovery.FenceMs
-                && !role.Ended.IsCancellationRequested;
-            string? fence = _isOutnumbered ? Outnumbered : isCutOff ? CutOff : null;
+            bool isCutOff = CacheLoss.IsCutOff(heartbeat.LongestSilenceMs, suspicions.SuspensionsAgeMs, limits);
+            string? fence = isCutOff && !role.Ended.IsCancellationRequested ? CutOff : null;
             if (fence is null && role.Fence is not null && !await IsStillMemberAsync())
                 continue;
             if (fence is not null && role.Fence is null)
@@ -102,8 +96,8 @@ internal sealed partial class CacheHealer(
 
     private async Task RecoverAsync(RegisterNode own, CancellationToken stopping)
     {
-        CacheRecovery recovery = new(own.Settings.Address.ToString());
-        RecoverySurveyor surveyor = new(own, settings.Current.RecoverUnattended ? own.Settings.ServiceName : null);
+        CacheRecovery? recovery = null;
+        RecoverySurveyor surveyor = new(own);
         own.Recovery = () => new RecoveryState(
             own is { Set: null, WaitsForQuorum: true } ? RecoveryState.AnySet : Volatile.Read(ref _agreedSet),
             bootstrap.Known is not null,
@@ -118,84 +112,47 @@ internal sealed partial class CacheHealer(
                 continue;
             }
 
-            await surveyor.ResolveAsync(stopping);
-            if (recovery.IsCalm && !SuspectsLoss(surveyor.Listed, foundAtMs))
+            recovery ??= new CacheRecovery(own.Settings.Address.ToString(), set);
+            if (recovery.HasQuorum && !SuspectsLoss(foundAtMs))
                 continue;
-            RecoverySurvey survey = await surveyor.SurveyAsync(set, membership.Current.Members, membership.IsDataless, stopping);
-            RenewalBasis basis = recovery.Observe(survey with { Exited = await FindExitedAsync(survey, stopping) }, time.NowMs);
-            if (recovery.DueRaise != EpochRaise.None)
-                RaiseEpochs(recovery.DueRaise, set.Renewals);
+            recovery.Learn(own.NewestSet);
+            recovery.Learn(own.Successor);
+            bool mustRenew = recovery.Observe(await surveyor.SurveyAsync(recovery.Set, membership.Current.Members, stopping));
+            if (recovery.MustRaiseEpochs)
+                RaiseEpochs();
             Volatile.Write(ref _agreedSet, recovery.AgreedSet);
-            _isOutnumbered = recovery.IsOutnumbered;
 
             // A silo without data renews only for a silo of the same cache that holds data and can take over the vote.
             bool hasDataSilo = surveyor.Handshakes.Values
                 .Any(silo => silo is { IsDataless: false, Recovery: not null } && !own.IsForeign(silo));
-            if (basis != RenewalBasis.None && hasDataSilo)
-                await RenewAsync(own, survey.NewestSet, surveyor.Handshakes, basis);
+            if (mustRenew && hasDataSilo)
+                await RenewAsync(own, recovery.Set, surveyor.Handshakes);
         }
     }
 
-    private bool SuspectsLoss(string[] listed, long foundAtMs)
-    {
-        IReadOnlyList<string> joined = membership.Current.Joined;
-        if (!joined.Contains(membership.Local))
-            return time.NowMs - foundAtMs >= JoinMs;
-        return heartbeat.LongestSilenceMs >= limits.SuspendMs
-            || voters is { IsQuorumLost: true }
-            || membership.Current.MissingData is not null
-            || listed.Except(joined.Select(static silo => SiloAddress.FromParsableString(silo).Endpoint.ToString())).Any();
-    }
-
-    /// <summary>Reads the table only if all members respond, because the read would otherwise delay the fence.</summary>
-    private async Task<string[]> FindExitedAsync(RecoverySurvey survey, CancellationToken stopping)
-    {
-        if (!survey.Members.All(survey.Responses.ContainsKey) || survey.Listed.All(survey.Responses.ContainsKey))
-            return [];
-        try
-        {
-            MembershipTableData rows = await table.ReadAllAsync(stopping).WaitAsync(Period, time, stopping);
-            return
-            [
-                .. rows.Members.Select(static row => row.Item1.SiloAddress)
-                    .GroupBy(static silo => silo.Endpoint.ToString())
-                    .Where(address => address.All(silo => CacheRestart.HasExited(silo, rows)))
-                    .Select(static address => address.Key),
-            ];
-        }
-        catch (Exception failure) when (!stopping.IsCancellationRequested)
-        {
-            // Each storage provider has its own exception types.
-            LogNotRead(failure.Message);
-            return [];
-        }
-    }
-
-    private long FindHighestEpoch() => host.All.Select(static hosted => hosted.Use(static copy => copy.EpochSeen)).DefaultIfEmpty().Max();
+    private bool SuspectsLoss(long foundAtMs) => membership.Current.Joined.Contains(membership.Local)
+        ? heartbeat.LongestSilenceMs >= limits.SuspendMs || voters is { IsQuorumLost: true } || membership.Current.MissingData is not null
+        : time.NowMs - foundAtMs >= JoinMs;
 
     /// <summary>A primary steps down when its copy has seen a higher epoch, and the next takeover begins above that.</summary>
-    private void RaiseEpochs(EpochRaise raise, long renewals)
+    private void RaiseEpochs()
     {
-        long clockEpoch = CacheOrigin.At(time.GetUtcNow()).Epoch;
-        long highestEpoch = FindHighestEpoch();
+        long highestEpoch = 0;
         foreach (HostedCopy hosted in host.All)
         {
-            hosted.Use(copy =>
+            highestEpoch = Math.Max(highestEpoch, hosted.Use(static copy =>
             {
-                copy.Observe(CacheRecovery.Raise(raise, copy.EpochSeen, highestEpoch, clockEpoch, renewals), 0);
-                return true;
-            });
+                copy.Observe(copy.EpochSeen + CacheRecovery.EpochMargin, 0);
+                return copy.EpochSeen;
+            }));
         }
 
-        Volatile.Write(ref _highestEpoch, FindHighestEpoch());
+        Volatile.Write(ref _highestEpoch, highestEpoch);
     }
 
-    private async Task RenewAsync(RegisterNode own, VoterSet last, Dictionary<string, VoterHandshake> responses, RenewalBasis basis)
+    private async Task RenewAsync(RegisterNode own, VoterSet last, Dictionary<string, VoterHandshake> responses)
     {
-        if (basis == RenewalBasis.Proof)
-            LogProof(last);
-        else
-            LogMajority(last);
+        LogProof(last);
         VoterHandshake[] members = [.. responses.Values.Where(own.IsMember)];
         long highestEpoch = members.Select(static silo => silo.Recovery?.HighestEpoch ?? 0).Append(Volatile.Read(ref _highestEpoch)).Max();
         long renewals = CacheRecovery.RenewalsAbove(highestEpoch, CacheOrigin.At(time.GetUtcNow()).Epoch);
@@ -209,18 +166,13 @@ internal sealed partial class CacheHealer(
         restart.OnRenewed();
         await IsStillMemberAsync();
 
-        // A member that doesn't respond has exited if there is proof, and is otherwise overruled.
+        // By the proof, a member that doesn't respond has exited.
         bool IsLost(SiloAddress silo) => responses.GetValueOrDefault(silo.Endpoint.ToString()) is not { } there || !own.IsMember(there);
     }
 
     [LoggerMessage(EventId = 2320, Level = LogLevel.Warning,
         Message = "Renewing the metadata of the cache, because too many of its voters have stopped: {Set}")]
     private partial void LogProof(VoterSet set);
-
-    [LoggerMessage(EventId = 2321, Level = LogLevel.Warning,
-        Message = "Renewing the metadata of the cache without the unreachable silos, as most addresses of its DNS name agree " +
-            "(Grid:RecoverUnattended): {Set}")]
-    private partial void LogMajority(VoterSet set);
 
     [LoggerMessage(EventId = 2322, Level = LogLevel.Warning, Message = "Failed to renew the metadata of the cache; retrying: {Reason}")]
     private partial void LogNotRenewed(string reason);

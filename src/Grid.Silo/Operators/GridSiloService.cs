@@ -138,8 +138,6 @@ internal sealed class GridSiloService(
 
     public ValueTask<PairAnswer> ReplicateAsync(BatchBundle items) => replicas.TakeAsync(items);
 
-    public ValueTask<bool> IsGoneAsync(SiloAddress silo) => new(CrashDetector.IsGoneAsync(silo, SiloAddress.FromParsableString(host.Silo)));
-
     public ValueTask<string[]> FindSilentAsync(string[] silos, long version) => new(suspicions.FindSilent(silos, version));
 
     public ValueTask<bool[]> GrantAsync(LeaseCall[] requests) => new(ControlResponder.Grant(host, requests, time));

@@ -17,6 +17,8 @@ namespace Grid.Silo.Pairs;
 /// </summary>
 internal sealed class SiloConnector(IServiceProvider services, SiloMembership membership, TimeProvider time)
 {
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
+
     private ConnectionDelegate? _pipeline;
 
     /// <summary>Returns whether this silo opens the duplex connection that it shares with another one.</summary>
@@ -39,6 +41,25 @@ internal sealed class SiloConnector(IServiceProvider services, SiloMembership me
             IsFallback = !OpensDuplex(silo),
         };
         return await opener.OpenAsync(context, _pipeline).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns whether a silo completes a handshake on a new connection. No proxy and no successor at its address can.</summary>
+    public async Task<bool> RespondsAsync(string silo, CancellationToken cancellation)
+    {
+        using CancellationTokenSource timeout = new(ResponseTimeout, time);
+        using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        try
+        {
+            RequestConnection? connection =
+                await ConnectAsync(silo, lane: null, deadline.Token).WaitAsync(deadline.Token).ConfigureAwait(false);
+            connection?.Close(new IOException("The handshake is complete."));
+            return connection is not null;
+        }
+        catch (Exception) when (!cancellation.IsCancellationRequested)
+        {
+            // Each transport and each connection middleware has its own exception types.
+            return false;
+        }
     }
 
     /// <summary>Connects with the silo's transport, which is a socket unless it was replaced, such as by the in-process one.</summary>

@@ -5,6 +5,7 @@ using Grid.Node.FullSync;
 using Grid.Node.Time;
 using Grid.Replication.Demotion;
 using Grid.Replication.Replica;
+using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;

@@ -1,5 +1,6 @@
 using Grid.Node.Time;
 using Grid.Replication.Demotion;
+using Grid.Replication.Suspension;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Grid.Silo.Time;
@@ -15,7 +16,7 @@ internal static class SuspensionServices
 {
     public static void AddGridSuspension(this IServiceCollection services)
     {
-        services.AddSingleton(static provider => SilenceLimits.Of(
+        services.AddSingleton(static provider => SilenceSettings.ToLimits(
             provider.GetRequiredService<IOptions<GridOptions>>().Value,
             provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value));
         services.TryAddSingleton<HeartbeatTimes>();

@@ -9,6 +9,7 @@ using Grid.Replication.Takeover;
 using Grid.Silo.Events;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
+using Grid.Silo.Pairs;
 using Grid.Silo.Requests;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
@@ -31,6 +32,7 @@ internal sealed partial class CacheRestart(
     CopyHost host,
     PrimaryMap primaries,
     IMembershipTable table,
+    SiloConnector connector,
     SiloRole role,
     GridSettings settings,
     EventRing events,
@@ -53,13 +55,6 @@ internal sealed partial class CacheRestart(
     /// <summary>The number of renewals of the metadata. After one, a record can be missing or outdated.</summary>
     private long Renewals => settings.Current.IsMemoryCache ? node?.Set?.Renewals ?? 0 : 0;
 
-    /// <summary>Returns whether a silo has recorded its own exit, or has a successor at its address.</summary>
-    /// <remarks>A missing row counts too, because Orleans removes only the rows of silos that died long ago.</remarks>
-    internal static bool HasExited(SiloAddress silo, MembershipTableData members) =>
-        members.TryGet(silo)?.Item1 is not { } row
-        || (row.Status == SiloStatus.Dead && row.SuspectTimes?.Exists(vote => vote.Item1.Equals(silo)) is true)
-        || members.Members.Any(member => member.Item1.SiloAddress.IsSuccessorOf(silo));
-
     /// <summary>Records that this silo has renewed the metadata.</summary>
     public void OnRenewed() => Volatile.Write(ref _renewedAtMs, time.NowMs);
 
@@ -76,6 +71,13 @@ internal sealed partial class CacheRestart(
         }
     }
 
+    /// <summary>Returns whether a silo has recorded its own exit, or has a successor at its address.</summary>
+    /// <remarks>A missing row counts too, because Orleans removes only the rows of silos that died long ago.</remarks>
+    private static bool HasExited(SiloAddress silo, MembershipTableData members) =>
+        members.TryGet(silo)?.Item1 is not { } row
+        || (row.Status == SiloStatus.Dead && row.SuspectTimes?.Exists(vote => vote.Item1.Equals(silo)) is true)
+        || members.Members.Any(member => member.Item1.SiloAddress.IsSuccessorOf(silo));
+
     private int[] FindUnavailable() => time.NowMs - Volatile.Read(ref _renewedAtMs) < RenewalMs
         ? [.. Enumerable.Range(0, settings.Current.ShardCount).Where(shard => primaries.SiloOf(shard) is null)]
         : [.. supervisor.Problems.Select(static shard => shard.Key)];
@@ -86,14 +88,16 @@ internal sealed partial class CacheRestart(
         {
             if (await FindLostAsync(shard) is not { } lost)
                 return;
-            bool haveStopped = await HaveStoppedAsync(lost.Record, stopping);
-            if (!haveStopped && !settings.Current.RecoversWithoutProof)
+            HolderState[] holders = await InspectAsync(lost.Record, stopping);
+            if (!CacheLoss.MayRestart(holders, settings.Current.RecoversWithoutProof))
                 return;
 
-            // A firewall can also refuse connections, so wait until a primary behind it has lost its lease, or has fenced itself.
+            // Wait until the last primary has lost its lease, or has fenced itself. A partition can end meanwhile.
+            bool areGone = Array.TrueForAll(holders, static holder => holder == HolderState.Gone);
             int waitMs = TakeoverPlan.WaitBeforeAnewMs(settings.Current.LeaseMs, settings.Current.ReplicaTimeoutMs);
-            await Task.Delay(TimeSpan.FromMilliseconds(haveStopped ? waitMs : waitMs + CacheRecovery.FenceMs), time, stopping);
-            await RestartAsync(shard, lost);
+            await Task.Delay(TimeSpan.FromMilliseconds(areGone ? waitMs : waitMs + CacheLoss.FenceMs), time, stopping);
+            if (areGone || CacheLoss.MayRestart(await InspectAsync(lost.Record, stopping), areSilosFenced: true))
+                await RestartAsync(shard, lost);
         }
         catch (Exception failure) when (!stopping.IsCancellationRequested)
         {
@@ -110,18 +114,18 @@ internal sealed partial class CacheRestart(
         return await polls.DecideLossAsync(shard) is ({ Obstacle: null }, var stored) ? stored : null;
     }
 
-    private async Task<bool> HaveStoppedAsync(ShardRecord record, CancellationToken stopping)
+    private async Task<HolderState[]> InspectAsync(ShardRecord record, CancellationToken stopping)
     {
         MembershipTableData members = await table.ReadAllAsync(stopping).WaitAsync(StoreAttempt.TimeMax, stopping);
-        foreach (SiloAddress silo in record.InSync.Select(static copy => SiloAddress.FromParsableString(copy.Silo)))
+        return await Task.WhenAll(record.InSync.Select(async copy =>
         {
-            // A renewal can leave an outdated record that names a member. That member has ended its primaries, and has been polled.
-            bool isPolled = Renewals > 0 && members.TryGet(silo)?.Item1.Status == SiloStatus.Active;
-            if (!isPolled && !HasExited(silo, members) && !await ClosedPorts.RefusesAsync(silo.Endpoint, stopping))
-                return false;
-        }
-
-        return true;
+            // An active silo has been polled, and has no such copy. A renewal can leave an outdated record that names one.
+            SiloAddress silo = SiloAddress.FromParsableString(copy.Silo);
+            bool isPolled = members.TryGet(silo)?.Item1.Status == SiloStatus.Active;
+            if (isPolled || HasExited(silo, members) || await ClosedPorts.IsVacantAsync(silo.Endpoint, stopping))
+                return HolderState.Gone;
+            return await connector.RespondsAsync(copy.Silo, stopping) ? HolderState.Responding : HolderState.Unreachable;
+        }));
     }
 
     private async Task RestartAsync(int shard, StoredRecord lost)

@@ -235,7 +235,7 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
         services.AddSingleton(Options.Create(new Grid.Client.GridClientOptions()));
         services.AddKeyedSingleton<IGrainStorage>(_cluster.Options.RecordStorage, registers);
         services.AddSingleton(new EventRing(Silo.Name, time));
-        services.AddSingleton(SilenceLimits.Of(_cluster.Options, new ClusterMembershipOptions()));
+        services.AddSingleton(SilenceSettings.ToLimits(_cluster.Options, new ClusterMembershipOptions()));
         services.AddSingleton(NamedCalls.Of<ILocalShards>(NotSimulated)).AddSingleton(NamedCalls.Of<ISiloConnections>(NotSimulated));
         services.AddSingleton(Lanes.One).AddSingleton(static _ => new SocketLoops(Lanes.One, static _ => { }));
         services.AddSingleton(_ => (Silo.Pairs ?? new SimPairs(Silo)).Sender);

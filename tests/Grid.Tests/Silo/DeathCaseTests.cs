@@ -1,4 +1,5 @@
 using System.Net;
+using Grid.Replication.Suspension;
 using Grid.Silo;
 using Grid.Silo.Membership.Peers;
 using Orleans.Configuration;
@@ -10,7 +11,7 @@ namespace Grid.Tests.Silo;
 public sealed class DeathCaseTests
 {
     private static readonly ClusterMembershipOptions Orleans = new() { IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5) };
-    private static readonly SilenceLimits Limits = SilenceLimits.Of(new GridOptions(), Orleans);
+    private static readonly SilenceLimits Limits = SilenceSettings.ToLimits(new GridOptions(), Orleans);
     private static readonly DeathCase Expired = new() { SilenceMs = 31_300, TableSilenceMs = 31_300, IsSuspendedByQuorum = true };
 
     [Fact]
@@ -66,7 +67,7 @@ public sealed class DeathCaseTests
     public void Explicit_settings_keep_their_effect(int probeMs, int maxPauseMs, int? orleansProbeMs, long suspendMs, long deathMs)
     {
         ClusterMembershipOptions orleans = orleansProbeMs is { } ms ? new() { ProbeTimeout = TimeSpan.FromMilliseconds(ms) } : new();
-        SilenceLimits limits = SilenceLimits.Of(new GridOptions { ProbeTimeoutMs = probeMs, MaxPauseMs = maxPauseMs }, orleans);
+        SilenceLimits limits = SilenceSettings.ToLimits(new GridOptions { ProbeTimeoutMs = probeMs, MaxPauseMs = maxPauseMs }, orleans);
         Assert.Equal((suspendMs, deathMs), (limits.SuspendMs, limits.DeathMs));
     }
 

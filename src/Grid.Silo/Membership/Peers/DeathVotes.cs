@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Grid.Node.Time;
+using Grid.Replication.Suspension;
 using Grid.Silo.Time;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -57,8 +58,6 @@ internal sealed partial class DeathVotes(
             SiloAddress address = SiloAddress.FromParsableString(silo);
             if (checkPort)
                 await Task.WhenAny(CheckPortAsync(silo, address), Task.Delay(PortWait, time, cancellation)).ConfigureAwait(false);
-            else
-                suspicions.NotePort(silo, refuses: false);
             return suspicions.WhyNotDead(silo) is null
                 && await VoteAsync(table, address, cancellation).WaitAsync(TableTimeout, time, cancellation).ConfigureAwait(false);
         }
@@ -111,7 +110,11 @@ internal sealed partial class DeathVotes(
     {
         return _portChecks.TryGetValue(silo, out Task? check) && !check.IsCompleted ? check : _portChecks[silo] = RunAsync();
 
-        async Task RunAsync() => suspicions.NotePort(silo, await CrashDetector.IsGoneAsync(address, _own).ConfigureAwait(false));
+        async Task RunAsync()
+        {
+            if (ExitEvidence.IsProof(await CrashDetector.CheckPortAsync(address, _own).ConfigureAwait(false)))
+                suspicions.OnExited(silo);
+        }
     }
 
     /// <summary>The table version makes the decision atomic: the write fails if any row has changed since the votes were counted.</summary>

@@ -1,4 +1,5 @@
 using Grid.Consensus;
+using Grid.Replication.Suspension;
 using Grid.Silo.Contracts;
 using Microsoft.Extensions.Logging;
 
@@ -17,12 +18,13 @@ internal sealed partial class JoinCheck(
     IGridSiloServiceClient silos,
     SiloFactsCache siloFacts,
     DeathVotes votes,
+    Suspicions suspicions,
     SilenceLimits limits,
     TimeProvider time,
     ILogger<JoinCheck> logger,
     ExcludedSilos excluded,
     ICopyHolders? holders = null,
-    RegisterSettings? embeddedStore = null) : ILifecycleParticipant<ISiloLifecycle>
+    RegisterNode? embeddedStore = null) : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
@@ -72,10 +74,26 @@ internal sealed partial class JoinCheck(
             }
 
             foreach (string silo in silent.Except(settled))
-                await votes.ConsiderAsync(silo, checkPort: true, cancellation).ConfigureAwait(false);
+                await ConsiderAsync(silo, cancellation).ConfigureAwait(false);
             await Task.Delay(RetryDelay, time, cancellation).ConfigureAwait(false);
-            await ((Task)membership.RefreshAsync(Timeout)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await RefreshAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private Task<bool> ConsiderAsync(string silo, CancellationToken cancellation)
+    {
+        if (embeddedStore?.HasMovedFrom(SiloAddress.FromParsableString(silo).Endpoint) is true)
+            suspicions.OnExited(silo);
+        return votes.ConsiderAsync(silo, checkPort: true, cancellation);
+    }
+
+    /// <summary>The embedded store returns heartbeats only to silos that send one, so the running members would look stale.</summary>
+    private async Task RefreshAsync(CancellationToken cancellation)
+    {
+        if (embeddedStore?.Set is { } voters)
+            await embeddedStore.Peers.FetchHeartbeatsAsync(voters, cancellation).ConfigureAwait(false);
+        await membership.RefreshAsync(Timeout).ConfigureAwait(false);
+        suspicions.OnStoreRead();
     }
 
     /// <exception cref="OrleansConfigurationException">The silo's release is too old.</exception>

@@ -93,6 +93,13 @@ internal sealed partial class PeerHeartbeat(
     /// <summary>Returns how long a silo has left heartbeats unanswered while this silo was running.</summary>
     public long SilenceMs(string silo) => _silence.SilenceMs(silo, time.NowMs);
 
+    /// <summary>Records that a silo's port refuses connections, which counts as the given silence until the silo responds.</summary>
+    public void OnRefused(string silo, long silenceMs)
+    {
+        Note(silo, LastOf(silo) with { WasRefused = true });
+        _silence.Raise(silo, silenceMs, time.NowMs);
+    }
+
     /// <summary>Returns whether a silo has answered one of the latest heartbeats.</summary>
     public bool IsResponsive(string silo) =>
         time.NowMs - LastOf(silo).AnsweredAtMs < Period.TotalMilliseconds + settings.Current.ProbeTimeoutMs;

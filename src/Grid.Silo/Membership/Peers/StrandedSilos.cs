@@ -22,6 +22,7 @@ internal sealed partial class StrandedSilos(
     IServiceProvider services,
     IGridSiloServiceClient silos,
     SiloFactsCache siloFacts,
+    Suspicions suspicions,
     SilenceLimits limits,
     IOptions<ClusterMembershipOptions> orleans,
     TimeProvider time,
@@ -93,21 +94,27 @@ internal sealed partial class StrandedSilos(
     private async Task JudgeAsync(string silo)
     {
         SiloAddress address = SiloAddress.FromParsableString(silo);
-        bool isGone = await CrashDetector.IsGoneAsync(address, SiloAddress.FromParsableString(membership.Local)).ConfigureAwait(false);
+        SiloMembership.View view = await membership.RefreshAsync(TableTimeout).ConfigureAwait(false);
+        suspicions.OnStoreRead();
+        if (!view.Active.Contains(membership.Local) || !FindInactive().Contains(silo))
+            return;
+        SiloStatus status = cluster.CurrentSnapshot.GetSiloStatus(address);
+
+        // A longer check of an unreachable machine would interrupt the reads of the store.
+        using CancellationTokenSource portTimeout = new(Period, time);
+        SiloAddress own = SiloAddress.FromParsableString(membership.Local);
+        PortState port = await CrashDetector.CheckPortAsync(address, own, portTimeout.Token).ConfigureAwait(false);
 
         // Without facts about the other silo, assume that it is debugged if this one is: developers debug all silos together.
         DeathCase evidence = new()
         {
             SilenceMs = _silence.SilenceMs(silo, time.NowMs),
-            RefusesConnections = isGone,
+            QuorumMs = suspicions.QuorumMs,
+            HasExited = ExitEvidence.IsProof(port, hasAnnouncedExit: status is SiloStatus.ShuttingDown or SiloStatus.Stopping),
             IsDebugged = (siloFacts.Find(silo) ?? siloFacts.Own).IsDebugged,
         };
         if (evidence.SilenceObjection(limits) is not null)
             return;
-        SiloMembership.View view = await membership.RefreshAsync(Period).ConfigureAwait(false);
-        if (!view.Active.Contains(membership.Local) || !FindInactive().Contains(silo))
-            return;
-        SiloStatus status = cluster.CurrentSnapshot.GetSiloStatus(address);
         LogStranded(silo, status, evidence.SilenceMs);
         using CancellationTokenSource timeout = new(TableTimeout, time);
         await DeclareDeadAsync(address, timeout.Token).ConfigureAwait(false);

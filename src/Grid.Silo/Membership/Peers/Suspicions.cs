@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Grid.Node.Time;
 using Grid.Replication.Demotion;
+using Grid.Replication.Suspension;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -32,7 +33,8 @@ internal sealed partial class Suspicions(
 
     private readonly ConcurrentDictionary<string, long> _joinedSinceMs = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, bool> _gone = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, bool> _refuses = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> _exited = new(StringComparer.Ordinal);
+    private readonly QuorumClock _quorum = new();
     private long _suspensionsReadAtMs = long.MinValue / 2;
     private bool _hasJoined;
 
@@ -42,14 +44,24 @@ internal sealed partial class Suspicions(
     /// <summary>The time since this silo last read the suspensions, which it does while any silo is silent.</summary>
     public long SuspensionsAgeMs => time.NowMs - Volatile.Read(ref _suspensionsReadAtMs);
 
+    /// <inheritdoc cref="DeathCase.QuorumMs"/>
+    public long QuorumMs => _quorum.ElapsedMs(time.NowMs);
+
     /// <summary>Records that a silo is known to be gone, so that no grace period applies.</summary>
     public void OnGone(string silo) => _gone[silo] = true;
 
-    /// <summary>Records whether the latest check found a silo's port closed.</summary>
-    public void NotePort(string silo, bool refuses) => _refuses[silo] = refuses;
+    /// <summary>Records proof that a silo's process has exited.</summary>
+    public void OnExited(string silo) => _exited[silo] = true;
+
+    /// <summary>Records a successful read of the metadata store. A silo that awaits another one's death must read it regularly.</summary>
+    public void OnStoreRead() => _quorum.OnRead(time.NowMs);
 
     /// <summary>Records that the membership view has the suspensions that were stored at the given time, or later ones.</summary>
-    public void OnSuspensionsRead(long atMs) => Volatile.Write(ref _suspensionsReadAtMs, atMs);
+    public void OnSuspensionsRead(long atMs)
+    {
+        Volatile.Write(ref _suspensionsReadAtMs, atMs);
+        OnStoreRead();
+    }
 
     /// <summary>Returns whether this silo confirms that another silo should be suspended.</summary>
     /// <param name="silo">The other silo.</param>
@@ -78,7 +90,7 @@ internal sealed partial class Suspicions(
         SiloMembership.View view = membership.Current;
         if (!view.Joined.Contains(silo) || _gone.ContainsKey(silo))
             return null;
-        DeathCase evidence = new() { TableSilenceMs = TableSilenceMs(silo), RefusesConnections = _refuses.GetValueOrDefault(silo) };
+        DeathCase evidence = new() { TableSilenceMs = TableSilenceMs(silo), QuorumMs = QuorumMs, HasExited = _exited.ContainsKey(silo) };
         if (!Volatile.Read(ref _hasJoined))
         {
             // Without facts about the other silo, assume that it is debugged if this one is: developers debug all silos together.
@@ -126,8 +138,8 @@ internal sealed partial class Suspicions(
                 _joinedSinceMs.TryAdd(silo, sinceMs);
             foreach (string left in _joinedSinceMs.Keys.Except(view.Joined))
                 _joinedSinceMs.TryRemove(left, out long _);
-            foreach (string left in _refuses.Keys.Except(view.Joined))
-                _refuses.TryRemove(left, out bool _);
+            foreach (string left in _exited.Keys.Except(view.Joined))
+                _exited.TryRemove(left, out bool _);
             foreach (string left in _gone.Keys.Except(view.Alive))
                 _gone.TryRemove(left, out bool _);
             sinceMs = time.NowMs;

@@ -82,8 +82,8 @@ internal sealed partial class VoterSupervisor(
 
     protected override Task RunAsync(CancellationToken stopping)
     {
-        if (node.Settings.ServiceName is { } name)
-            return RunConcurrentlyAsync(stopping, SuperviseAsync, ending => WatchServiceAsync(name, ending));
+        if (node.Settings.ServiceName is not null)
+            return RunConcurrentlyAsync(stopping, SuperviseAsync, WatchServiceAsync);
         return node.Settings.Silos is [HostPort first, ..] && first.ToString() != node.Settings.Address.ToString()
             ? RunConcurrentlyAsync(stopping, SuperviseAsync, ending => WatchFirstSeedAsync(first, ending))
             : SuperviseAsync(stopping);
@@ -107,18 +107,15 @@ internal sealed partial class VoterSupervisor(
     }
 
     /// <summary>Keeps contacting the name's addresses, because a silo whose DNS answer omits this cluster could bootstrap.</summary>
-    private async Task WatchServiceAsync(HostPort name, CancellationToken stopping)
+    private async Task WatchServiceAsync(CancellationToken stopping)
     {
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
-        HostLookup lookup = new(node.Settings.Resolve);
-        IPAddress[] listed = [];
+        List<IPEndPoint> listed = [];
         for (int tick = 0; await timer.WaitForNextTickAsync(stopping); tick++)
         {
             if (tick % ResolveEvery == 0)
-                listed = (await lookup.ResolveAsync(name.Host, stopping)).Addresses;
+                listed = await node.ResolveSeedsAsync(stopping);
             await Task.WhenAll(listed
-                .Select(address => new IPEndPoint(address, name.Port))
-                .Where(silo => !silo.Equals(node.Settings.Address))
                 .Select(static silo => new HostPort(silo.Address.ToString(), silo.Port))
                 .Where(silo => !node.Peers.IsOpen(silo) || tick % SlowProbeInterval == 0)
                 .Select(silo => node.Peers.HandshakeAsync(silo, stopping)));

@@ -1,4 +1,4 @@
-namespace Grid.Consensus;
+namespace Grid.Replication.Consensus;
 
 /// <summary>A silo's part in a <see cref="BootstrapElection"/>, as sent in its handshake.</summary>
 /// <param name="IsCandidate">Whether the silo may bootstrap at the end of its current round.</param>
@@ -117,7 +117,11 @@ internal sealed class BootstrapElection(string own, int expectedSilos)
     private string? FindOpposition(string? rival, string? silent)
     {
         if (silent is not null)
-            return $"{silent} does not respond, and may belong to a running cluster. If it is gone, remove its address from the name";
+        {
+            return $"{silent} does not respond, and may belong to a running cluster that a network policy hides. If it is gone or runs " +
+                "no silo, remove its address from the name";
+        }
+
         if (rival is not null)
             return $"silo {rival} is about to bootstrap it";
         return _isCandidate
