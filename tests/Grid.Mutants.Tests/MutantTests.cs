@@ -7,6 +7,7 @@ using Grid.Tests.Disk.Simulated;
 using Grid.Tests.Following.Simulated;
 using Grid.Tests.Regions.Simulated;
 using Grid.Tests.Simulation;
+using Grid.Tests.Simulation.Network;
 using Xunit;
 using Xunit.Sdk;
 using Xunit.v3;
@@ -49,7 +50,7 @@ public sealed class MutantTests(ITestOutputHelper output)
             "carriers.txt" => ThroughFronts(FaultProfile.Callers),
             "demotion.txt" => new Search(300, typeof(SimulationException), static (seed, _) => new DemotionSimulation(seed).Run()),
             "trial.txt" => new Search(300, typeof(SimulationException), static (seed, _) => new TrialSimulation(seed).Run()),
-            "recovery.txt" => new Search(3000, typeof(SimulationException), static (seed, _) => new RecoverySimulation(seed).Run()),
+            "recovery.txt" => new Search(1000, typeof(SimulationException), static (seed, _) => new NetworkSimulation(seed).Run()),
             "rollbacks.txt" => new Search(100, typeof(FailException), static (seed, _) => new RollbackSimulation((int)seed).Run()),
             _ => Cluster(mutant, RuntimeBug.None),
         };

@@ -4,50 +4,38 @@ using Xunit;
 
 namespace Grid.Core.Tests.Replication;
 
-/// <summary>Tests the rules of a cache's recovery that its simulation doesn't model: orderly exits, and the epochs of lost shards.</summary>
+/// <summary>Tests the rules of a cache's recovery that its simulation doesn't model: silos on one machine, and the epochs of lost shards.</summary>
 public sealed class CacheRecoveryTests
 {
     private const long Clock = 35_000;
 
     [Theory]
-    [InlineData("b,c", "a", false)]
-    [InlineData("b", "a", true)]
-    [InlineData("b,c", "a,unlisted", true)]
-    public void Silos_that_have_stopped_in_order_outnumber_nobody_while_DNS_still_lists_them(string exited, string members, bool isFenced)
+    [InlineData("member", true)]
+    [InlineData("", false)]
+    public void A_closed_port_on_this_machine_accounts_for_a_member(string vacant, bool renews)
     {
-        Voter own = new(Guid.NewGuid(), "a");
-        VoterSet set = VoterSet.First(Guid.NewGuid(), own);
-        RecoverySurvey survey = new()
-        {
-            Set = set,
-            Responses = new Dictionary<string, SurveyedSilo> { ["a"] = new(own.Id, set, set.Number, false, new RecoveryState(0, true)) },
-            Refusing = [],
-            Silent = ["b", "c"],
-            Members = members.Split(','),
-            Dead = ["b", "c"],
-            Exited = exited.Split(','),
-            Listed = ["a", "b", "c"],
-            HasLookupFailed = false,
-        };
-        CacheRecovery recovery = new("a");
+        Voter own = new(Guid.NewGuid(), "own");
+        VoterSet set = VoterSet.First(Guid.NewGuid(), new Voter(Guid.NewGuid(), "voter"));
+        RecoverySurvey survey = new(
+            new Dictionary<string, SurveyedSilo>
+            {
+                ["own"] = new(own.Id, set, VotesIn: 0, IsLeaving: false, new RecoveryState(0, KnowsCluster: true)),
+                ["voter"] = new(Guid.NewGuid(), Set: null, VotesIn: 0, IsLeaving: false, new RecoveryState(RecoveryState.AnySet, false)),
+            },
+            Vacant: [vacant],
+            Members: new Dictionary<string, string> { ["own@1"] = "own", ["voter@1"] = "voter", ["member@1"] = "member" },
+            Dead: []);
 
-        recovery.Observe(survey, 0);
-        recovery.Observe(survey, CacheRecovery.FenceMs);
-
-        Assert.Equal(isFenced, recovery.IsOutnumbered);
+        Assert.Equal(renews, new CacheRecovery("own", set).Observe(survey));
     }
 
     [Fact]
-    public void A_lost_shard_continues_above_all_earlier_fences_and_below_a_side_that_resumes_later()
+    public void A_shard_of_which_nothing_remains_continues_well_above_the_surviving_ones()
     {
-        for (long epoch = Clock, fences = 0; fences < 20; fences++)
+        for (long epoch = Clock; epoch < Clock + 5000; epoch += 37)
         {
-            long agreed = CacheRecovery.Raise(EpochRaise.AboveFailover, epoch, epoch, Clock, renewals: 0);
-            long restarted = CacheRecovery.EpochAfterLoss(epochSeen: 0, Clock, CacheRecovery.RenewalsAbove(agreed, Clock));
-            long resumed = CacheRecovery.Raise(EpochRaise.AboveRenewal, epoch, epoch, Clock, renewals: 0);
-
-            Assert.InRange(restarted, epoch + 500, resumed - 100);
-            epoch = resumed + (37 * fences);
+            long restarted = CacheRecovery.EpochAfterLoss(epochSeen: 0, Clock, CacheRecovery.RenewalsAbove(epoch, Clock));
+            Assert.InRange(restarted, epoch + 500, epoch + 1500);
         }
     }
 }

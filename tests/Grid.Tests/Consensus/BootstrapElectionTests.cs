@@ -1,5 +1,6 @@
 using System.Net;
 using Grid.Consensus;
+using Grid.Replication.Consensus;
 using Xunit;
 
 namespace Grid.Tests.Consensus;
@@ -84,6 +85,15 @@ public sealed class BootstrapElectionTests
         Assert.NotEqual(foreign.Node.Set!.Cluster, Assert.Single(nodes.Select(static node => node.Set!.Cluster).Distinct()));
     }
 
+    [Fact]
+    public async Task The_addresses_of_another_family_do_not_block_the_bootstrap()
+    {
+        await using ListeningNode silo = new() { Resolve = static _ => Task.FromResult((IPAddress[])[IPAddress.Loopback, IPAddress.IPv6Loopback]) };
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await silo.Start(null, [new("silos.test", silo.Endpoint.Port)]).JoinAsync(token).WaitAsync(ListeningNode.Timeout, token);
+        Assert.Equal(silo.Node.Self, Assert.Single(silo.Node.Set!.Voters));
+    }
+
     private sealed record Pod(string Address, long ListedAtMs, long ListensAtMs)
     {
         public BootstrapElection Election { get; } = new(Address, expectedSilos: 1);
@@ -132,18 +142,15 @@ public sealed class BootstrapElectionTests
             while (!own.KnowsCluster)
             {
                 Dictionary<string, ElectionState> responses = [];
-                List<string> vacant = [];
                 foreach (string address in own.Election.BeginRound(Resolve(own, lagMs), _nowMs))
                 {
                     yield return _random.Next(500) == 0 ? _random.Next(2000) : _random.Next(10);
                     Pod? other = _pods.Find(pod => pod.Address == address);
-                    if (other?.ListensAtMs > _nowMs)
-                        vacant.Add(address);
-                    else if (other is not null && _random.Next(300) > 0)
+                    if (other?.ListensAtMs <= _nowMs && _random.Next(300) > 0)
                         responses[address] = Handshake(own, other);
                 }
 
-                if (!own.KnowsCluster && own.Election.EndRound(responses, vacant))
+                if (!own.KnowsCluster && own.Election.EndRound(responses, vacant: []))
                 {
                     yield return _random.Next(500);
                     own.KnowsCluster = true;

@@ -51,15 +51,19 @@ public sealed class RivalClustersTests : IDisposable
     }
 
     [Theory]
-    [InlineData(1, 1000, true, true)]
-    [InlineData(1, Hour, false, true)]
-    [InlineData(1, Hour, true, false)]
-    [InlineData(2, 1000, false, false)]
-    public void Only_a_newcomer_yields_to_an_earlier_version(long setNumber, long ageMs, bool hasData, bool yields)
+    [InlineData("shop", "a:1", "b:1", true)]
+    [InlineData(null, "c:1,d:1", "d:1,c:1", true)]
+    [InlineData(null, "a:1,b:1,c:1", "a:1,b:1,d:1", true)]
+    [InlineData(null, "a:1,c:1", "b:1,d:1", false)]
+    [InlineData(null, "a:1,b:1", "a:1", false)]
+    public void Of_two_grown_clusters_with_data_one_yields_if_they_share_their_name_or_their_seeds(
+        string? installation, string seedsOfB, string seedsOfA, bool yields)
     {
-        VoterHandshake own = Handshake("a:1", new ClusterStanding(true, ageMs, hasData), setNumber);
-        Assert.Equal(yields, ClusterStanding.Yields(own, Handshake("b:1", standing: null, setNumber: 3, formerVoter: "a:1")));
-        Assert.False(ClusterStanding.Yields(own, Handshake("b:1", standing: null)));
+        ClusterStanding standing = new(IsRunning: true, Hour, HasData: true, StartedAtMs: 1000);
+        VoterHandshake a = Handshake("a:1", standing, setNumber: 3) with { Installation = installation, SeedAddresses = seedsOfA.Split(',') };
+        VoterHandshake b = Handshake("b:1", standing, setNumber: 3) with { Installation = installation, SeedAddresses = seedsOfB.Split(',') };
+        Assert.Equal(yields, ClusterStanding.Yields(a, b) != ClusterStanding.Yields(b, a));
+        Assert.Equal(yields, ClusterStanding.Yields(a with { Standing = standing with { StartedAtMs = 1001 } }, b));
     }
 
     [Theory]
@@ -161,10 +165,10 @@ public sealed class RivalClustersTests : IDisposable
         Assert.Equal([new HostPort("b", 1)], remembered.Read());
     }
 
-    private static VoterHandshake Handshake(string address, ClusterStanding? standing, long setNumber = 1, string? formerVoter = null)
+    private static VoterHandshake Handshake(string address, ClusterStanding? standing, long setNumber = 1)
     {
         Voter voter = new(Guid.NewGuid(), address);
-        VoterSet set = VoterSet.First(Guid.NewGuid(), voter with { Address = formerVoter ?? address }) with { Number = setNumber };
+        VoterSet set = VoterSet.First(Guid.NewGuid(), voter) with { Number = setNumber };
         return new VoterHandshake { ClusterId = "test", ServiceId = "test", Voter = voter, Set = set, Standing = standing };
     }
 }

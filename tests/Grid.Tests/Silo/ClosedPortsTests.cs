@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Grid.Consensus;
+using Grid.Replication.Suspension;
 using Grid.Silo.Membership.Peers;
 using Xunit;
 
@@ -12,14 +13,14 @@ public sealed class ClosedPortsTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_port_refuses_only_while_nothing_listens()
+    public async Task A_port_of_this_machine_is_vacant_only_while_nothing_listens()
     {
         using Socket socket = Bind();
         IPEndPoint endpoint = (IPEndPoint)socket.LocalEndPoint!;
         socket.Listen();
-        Assert.False(await ClosedPorts.RefusesAsync(endpoint, Token));
+        Assert.False(await ClosedPorts.IsVacantAsync(endpoint, Token));
         socket.Close();
-        Assert.True(await ClosedPorts.RefusesAsync(new DnsEndPoint("127.0.0.1", endpoint.Port), Token));
+        Assert.True(await ClosedPorts.IsVacantAsync(endpoint, Token));
     }
 
     [Fact]
@@ -32,17 +33,17 @@ public sealed class ClosedPortsTests
         await filler.ConnectAsync(other.LocalEndPoint!, Token);
 
         // The first SYN is dropped. Its retransmission finds the port closed.
-        Task<bool> isGone = CrashDetector.IsGoneAsync(AddressOf(other), AddressOf(own));
-        Assert.False(isGone.IsCompleted);
+        Task<PortState> port = CrashDetector.CheckPortAsync(AddressOf(other), AddressOf(own), Token);
+        Assert.False(port.IsCompleted);
         other.Close();
-        Assert.True(await isGone);
+        Assert.Equal(PortState.Closed, await port);
     }
 
     [Fact]
     public async Task A_silo_whose_own_port_refuses_draws_no_conclusion()
     {
         using Socket own = Bind(), other = Bind();
-        Assert.False(await CrashDetector.IsGoneAsync(AddressOf(other), AddressOf(own)));
+        Assert.Equal(PortState.Unknown, await CrashDetector.CheckPortAsync(AddressOf(other), AddressOf(own), Token));
     }
 
     private static Socket Bind()

@@ -12,7 +12,9 @@ public sealed class DeathCaseTests
 {
     private static readonly ClusterMembershipOptions Orleans = new() { IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(5) };
     private static readonly SilenceLimits Limits = SilenceSettings.ToLimits(new GridOptions(), Orleans);
-    private static readonly DeathCase Expired = new() { SilenceMs = 31_300, TableSilenceMs = 31_300, IsSuspendedByQuorum = true };
+
+    private static readonly DeathCase Expired =
+        new() { SilenceMs = 31_300, TableSilenceMs = 31_300, QuorumMs = 30_000, IsSuspendedByQuorum = true };
 
     [Fact]
     public void A_silo_survives_a_pause_of_30_seconds()
@@ -23,13 +25,37 @@ public sealed class DeathCaseTests
     }
 
     [Fact]
+    public void Silence_counts_only_from_the_end_of_the_last_outage_of_the_metadata_store()
+    {
+        QuorumClock quorum = new();
+        DeathCase silent = Expired with { SilenceMs = 600_000, TableSilenceMs = 600_000 };
+        for (long nowMs = 0; nowMs <= 29_000; nowMs += 1000)
+            quorum.OnRead(nowMs);
+        Assert.Equal(0, quorum.ElapsedMs(60_000));
+
+        for (long nowMs = 60_000; nowMs <= 90_000; nowMs += 1000)
+        {
+            quorum.OnRead(nowMs);
+            Assert.Equal(nowMs == 90_000, (silent with { QuorumMs = quorum.ElapsedMs(nowMs) }).MemberObjection(Limits) is null);
+        }
+    }
+
+    [Theory]
+    [InlineData(nameof(PortState.Closed), false, true)]
+    [InlineData(nameof(PortState.Refusing), false, false)]
+    [InlineData(nameof(PortState.Refusing), true, true)]
+    [InlineData(nameof(PortState.Unknown), true, false)]
+    public void Another_machines_refusal_proves_only_an_announced_exit(string port, bool hasAnnouncedExit, bool isProof) =>
+        Assert.Equal(isProof, ExitEvidence.IsProof(Enum.Parse<PortState>(port), hasAnnouncedExit));
+
+    [Fact]
     public void A_silo_in_a_debugger_is_voted_dead_only_when_its_process_is_gone()
     {
         DeathCase debugged = Expired with { SilenceMs = 3_600_000, TableSilenceMs = 3_600_000, IsDebugged = true };
         Assert.NotNull(debugged.MemberObjection(Limits));
         Assert.NotNull(debugged.JoinerObjection(Limits, hasOtherVoters: false));
-        Assert.Null((debugged with { RefusesConnections = true }).MemberObjection(Limits));
-        Assert.Null((debugged with { RefusesConnections = true }).JoinerObjection(Limits, hasOtherVoters: false));
+        Assert.Null((debugged with { HasExited = true }).MemberObjection(Limits));
+        Assert.Null((debugged with { HasExited = true }).JoinerObjection(Limits, hasOtherVoters: false));
     }
 
     [Fact]
@@ -38,14 +64,13 @@ public sealed class DeathCaseTests
         DeathCase partitioned = Expired with { TableSilenceMs = 2000 };
         Assert.Null(partitioned.MemberObjection(Limits));
         Assert.NotNull((partitioned with { IsSuspendedByQuorum = false }).MemberObjection(Limits));
-        Assert.NotNull((partitioned with { IsSuspendedByQuorum = false, RefusesConnections = true }).MemberObjection(Limits));
         Assert.Null((Expired with { IsSuspendedByQuorum = false }).MemberObjection(Limits));
     }
 
     [Fact]
     public void An_exited_process_is_voted_dead_without_waiting_for_the_pause()
     {
-        DeathCase exited = new() { SilenceMs = 1300, RefusesConnections = true, IsSuspendedByQuorum = true };
+        DeathCase exited = new() { SilenceMs = 1300, HasExited = true, IsSuspendedByQuorum = true };
         Assert.Null(exited.MemberObjection(Limits));
         Assert.NotNull((exited with { SilenceMs = 1299 }).MemberObjection(Limits));
     }
@@ -53,9 +78,11 @@ public sealed class DeathCaseTests
     [Fact]
     public void A_joining_silo_does_not_cut_a_pause_short()
     {
-        Assert.NotNull(new DeathCase { TableSilenceMs = 35_000 }.JoinerObjection(Limits, hasOtherVoters: false));
-        Assert.NotNull(new DeathCase { TableSilenceMs = 60_000 }.JoinerObjection(Limits, hasOtherVoters: true));
-        Assert.Null(new DeathCase { TableSilenceMs = 60_000 }.JoinerObjection(Limits, hasOtherVoters: false));
+        DeathCase stale = new() { TableSilenceMs = 60_000, QuorumMs = 31_300 };
+        Assert.NotNull((stale with { TableSilenceMs = 35_000 }).JoinerObjection(Limits, hasOtherVoters: false));
+        Assert.NotNull((stale with { QuorumMs = 31_000 }).JoinerObjection(Limits, hasOtherVoters: false));
+        Assert.NotNull(stale.JoinerObjection(Limits, hasOtherVoters: true));
+        Assert.Null(stale.JoinerObjection(Limits, hasOtherVoters: false));
     }
 
     [Theory]

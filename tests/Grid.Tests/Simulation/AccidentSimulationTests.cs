@@ -1,3 +1,4 @@
+using Grid.Tests.Simulation.Network;
 using Xunit;
 
 namespace Grid.Tests.Simulation;
@@ -9,5 +10,6 @@ public sealed class AccidentSimulationTests
     public void A_failed_release_takes_neither_data_nor_the_quorum() => Seeds.Run(200, static seed => new TrialSimulation(seed).Run());
 
     [Fact]
-    public void A_cache_heals_and_never_serves_on_two_sides() => Seeds.Run(1000, static seed => new RecoverySimulation(seed).Run());
+    public void Combined_faults_lose_no_write_and_end_in_one_balanced_cluster() =>
+        Seeds.Run(300, static seed => new NetworkSimulation(seed).Run());
 }
