@@ -14,9 +14,9 @@ namespace Grid.Cluster.Tests.Upgrades;
 /// </summary>
 internal sealed class PreviousRelease
 {
-    public const string Version = "0.7.0";
+    public const string Version = "0.8.0";
 
-    public const string Commit = "798177160d0d88a991cb1ad886142179f7b17a62";
+    public const string Commit = "efadd1730905d8407ffd41e095ac6279ec978af4";
 
     /// <summary>The reference to the server only makes one build produce both programs.</summary>
     private const string ClientProgram = """
@@ -47,16 +47,6 @@ internal sealed class PreviousRelease
             Console.WriteLine(number);
         }
         """;
-
-    /// <summary>Edits that point the release's tests to the fixtures and samples that have moved since. Empty it at each release.</summary>
-    private static readonly (string Released, string Current)[] Moves =
-    [
-        ("using Grid.Tests.Commands", "using Grid.Tests.Server"),
-        ("using Grid.Tests.Engine", "using Grid.Core.Tests.Commands"),
-        ("tests/Grid.Checkout", "tests/samples/Grid.Checkout"),
-        ("tests/Grid.Shop", "tests/samples/Grid.Shop"),
-        ("typeof(RolloutTests).Assembly.GetName().Name!, project", "\"Grid.Cluster.Tests\", $\"samples/{project}\""),
-    ];
 
     private static readonly TimeSpan BuildTime = TimeSpan.FromMinutes(8);
     private static readonly Lazy<Task<PreviousRelease>> Instance = new(CreateAsync);
@@ -108,8 +98,6 @@ internal sealed class PreviousRelease
             if (!paths[0].StartsWith($"{folder}/", StringComparison.Ordinal))
                 continue;
             string text = (await RunAsync(root, git, ["show", $"{Commit}:{paths[0]}"])).Expect(0).Output;
-            foreach ((string released, string current) in Moves)
-                text = text.Replace(released, current, StringComparison.Ordinal);
             files.Add(new ReleasedFile(paths[0], text) { CurrentPath = paths[^1] });
         }
 

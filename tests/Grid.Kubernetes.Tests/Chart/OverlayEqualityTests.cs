@@ -136,7 +136,7 @@ public sealed class OverlayEqualityTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "kustomization.yaml"), $$"""
             resources: [{{PathTo($"overlays/{overlay}")}}]
             components: [{{string.Join(", ", components.Select(component => PathTo($"components/{component}")))}}]
-            images: [{{(overlay == "production" ? "{name: grid, newName: registry.example.com/grid, newTag: 0.8.0}" : "")}}]
+            images: [{{(overlay == "production" ? "{name: grid, newName: registry.example.com/grid, newTag: 0.9.0}" : "")}}]
             """);
         return new Manifests(await Command.RunAsync("kubectl", "kustomize", _folder.FullName));
     }

@@ -17,7 +17,7 @@ components:
 images:
   - name: grid
     newName: registry.example.com/grid
-    newTag: 0.8.0
+    newTag: 0.9.0
 resources:
   - namespace.yaml
   - ../../base

@@ -42,6 +42,7 @@ internal sealed record Release(string Version, string Commit, IReadOnlyList<Type
         new("0.5.0", "a040c7084b47b279c6a38241c4b9ead36d1dbf92", AllCalls),
         new("0.6.0", "3b139b4677e04237e464e088bb23e76efc7fae2d", AllCalls),
         new("0.7.0", "798177160d0d88a991cb1ad886142179f7b17a62", AllCalls),
+        new("0.8.0", "efadd1730905d8407ffd41e095ac6279ec978af4", AllCalls),
     ];
 
     /// <summary>Identifies the release in the name of a test.</summary>
