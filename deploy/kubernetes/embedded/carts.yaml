@@ -28,7 +28,7 @@ spec:
         runAsGroup: 1654
         seccompProfile:
           type: RuntimeDefault
-      # The cache heals only when DNS no longer lists the pods of a lost node. The default is 5 minutes.
+      # The pods of a lost node are replaced after this time. The default is 5 minutes.
       tolerations:
         - key: node.kubernetes.io/unreachable
           operator: Exists
@@ -69,7 +69,7 @@ spec:
             # More than half of the first pods, so that two groups of them can't both accept data.
             - name: Grid__BootstrapSilos
               value: "2"
-            # The cache also continues when pods vanish with their machine.
+            # A shard whose copies have all vanished with their machines restarts empty.
             - name: Grid__RecoverUnattended
               value: "true"
             # Until a silent pod is declared dead, its successor can't join.
