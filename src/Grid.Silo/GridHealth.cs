@@ -1,6 +1,5 @@
 using Grid.Node.Copies;
 using Grid.Node.Disks;
-using Grid.Silo.Disks;
 using Grid.Silo.Hosting;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
@@ -60,7 +59,7 @@ public sealed class GridHealth
 
     /// <summary>
     /// Returns the reasons why the silo is not ready, or an empty list if it is ready. A silo is not ready if it has not joined, is
-    /// draining or stopping, is loading its initial copies, has a problem with the cluster metadata or its voters, supervises
+    /// draining or stopping, awaits its initial copies, voters or primaries, has a problem with the cluster metadata, supervises
     /// unavailable shards, or has a port that cannot accept clients. An application's silo is also not ready while the
     /// cluster has too few responsive silos for its reads or writes. If the application has declared the grid optional, the conditions
     /// that all instances share are omitted.
@@ -96,8 +95,6 @@ public sealed class GridHealth
             problems.Add(missing);
         if (HasJoined && !_role.Leaves)
             problems.AddRange(_resources.GetPortObstacles());
-        if (_membership.HoldsData && _voters?.Obstacle() is { } voters && !SharedDiskFault.IsPossible(_voters.Last))
-            problems.Add(voters);
         if (_role.DrainsByHand)
             problems.Add("the silo is draining at an operator's request");
         if (includesShared && _role.Fence is { } fence)

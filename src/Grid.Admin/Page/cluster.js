@@ -96,7 +96,8 @@ function legend() {
 function rebalance(now) {
   if (!now) return null;
   const settled = now.affinity ? "Primaries are on the silo with the Redis clients" : "Balanced";
-  const text = now.left === 0 ? (now.state === "Paused" ? "Rebalance: paused" : now.state === "Waiting" ? "Rebalance: waiting after a cluster change" : settled)
+  const waiting = now.reason ? `Rebalance: waiting, because ${now.reason}` : "Rebalance: waiting after a cluster change";
+  const text = now.left === 0 ? (now.state === "Paused" ? "Rebalance: paused" : now.state === "Waiting" ? waiting : settled)
     : `Rebalance: ${now.left} to move, ${now.moving} in progress, ${bytes(now.bytesLeft)} to copy${now.remainingMs ? `, about ${seconds(now.remainingMs / 1000)} left` : ""}`;
   return h("span", { class: "note", id: "rebalance" }, text);
 }

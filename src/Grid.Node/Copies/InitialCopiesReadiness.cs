@@ -3,12 +3,22 @@ using Grid.Replication.Replica;
 
 namespace Grid.Node.Copies;
 
+/// <summary>The part of a copy in its silo's readiness.</summary>
+internal enum CopyProgress
+{
+    Loading,
+    Serving,
+
+    /// <summary>Its shard does not need it, and it may wait for the silo's whole trial; see <see cref="SpareState"/>.</summary>
+    Spare,
+}
+
 /// <summary>
 /// Tracks whether the copies that a silo receives on joining are in sync. A rolling restart must wait until they are. The result is
 /// latched, because a later full sync of one copy does not make the silo unready.
 /// </summary>
 /// <remarks>Thread-safe. The host polls the primaries, because a replica does not know whether it is in sync.</remarks>
-internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
+internal sealed class InitialCopiesReadiness(Func<IEnumerable<CopyProgress>> readCopies, TimeProvider time)
 {
     private const string Waiting = "the silo is waiting for its initial copies";
 
@@ -24,6 +34,11 @@ internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
     private readonly Lock _lock = new();
     private long _quietSince;
     private string? _primariesObstacle = Waiting;
+
+    public InitialCopiesReadiness(CopyHost host, TimeProvider time)
+        : this(() => host.All.Select(ProgressOf), time)
+    {
+    }
 
     /// <summary>Occurs on any thread when a copy may have begun to serve. Handlers must not block.</summary>
     public event Action? CopyChanged;
@@ -58,11 +73,10 @@ internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
                 return null;
             int all = 0;
             int serving = 0;
-            foreach (HostedCopy hosted in host.All)
+            foreach (CopyProgress copy in readCopies())
             {
-                all++;
-                if (IsServing(hosted))
-                    serving++;
+                all += copy == CopyProgress.Spare ? 0 : 1;
+                serving += copy == CopyProgress.Serving ? 1 : 0;
             }
 
             if (serving < all)
@@ -79,6 +93,9 @@ internal sealed class InitialCopiesReadiness(CopyHost host, TimeProvider time)
             return AwaitsPrimaries ? _primariesObstacle : Waiting;
         }
     }
+
+    private static CopyProgress ProgressOf(HostedCopy hosted) =>
+        IsServing(hosted) ? CopyProgress.Serving : hosted.IsSpare ? CopyProgress.Spare : CopyProgress.Loading;
 
     private static bool IsServing(HostedCopy hosted) => hosted.Copy.State == CopyState.Complete
         && (hosted.Primary is { IsDown: false } || hosted.Replica is { Phase: ReplicaPhase.Following });

@@ -3,7 +3,7 @@ namespace Grid.Replication.Demotion;
 /// <summary>The settings and the state of the cluster at the end of a window.</summary>
 internal readonly record struct DemotionInputs
 {
-    /// <summary>Whether demotion is turned on, every silo supports it, no other silo is draining, and the zones allow it.</summary>
+    /// <summary>Whether demotion is turned on, and the zones allow it.</summary>
     public required bool IsAllowed { get; init; }
 
     /// <summary>The shortest delay that counts as slow.</summary>

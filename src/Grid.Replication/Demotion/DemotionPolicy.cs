@@ -1,11 +1,12 @@
+using Grid.Replication.Layout;
 using Grid.Replication.Suspension;
 
 namespace Grid.Replication.Demotion;
 
 /// <summary>Decides which peer a silo reports as slow, and when the silo itself is demoted and reinstated.</summary>
 /// <remarks>
-/// Each silo is the only writer of its own state, so a demotion needs no metadata store and ends with the process. If two silos demote
-/// themselves at once, only the first by address counts, and the other withdraws. Not thread-safe.
+/// Each silo is the only writer of its own state, so a demotion needs no metadata store and ends with the process. If two silos find
+/// themselves slow at once, only the first by address counts, and the other withdraws. Not thread-safe.
 /// </remarks>
 /// <param name="own">This silo.</param>
 /// <param name="delays">The round trips to the peers. The caller ends their window before that of the policy.</param>
@@ -51,6 +52,12 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
     /// <summary>The report for the other silos.</summary>
     public SlownessReport Report { get; private set; }
 
+    private bool HasFailedDisk => _failedDiskWindows == FailedWindowsToDemote;
+
+    /// <summary>Returns whether more than half of the disks work, although that of the given silo has failed.</summary>
+    public static bool DoMostDisksWork(string silo, Standings standings) =>
+        2 * standings.Active.Count(other => other.State.IsDiskFailing || other.State.Silo == silo) < standings.Active.Count;
+
     /// <summary>Returns whether a demotion of this silo could leave all in-sync copies of a shard in the other one of two zones.</summary>
     /// <param name="ownZone">This silo's zone.</param>
     /// <param name="peerZones">The zone of each other silo.</param>
@@ -75,7 +82,7 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
             _syncGraceEndsMs = nowMs + SyncGraceMs;
         if (inputs.SuspendedAfterMs is not null)
             CountSuspension(nowMs);
-        string? demotedPeer = inputs.Peers.Where(static peer => peer.Value.IsDemoted)
+        string? demotedPeer = inputs.Peers.Where(static peer => peer.Value.Kind == DemotionKind.Slow)
             .Select(static peer => peer.Key)
             .Min(StringComparer.Ordinal);
         ReportSlowPeer(demotedPeer);
@@ -84,8 +91,9 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
         JudgeDisk(inputs, nowMs);
         ReportDisk(inputs, nowMs);
 
+        // Slowness is relative to the other silos, but a disk's errors are not.
         bool yields = demotedPeer is not null && (!Report.IsDemoted || string.CompareOrdinal(demotedPeer, own) < 0);
-        if (!inputs.IsAllowed || inputs.Peers.Count < MinPeers || havePeersChanged || yields)
+        if (!inputs.IsAllowed || inputs.Peers.Count < MinPeers || (!HasFailedDisk && (havePeersChanged || yields)))
             Reinstate();
         else
             Decide(inputs, nowMs);
@@ -105,20 +113,21 @@ internal sealed class DemotionPolicy(string own, PeerDelays delays)
         {
             // A suspension can cause a sync, which must not excuse the next suspension. Nothing excuses a disk's errors.
             bool isExcused = nowMs < _settlesAtMs || (nowMs < _syncGraceEndsMs && cause != DemotionCause.Suspensions);
-            if (isExcused && _failedDiskWindows < FailedWindowsToDemote)
+            if (isExcused && !HasFailedDisk)
                 return;
             _probation.OnDemoted(nowMs);
         }
 
         // A long pause is both a suspension and a late response, so a change between those two causes is not news.
-        if (!Report.IsDemoted || (cause is DemotionCause.Disk) != (Report.Cause is DemotionCause.Disk))
-            Report = Report with { Cause = cause, CauseMs = delayMs };
+        SlownessReport next = Report with { Cause = cause, CauseMs = delayMs };
+        if (next.Kind != Report.Kind || (cause is DemotionCause.Disk) != (Report.Cause is DemotionCause.Disk))
+            Report = next;
         _probation.Restart(inputs.ProbationMs, nowMs);
     }
 
     private (DemotionCause Cause, long DelayMs) FindCause(in DemotionInputs inputs)
     {
-        if (_failedDiskWindows == FailedWindowsToDemote)
+        if (HasFailedDisk)
             return (DemotionCause.Disk, 0);
         if (inputs.SuspendedAfterMs is { } silenceMs && (Report.IsDemoted || _suspendedAtMs.Count >= SuspensionsToDemote))
             return (DemotionCause.Suspensions, silenceMs);

@@ -1,14 +1,14 @@
+using Grid.Replication.Layout;
+
 namespace Grid.Replication.Demotion;
 
 /// <summary>The state of a silo's heap and of the cluster.</summary>
 /// <param name="IsExhausted">Whether an allocation for data has failed, and none has succeeded since.</param>
 /// <param name="OtherBytes">The part of the heap that holds no data of Grid.</param>
 /// <param name="LimitBytes">The heap's limit.</param>
-/// <param name="Silos">The number of silos that could hold data if none lacked memory.</param>
+/// <param name="Standings">The standings of the silos.</param>
 /// <param name="NeededSilos">The number of silos that a write needs.</param>
-/// <param name="ShortPeers">The other silos that report a shortage.</param>
-internal readonly record struct HeapInputs(
-    bool IsExhausted, long OtherBytes, long LimitBytes, int Silos, int NeededSilos, IReadOnlyCollection<string> ShortPeers)
+internal readonly record struct HeapInputs(bool IsExhausted, long OtherBytes, long LimitBytes, Standings Standings, int NeededSilos)
 {
     /// <summary>The smallest share of its heap that the application has on another silo, or 0 if that is unknown.</summary>
     public double LeastPeerShare { get; init; }
@@ -40,18 +40,22 @@ internal sealed class HeapShortage(string own)
     /// <summary>Updates <see cref="OtherBytes"/>.</summary>
     public void Update(in HeapInputs inputs)
     {
-        int permits = Math.Min(inputs.Silos / 2, inputs.Silos - inputs.NeededSilos);
+        Standing[] peers = [.. inputs.Standings.Active.Where(silo => silo.State.Silo != own)];
+        string[] shortPeers = [.. peers.Where(static peer => peer.Demotion == DemotionKind.NoHeap).Select(static peer => peer.State.Silo)];
+        int silos = 1 + shortPeers.Length + peers.Count(static peer => !peer.IsVacating);
+        int failedDisks = peers.Count(static peer => peer.Reason == StandingReason.FailedDisk);
+        int permits = Math.Min(silos / 2, silos - failedDisks - inputs.NeededSilos);
         double peerBytes = inputs.LeastPeerShare * inputs.LimitBytes;
         if (OtherBytes is not { } beganWith)
         {
             bool standsOut = IsTaken(inputs.OtherBytes, inputs.LimitBytes) && peerBytes < AlikeAtStart * inputs.OtherBytes;
-            if (inputs.IsExhausted && standsOut && inputs.ShortPeers.Count < permits)
+            if (inputs.IsExhausted && standsOut && shortPeers.Length < permits)
                 OtherBytes = inputs.OtherBytes;
             return;
         }
 
         // If too many have decided at once, the first by address keep their permits.
-        int earlier = inputs.ShortPeers.Count(peer => string.CompareOrdinal(peer, own) < 0);
+        int earlier = shortPeers.Count(peer => string.CompareOrdinal(peer, own) < 0);
         if (earlier >= permits || inputs.OtherBytes < RecoveredShare * beganWith || peerBytes >= AlikeAtEnd * inputs.OtherBytes)
             OtherBytes = null;
     }

@@ -20,6 +20,15 @@ internal enum DemotionCause
     Memory = 8,
 }
 
+/// <summary>The effect of a demotion, from the mildest to the worst.</summary>
+internal enum DemotionKind
+{
+    None,
+    Slow,
+    FailedDisk,
+    NoHeap,
+}
+
 /// <summary>The part of a silo's report that concerns demotion. It does not change in a healthy, idle cluster.</summary>
 /// <param name="SlowPeer">The peer that responds late to this silo, or null.</param>
 /// <param name="SlowPeerMs">That peer's delay when it was first reported.</param>
@@ -29,4 +38,12 @@ internal enum DemotionCause
 internal readonly record struct SlownessReport(string? SlowPeer, long SlowPeerMs, long DiskMs, DemotionCause Cause, long CauseMs)
 {
     public bool IsDemoted => Cause != DemotionCause.None;
+
+    public DemotionKind Kind => Cause switch
+    {
+        DemotionCause.None => DemotionKind.None,
+        DemotionCause.Memory => DemotionKind.NoHeap,
+        DemotionCause.Disk when CauseMs == 0 => DemotionKind.FailedDisk,
+        _ => DemotionKind.Slow,
+    };
 }

@@ -4,7 +4,8 @@ namespace Grid.Replication.Layout;
 /// <remarks>
 /// <para>
 /// The source of a path is always the silo that saves most by giving an item. If it reaches no cheaper silo, neither does any silo that it
-/// reaches, and moves among the others cannot change that. Those silos are then settled, and later searches skip them.
+/// reaches, and moves among the others cannot change that. Those silos are then settled, and later searches skip them. A silo that
+/// receives no copies is settled from the start.
 /// </para>
 /// <para>
 /// A search ends at the first silo with the lowest cost. If it ends without one, the silos that it reached form a closed group, such as a
@@ -33,7 +34,7 @@ internal sealed class LayoutBalance
         _load = load;
         _cost = new double[silos.Length];
         _saving = new double[silos.Length];
-        _isSettled = new bool[silos.Length];
+        _isSettled = [.. silos.Select(static silo => !silo.Standing.ReceivesCopies)];
         _isVisited = new bool[silos.Length];
         _previous = new int[silos.Length];
         _groupOf = new int[silos.Length][];

@@ -1,5 +1,16 @@
 namespace Grid.Replication.Layout;
 
+/// <summary>How full a silo is of data that cannot be evicted. The numbers are sent between silos.</summary>
+internal enum MemoryLevel
+{
+    /// <summary>Its memory does not affect placement. Version 0.8.0 always reports this.</summary>
+    Ample = 0,
+    Tight = 1,
+
+    /// <summary>More copies could stop its writes.</summary>
+    Crowded = 2,
+}
+
 /// <summary>Tracks the memory of each silo while a layout is being planned. Silos are identified by their index.</summary>
 /// <remarks>
 /// Moves cannot cycle. A silo gives copies away only above <see cref="CrowdedFill"/>, and balancing fills one beyond
@@ -19,6 +30,10 @@ internal sealed class LayoutMemory(LayoutSilo[] silos, IReadOnlyList<ShardPlaces
 
     /// <summary>Includes the copies that the plan moves away, because a silo may receive new ones before those have left.</summary>
     private readonly long[] _peakNonEvictableBytes = new long[silos.Length];
+
+    /// <summary>Returns the level of a silo, given the share of its capacity that it uses.</summary>
+    public static MemoryLevel LevelOf(double fill) =>
+        fill > CrowdedFill ? MemoryLevel.Crowded : fill > AmpleFill ? MemoryLevel.Tight : MemoryLevel.Ample;
 
     /// <summary>Counts a copy that a silo holds before planning.</summary>
     public void OnHeld(int silo, int shard) => _peakNonEvictableBytes[silo] += present[shard].Size.NonEvictableBytes;
@@ -62,7 +77,7 @@ internal sealed class LayoutMemory(LayoutSilo[] silos, IReadOnlyList<ShardPlaces
         {
             double maxFill = FillOf(from) - MinRelief;
             (int Shard, int From, int To)[] moves = [.. sized
-                .Where(to => FillOf(to) < maxFill)
+                .Where(to => silos[to].Standing.ReceivesCopies && FillOf(to) < maxFill)
                 .SelectMany(to => copies.ShardsOf(from).Select(shard => (Shard: shard, From: from, To: to)))
                 .Where(move => present[move.Shard].Size.Bytes > 0 && FillWith(move.To, move.Shard) <= maxFill)
                 .Where(move => copies.CanMove(move.Shard, from, move.To))];

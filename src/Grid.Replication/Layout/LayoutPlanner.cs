@@ -17,6 +17,7 @@ namespace Grid.Replication.Layout;
 /// one.
 /// </para>
 /// <para>Primaries that an operator has pinned or a silo attracts stay in place, and the rest is balanced around them.</para>
+/// <para>Only healthy silos take part in balancing. The others fill vacancies in the order of their <see cref="Standing"/>.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LayoutPlanner
@@ -36,8 +37,11 @@ public static class LayoutPlanner
         int wanted = Math.Min(replicas + 1, targets.Length);
         for (int shard = 0; shard < present.Count; shard++)
             Keep(copies, shard, present[shard], wanted);
+        HashSet<string> succeeded = [.. silos
+            .Where(static silo => silo.Draining && silo.Standing.State.Tenure != SiloTenure.Starting)
+            .Select(static silo => silo.Silo)];
         for (int shard = 0; shard < present.Count; shard++)
-            Fill(copies, shard, wanted);
+            Fill(copies, shard, wanted, isSuccession: present[shard].Copies.Any(succeeded.Contains));
         if (balance)
         {
             Spread(copies);
@@ -66,6 +70,7 @@ public static class LayoutPlanner
         List<int> there = [.. places.Copies.Select(copies.IndexOf).Where(silo => silo >= 0).Distinct()];
         foreach (int silo in there)
             copies.Note(silo, shard);
+        there.RemoveAll(silo => !copies.Silos[silo].Standing.KeepsCopies);
         int primary = copies.IndexOf(places.Primary);
         if (primary >= 0 && there.Remove(primary))
         {
@@ -82,24 +87,30 @@ public static class LayoutPlanner
         }
     }
 
-    private static void Fill(LayoutGrid copies, int shard, int wanted)
+    private static void Fill(LayoutGrid copies, int shard, int wanted, bool isSuccession)
     {
-        while (copies.CountOf(shard) < wanted && ChooseHolder(copies, shard, mustFit: true) is >= 0 and int silo)
+        while (copies.CountOf(shard) < wanted && ChooseHolder(copies, shard, isSuccession, mustFit: true) is >= 0 and int silo)
             copies.Add(silo, shard);
         if (copies.CountOf(shard) == 0)
-            copies.Add(ChooseHolder(copies, shard, mustFit: false), shard);
+            copies.Add(ChooseHolder(copies, shard, isSuccession, mustFit: false), shard);
     }
 
-    /// <summary>Chooses the silo for a new copy: by zone spread, then by memory, a spare copy, load and the default placement.</summary>
+    /// <summary>Chooses the silo for a copy: by standing, an existing copy, zone spread, memory, a spare copy, load and a hash.</summary>
     /// <returns>The silo, or -1 if none can take the copy.</returns>
-    private static int ChooseHolder(LayoutGrid copies, int shard, bool mustFit)
+    private static int ChooseHolder(LayoutGrid copies, int shard, bool isSuccession, bool mustFit)
     {
         int best = -1;
-        (int, double, bool, double) bestRank = default;
+        (StandingReason, bool, int, double, bool, double) bestRank = default;
         for (int silo = 0; silo < copies.Silos.Length; silo++)
         {
-            (int, double, bool, double) rank =
-                (copies.InZoneOf(shard, silo), copies.Memory.PressureWith(silo, shard), !copies.HasSpare(silo, shard), copies.Cost(silo));
+            Standing standing = copies.Silos[silo].Standing;
+            (StandingReason, bool, int, double, bool, double) rank = (
+                isSuccession ? standing.SuccessorRank : standing.Reason,
+                !copies.Had(silo, shard),
+                copies.InZoneOf(shard, silo),
+                copies.Memory.PressureWith(silo, shard),
+                !copies.HasSpare(silo, shard),
+                copies.Cost(silo));
             int order = best < 0 ? -1 : rank.CompareTo(bestRank);
             bool isBetter = order < 0 || (order == 0 && copies.TieBreak(silo, shard) > copies.TieBreak(best, shard));
             if (isBetter && (!mustFit || copies.CanTake(silo, shard)))
@@ -133,6 +144,7 @@ public static class LayoutPlanner
         int from = movable.MaxBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo)));
         int maxInZone = copies.InZoneOf(shard, from) - 2;
         int[] targets = [.. Enumerable.Range(0, copies.Silos.Length)
+            .Where(silo => copies.Silos[silo].Standing.ReceivesCopies)
             .Where(silo => copies.InZoneOf(shard, silo) <= maxInZone && copies.CanTake(silo, shard))];
         return targets.Length == 0 ? null : (from, targets.MinBy(silo => (copies.InZoneOf(shard, silo), copies.Cost(silo))));
     }

@@ -18,7 +18,7 @@ internal sealed class LayoutPrimaries : ILayoutLoad
         for (int shard = 0; shard < present.Count; shard++)
         {
             int silo = copies.IndexOf(present[shard].Primary);
-            if (silo >= 0 && copies.Has(silo, shard))
+            if (silo >= 0 && copies.Has(silo, shard) && (copies.Silos[silo].Standing.TakesPrimaries || present[shard].Pinned))
                 Set(shard, silo);
         }
 
@@ -34,7 +34,7 @@ internal sealed class LayoutPrimaries : ILayoutLoad
     /// <summary>Gives the silo that attracts primaries those of all its copies, except for the pinned ones.</summary>
     public void Attract()
     {
-        int silo = Array.FindIndex(_copies.Silos, static silo => silo.AttractsPrimaries);
+        int silo = Array.FindIndex(_copies.Silos, static silo => silo.AttractsPrimaries && silo.Standing.ReceivesCopies);
         for (int shard = 0; silo >= 0 && shard < _primary.Length; shard++)
         {
             if (_copies.Has(silo, shard) && !_copies.IsPinned(_primary[shard], shard))
@@ -79,9 +79,12 @@ internal sealed class LayoutPrimaries : ILayoutLoad
         Set(best, to);
     }
 
-    /// <summary>Chooses a new primary. Prefers an existing copy, then the silo with the fewest primaries.</summary>
-    private int Choose(int shard) => _copies.HoldersOf(shard)
-        .MinBy(silo => (!_copies.Had(silo, shard), LayoutBalance.Cost(LoadOf(silo), _copies.Silos[silo].Weight), silo));
+    /// <summary>Chooses a new primary. Prefers a better standing, an existing copy, and then fewer primaries.</summary>
+    private int Choose(int shard) => _copies.HoldersOf(shard).MinBy(silo => (
+        _copies.Silos[silo].Standing.Reason,
+        !_copies.Had(silo, shard),
+        LayoutBalance.Cost(LoadOf(silo), _copies.Silos[silo].Weight),
+        silo));
 
     private void Set(int shard, int silo)
     {

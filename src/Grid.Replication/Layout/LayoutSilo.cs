@@ -25,8 +25,8 @@ public readonly record struct LayoutSilo(string Silo, string Zone, int Weight, b
     /// <summary>Whether the silo should have the primary of every shard of which it has data; see <see cref="PrimaryAffinity"/>.</summary>
     internal bool AttractsPrimaries { get; init; }
 
-    /// <summary>How far the silo's process has proven itself; see <see cref="TrialLayout"/>.</summary>
-    internal SiloTenure Tenure { get; init; }
+    /// <summary>Restricts what the silo receives and keeps.</summary>
+    internal Standing Standing { get; init; }
 
     /// <summary>The memory that the silo has for entries and indexes, in bytes, or 0 if it is unknown.</summary>
     internal long CapacityBytes { get; init; }

@@ -95,6 +95,7 @@ public sealed class MoveSchedule
         HashSet<string> returning = [.. silos.Where(static silo => silo is { Leaving: true, Returns: true }).Select(static silo => silo.Silo)];
         string? attracting = silos.Where(static silo => silo.AttractsPrimaries).Select(static silo => silo.Silo).FirstOrDefault();
         int copies = replicas + 1;
+        CancelHandOversTo([.. silos.Where(static silo => !silo.Standing.TakesPrimaries).Select(static silo => silo.Silo)]);
         arrived = Settle(present, staying, returning, copies);
         ShardPlaces[] input = [.. present.Select(shard =>
             (_moving.GetValueOrDefault(shard.Shard)?.Target ?? PlacesOf(shard, staying, draining, copies)) with { Size = shard.Size })];
@@ -147,6 +148,16 @@ public sealed class MoveSchedule
         MoveReason.SiloDrains => staying.Contains(shard.Primary) && shard.IsAsNearAsCanBe(move.Target with { Primary = shard.Primary }, copies),
         _ => shard.IsAsNearAsCanBe(move.Target, copies),
     };
+
+    /// <summary>A move that was planned before a demotion would return a primary to the demoted silo. It is planned again.</summary>
+    private void CancelHandOversTo(HashSet<string> silos)
+    {
+        foreach ((int shard, ShardMove move) in _moving)
+        {
+            if (move.Reason == MoveReason.Balance && silos.Contains(move.Target.Primary))
+                _moving.Remove(shard);
+        }
+    }
 
     /// <summary>Retires moves that are complete, whose target is gone, or whose primary has since settled elsewhere.</summary>
     private int Settle(IReadOnlyList<ShardPresent> present, HashSet<string> staying, HashSet<string> returning, int copies)

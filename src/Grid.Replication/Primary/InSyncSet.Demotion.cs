@@ -9,12 +9,29 @@ namespace Grid.Replication.Primary;
 /// </content>
 internal sealed partial class InSyncSet
 {
-    /// <summary>The demoted silo, or null.</summary>
-    public string? Demoted { get; set; }
+    /// <summary>
+    /// The number of replicas that the set should have. A wanted replica that follows outside it counts, or no move could drop a copy.
+    /// </summary>
+    public int Seats
+    {
+        get
+        {
+            int seats = Options.Replicas;
+            if (_targets.Standings.Demoted.Count == 0)
+                return seats;
+            foreach (PrimaryLink link in _links)
+            {
+                bool isOutside = link.Phase == LinkPhase.Online && IsDemoted(link.Silo) && !IsRequired(link.Copy);
+                seats -= isOutside && _targets.IsNamed(link.Silo) && seats > MinReplicasWithoutDemoted ? 1 : 0;
+            }
+
+            return seats;
+        }
+    }
 
     private int MinReplicasWithoutDemoted => Math.Max(1, Options.MinInSync);
 
-    public bool IsDemoted(string silo) => Demoted == silo;
+    public bool IsDemoted(string silo) => _targets.Standings.Demoted.Contains(silo);
 
     /// <summary>Returns whether a replica is demoted, and enough members are healthy without it.</summary>
     private bool StaysOut(PrimaryLink link, Instant now)
@@ -23,32 +40,31 @@ internal sealed partial class InSyncSet
             return false;
         int healthy = 0;
         foreach (CopyName member in Required)
-            healthy += CanReplaceDemoted(member) && IsWell(member, now) ? 1 : 0;
+            healthy += _targets.CanReplace(member.Silo, link.Silo, Record, Options.Replicas) && IsWell(member, now) ? 1 : 0;
         return healthy >= MinReplicasWithoutDemoted;
     }
 
     /// <summary>
-    /// Returns the demoted member if enough of the others are responding right now. It must have a link, because the primary would
+    /// Returns a demoted member if enough of the others are responding right now. It must have a link, because the primary would
     /// otherwise replace its copy.
     /// </summary>
     private CopyName? FindMemberToDemote(ReadOnlySpan<CopyName> members, Instant now)
     {
-        if (Demoted is null)
-            return null;
-        CopyName? demoted = null;
-        int prompt = 0;
-        foreach (CopyName member in members)
+        foreach (CopyName demoted in members)
         {
-            if (LinkOf(member) is not { Phase: LinkPhase.Online } link)
+            if (!IsDemoted(demoted.Silo) || LinkOf(demoted) is not { Phase: LinkPhase.Online })
                 continue;
-            if (IsDemoted(member.Silo))
-                demoted = member;
-            else if (CanReplaceDemoted(member) && !IsLate(link, now))
-                prompt++;
+            int prompt = 0;
+            foreach (CopyName member in members)
+            {
+                bool isPrompt = LinkOf(member) is { Phase: LinkPhase.Online } link && !IsLate(link, now);
+                prompt += isPrompt && _targets.CanReplace(member.Silo, demoted.Silo, Record, Options.Replicas) ? 1 : 0;
+            }
+
+            if (prompt >= MinReplicasWithoutDemoted)
+                return demoted;
         }
 
-        return prompt >= MinReplicasWithoutDemoted ? demoted : null;
+        return null;
     }
-
-    private bool CanReplaceDemoted(CopyName member) => !IsDemoted(member.Silo) && !_targets.IsAvoided(member.Silo);
 }

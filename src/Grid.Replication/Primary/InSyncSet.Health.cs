@@ -40,7 +40,7 @@ internal sealed partial class InSyncSet
     /// </summary>
     public bool NeedsMajority(Instant now)
     {
-        if (IsAlone || Required.Length > Options.Replicas || FindMemberToDemote(Required, now) is not null)
+        if (IsAlone || Required.Length > Seats || FindMemberToDemote(Required, now) is not null)
             return true;
         int prompt = 0;
         foreach (PrimaryLink link in _links)

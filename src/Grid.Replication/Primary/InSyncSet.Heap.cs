@@ -11,7 +11,7 @@ internal sealed partial class InSyncSet
     /// <summary>Returns whether a silo lacks heap, and the shard is writable without it.</summary>
     private bool IsShed(string silo)
     {
-        if (!_targets.IsAvoided(silo) || !_targets.LacksHeap(silo) || IsDraining)
+        if (!_targets.LacksHeap(silo) || IsDraining)
             return false;
         int others = 0;
         foreach (CopyName member in Record.InSync)

@@ -120,7 +120,7 @@ internal sealed partial class InSyncSet
             return true;
         if (IsRequired(copy) || _targets.IsNamed(copy.Silo))
             return false;
-        return _sureMembers - CountLost(copy) >= Options.Replicas && !IsKnown(copy);
+        return _sureMembers - CountLost(copy) >= Seats && !IsKnown(copy);
 
         int CountLost(CopyName present) => Record.Members.Count(member => member.Silo == present.Silo && member != present);
     }
@@ -192,7 +192,7 @@ internal sealed partial class InSyncSet
     private bool IsSettled(Instant now)
     {
         int members = Record.InSync.Length - 1;
-        if (Record.Unwritten || members > Options.Replicas || CountWell(now) < members)
+        if (Record.Unwritten || members > Seats || CountWell(now) < members)
             return false;
         if (FindMemberToDemote(Required, now) is not null || HasShedMember())
             return false;
@@ -229,14 +229,14 @@ internal sealed partial class InSyncSet
         if (FindMemberToDemote([.. kept], now) is { } demoted)
             kept.Remove(demoted);
         kept.RemoveAll(member => IsShed(member.Silo));
-        _targets.DropUnwanted(kept, Options.Replicas);
+        _targets.DropUnwanted(kept, Seats);
         int joining = _links.Count(link => !Record.Names(link.Copy) && MayJoin(link, mustHave, now));
         IEnumerable<CopyName> silent = Record.Members.Where(member => !kept.Contains(member) && IsSilent(member));
         kept.AddRange(silent.Take(Math.Max(0, Options.MinInSync - kept.Count - joining)));
         return kept;
     }
 
-    private bool HasVacancy(int members, PrimaryLink link) => members < Options.Replicas || _targets.IsNamed(link.Silo);
+    private bool HasVacancy(int members, PrimaryLink link) => members < Seats || _targets.IsNamed(link.Silo);
 
     /// <summary>Counts the healthy replicas in the record.</summary>
     private int CountWell(Instant now)

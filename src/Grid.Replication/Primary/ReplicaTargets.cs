@@ -1,11 +1,12 @@
+using Grid.Replication.Demotion;
 using Grid.Replication.Layout;
 using Grid.Replication.Records;
 
 namespace Grid.Replication.Primary;
 
 /// <summary>
-/// Decides which silos should hold a shard's replicas. By default the primary keeps the existing replicas and fills vacancies by rendezvous
-/// hashing. With a desired placement it starts a replica on each named silo, temporarily exceeding the replica count. A replica elsewhere
+/// Decides which silos should hold a shard's replicas. By default the primary keeps the existing replicas and fills vacancies with the best
+/// silos. With a desired placement it starts a replica on each named silo, temporarily exceeding the replica count. A replica elsewhere
 /// leaves the in-sync set only when enough healthy members remain, and is stopped only after that.
 /// </summary>
 /// <remarks>Not thread-safe. This class produces no effects.</remarks>
@@ -21,7 +22,6 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
 
     private readonly Dictionary<string, (long AtMs, int Times)> _asked = [];
     private string[]? _named;
-    private HashSet<string> _avoided = [];
 
     /// <summary>The desired placement, or null if none is set.</summary>
     public IReadOnlyList<string>? Named => _named;
@@ -38,27 +38,28 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
     /// <summary>The membership version of the live silos from which the replicas are chosen. It is only reported.</summary>
     public long MembershipVersion { get; set; }
 
-    /// <summary>Returns a silo's tenure. A vacancy goes to an unproven silo only if no better one can take it.</summary>
-    public Func<string, SiloTenure> TenureOf { get; set; } = static _ => SiloTenure.Proven;
-
-    /// <summary>Returns whether a silo's application has taken its heap. Such a silo is also avoided.</summary>
-    public Func<string, bool> LacksHeap { get; set; } = static _ => false;
+    /// <summary>The standings of the silos. A change takes effect with the next tick.</summary>
+    public Standings Standings { get; set; } = Standings.Healthy;
 
     /// <summary>Sets the desired placement. Null allows any silo.</summary>
     public void Name(IEnumerable<string>? silos) =>
         _named = silos is null ? null : [.. silos.Where(silo => silo != own).Distinct().Order(StringComparer.Ordinal)];
 
-    /// <summary>Sets the silos that are not used to fill vacancies.</summary>
-    public void Avoid(IEnumerable<string> silos) => _avoided = [.. silos];
+    /// <inheritdoc cref="Standing.IsVacating"/>
+    public bool IsAvoided(string silo) => Standings.Vacating.Contains(silo);
 
-    /// <summary>Returns whether a silo is draining.</summary>
-    public bool IsAvoided(string silo) => _avoided.Contains(silo);
+    /// <summary>Returns whether a silo's application has taken its heap. Such a silo is also avoided.</summary>
+    public bool LacksHeap(string silo) => IsAvoided(silo) && Standings[silo].Demotion == DemotionKind.NoHeap;
 
     /// <summary>Returns whether a silo is in the desired placement.</summary>
     public bool IsNamed(string silo) => _named is not null && _named.Contains(silo);
 
     /// <summary>Returns whether a desired placement is set and excludes the silo.</summary>
     public bool IsUnwanted(string silo) => _named is not null && !_named.Contains(silo);
+
+    /// <summary>Returns whether a member lets the shard do without a demoted replica. One that a finished move left behind does not.</summary>
+    public bool CanReplace(string member, string demoted, ShardRecord record, int replicas) =>
+        Standings[member].CanReplace(Standings[demoted]) && !(IsUnwanted(member) && IsNamed(demoted) && CountNamed(record) >= replicas);
 
     /// <summary>Returns the silos that should hold a replica, but have no link.</summary>
     public string[] FindUnlinked(HashSet<string> alive, ShardRecord record, int replicas) =>
@@ -92,19 +93,18 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
     }
 
     /// <summary>
-    /// Returns the silos that should hold a replica: the named silos, those that hold one, and others by rendezvous hashing until there are
+    /// Returns the silos that should hold a replica: the named silos, those that hold one, and the best of the others until there are
     /// enough. A silo that has repeatedly failed to attach does not count toward the total.
     /// </summary>
     public List<string> Choose(HashSet<string> alive, ShardRecord record, int replicas)
     {
         IEnumerable<string> wanted = links.Select(link => link.Silo).Union(_named ?? []).Where(silo => !LacksHeap(silo));
         List<string> silos = [.. wanted.Union(record.Members.Select(member => member.Silo)).Where(alive.Contains).Order(StringComparer.Ordinal)];
-        IEnumerable<string> candidates = alive.Except(silos).Where(silo => silo != own && !_avoided.Contains(silo));
-        foreach (string silo in ReplicaPlacement.Rank(shard, candidates).OrderBy(TenureOf))
+        List<string> candidates = [.. ReplicaPlacement.Rank(shard, alive.Except(silos).Where(silo => silo != own && !IsAvoided(silo)))];
+        while (silos.Count(IsExpected) < replicas && candidates.MinBy(silo => RankOf(silo, silos)) is { } best)
         {
-            if (silos.Count(IsExpected) >= replicas)
-                break;
-            silos.Add(silo);
+            candidates.Remove(best);
+            silos.Add(best);
         }
 
         return silos;
@@ -136,6 +136,21 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
 
     /// <summary>Allows a silo to be asked again immediately.</summary>
     public void ForgetAsked(string silo) => _asked.Remove(silo);
+
+    /// <summary>A demoted silo adds no in-sync copy, and one more copy on a crowded silo could stop the writes of all its shards.</summary>
+    private (bool, bool, StandingReason, int, MemoryLevel) RankOf(string silo, List<string> chosen)
+    {
+        Standing standing = Standings[silo];
+        string zone = standing.State.Zone;
+        int inZone = string.IsNullOrEmpty(zone)
+            ? 0
+            : chosen.Append(own).Count(holder => !IsAvoided(holder) && Standings[holder].State.Zone == zone);
+        return (!standing.HoldsUpCommits, standing.State.Memory == MemoryLevel.Crowded, standing.Reason, inZone, standing.State.Memory);
+    }
+
+    /// <summary>Counts the wanted replicas that are in sync or follow as demoted ones.</summary>
+    private int CountNamed(ShardRecord record) =>
+        links.Count(link => IsNamed(link.Silo) && (record.Names(link.Copy) || Standings.Demoted.Contains(link.Silo)));
 
     private bool IsExpected(string silo) => _asked.GetValueOrDefault(silo).Times < AsksMax;
 

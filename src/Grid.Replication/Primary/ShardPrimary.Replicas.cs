@@ -1,4 +1,5 @@
 using Grid.Replication.FullSync;
+using Grid.Replication.Layout;
 using Grid.Replication.Links;
 using Grid.Replication.Records;
 using Grid.Replication.Time;
@@ -22,13 +23,6 @@ public sealed partial class ShardPrimary
 
     /// <summary>The decision of the last sync window, or null before the first.</summary>
     public WindowDecision? LastWindow => _replicas.FullSyncs.LastWindow;
-
-    /// <summary>The demoted silo, or null. A change takes effect with the next tick.</summary>
-    internal string? Demoted
-    {
-        get => _inSync.Demoted;
-        set => _inSync.Demoted = value;
-    }
 
     /// <inheritdoc cref="PrimaryTerm.AreReplicasUnread"/>
     internal bool AreReplicasUnread
@@ -72,8 +66,9 @@ public sealed partial class ShardPrimary
         _replicas.AskForReplicas(now);
     }
 
-    /// <summary>Sets the draining silos, which are not used to fill vacancies.</summary>
-    public void Avoid(IEnumerable<string> silos) => _targets.Avoid(silos);
+    /// <summary>Sets the draining silos, which are not used to fill vacancies. All other silos then count as healthy.</summary>
+    public void Avoid(IEnumerable<string> silos) =>
+        _targets.Standings = new Standings([.. silos.Distinct().Select(static silo => new SiloState(silo) { IsDrained = true })]);
 
     /// <summary>
     /// Sets whether departed silos are expected to return with their copies. Call this on every tick and before reporting the live silos.

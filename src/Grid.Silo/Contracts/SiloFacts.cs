@@ -1,3 +1,4 @@
+using Grid.Replication.Demotion;
 using Grid.Replication.Layout;
 using Grid.Replication.Suspension;
 
@@ -7,7 +8,7 @@ namespace Grid.Silo.Contracts;
 /// <param name="Silo">The address, including the generation.</param>
 /// <param name="Zone">The failure zone.</param>
 /// <param name="Weight">The relative share of copies and primaries.</param>
-/// <param name="Draining">Whether the silo is draining.</param>
+/// <param name="Draining">Whether the silo should hold no copies, for any reason. <see cref="ToState"/> separates the reasons.</param>
 /// <param name="Leaving">Whether the silo is about to stop.</param>
 /// <param name="Primaries">The number of primaries.</param>
 /// <param name="StallMs">The longest recent stall in milliseconds; 0 from versions that do not report it.</param>
@@ -83,15 +84,17 @@ internal readonly record struct SiloFacts(
     /// <summary>The silo's <see cref="SiloProtocol"/>; 0 before version 0.8.0.</summary>
     [Id(24)] public int Protocol { get; init; }
 
+    /// <summary>The silo's <see cref="MemoryLevel"/>.</summary>
+    [Id(25)] public int Memory { get; init; }
+
     /// <summary>
     /// Returns whether two reports of a silo differ in nothing that it must send. Suspensions are sent by the silo that changes them, which
     /// may have missed the outcome if it ended its own.
     /// </summary>
     public bool IsSameAs(in SiloFacts other) =>
-        ToLayout() == other.ToLayout()
+        ToState() == other.ToState()
         && Primaries == other.Primaries
         && StallMs == other.StallMs
-        && IsDiskFailing == other.IsDiskFailing
         && Offered == other.Offered
         && IsDebugged == other.IsDebugged
         && AreReplicasUnread == other.AreReplicasUnread
@@ -101,7 +104,22 @@ internal readonly record struct SiloFacts(
         && ReadableReplicas.AsSpan().SequenceEqual(other.ReadableReplicas)
         && (Suspects ?? []).SequenceEqual(other.Suspects ?? []);
 
-    public LayoutSilo ToLayout() => new(Silo, Zone, Weight, Draining) { Leaving = Leaving, Returns = Returns, Tenure = (SiloTenure)Tenure };
+    /// <summary>Returns the input of the silo's standing.</summary>
+    public SiloState ToState()
+    {
+        DemotionKind demotion = Slowness?.ToReport().Kind ?? DemotionKind.None;
+        return new SiloState(Silo, Zone, Weight)
+        {
+            IsDrained = Draining && !Leaving && !IsDataless && demotion != DemotionKind.NoHeap,
+            IsLeaving = Leaving,
+            IsDataless = IsDataless,
+            Returns = Returns,
+            Tenure = (SiloTenure)Tenure,
+            Demotion = demotion,
+            IsDiskFailing = IsDiskFailing,
+            Memory = (MemoryLevel)Memory,
+        };
+    }
 }
 
 /// <summary>The wire format of <see cref="Suspensions"/>.</summary>

@@ -1,4 +1,5 @@
 using Grid.Node.Copies;
+using Grid.Replication.Layout;
 using Grid.Silo.Contracts;
 
 namespace Grid.Silo.Copies;
@@ -17,6 +18,9 @@ internal sealed class LocalPlacement(CopyHost host, DataMemory memory)
     private (long LimitBytes, int FillStep) _lastMemory;
     private long _revision;
 
+    /// <summary>The level at the last <see cref="ReadRevision"/>. Measuring it takes the locks of the copies, which a report must not.</summary>
+    public MemoryLevel Memory { get; private set; }
+
     /// <summary>Returns the placement. Takes the lock of each primary.</summary>
     public SiloPlaces Read() => Note(CopyReports.Places(host, memory));
 
@@ -25,6 +29,8 @@ internal sealed class LocalPlacement(CopyHost host, DataMemory memory)
     public long ReadRevision()
     {
         Note(CopyReports.Places(host));
+        bool isAmple = (double)memory.UsedBytes / memory.LimitBytes < MinRelevantFill;
+        Memory = LayoutMemory.LevelOf(isAmple ? 0 : (double)memory.MeasureNonEvictableBytes() / memory.GetCapacityBytes());
         lock (_lock)
             return _revision;
     }

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Grid.Client.Contracts.Operator;
 using Grid.Node.Copies;
-using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Grid.Resp.Hosting;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
@@ -38,29 +38,29 @@ internal sealed class RespCluster(
 
     public Topology Topology => _topology ?? Refresh();
 
-    public bool HasSuspendedSilos => facts.Health.Suspended.Count > 0;
+    public bool HasSuspendedSilos => membership.Current.Suspended.Count > 0;
 
     private IEnumerable<string> Others => membership.Current.Reachable.Where(silo => silo != membership.Local);
 
     public Topology Refresh()
     {
-        Inputs inputs = new(facts.Health, facts.Changes, role.Leaves);
+        Inputs inputs = new(facts.Standings, facts.Changes, role.Leaves);
         if (_final is { } final && final.Inputs == inputs)
             return _topology = final.Topology;
         bool isFinal = Others.All(silo => AddressesOfAsync(silo) is { IsCompletedSuccessfully: true, Result: not null });
-        Topology topology = Build(inputs.Health, inputs.Leaves);
+        Topology topology = Build(inputs.Standings, inputs.Leaves);
         _final = isFinal ? new FinalTopology(inputs, topology) : null;
         return topology;
     }
 
-    private Topology Build(ClusterHealth health, bool leaves)
+    private Topology Build(Standings standings, bool leaves)
     {
         foreach (string gone in _addresses.Keys.Except(membership.Current.Alive))
             _addresses.TryRemove(gone, out _);
-        RespNode own = _own.ToNode(membership.Local, leaves, health.Of(membership.Local));
+        RespNode own = _own.ToNode(membership.Local, leaves, standings);
         RespNode[] nodes = [.. Others
             .Select(silo => AddressesOfAsync(silo) is { IsCompletedSuccessfully: true, Result: { Port: not 0 } addresses }
-                ? addresses.ToNode(silo, facts.Of(silo).Leaving, health.Of(silo))
+                ? addresses.ToNode(silo, facts.Of(silo).Leaving, standings)
                 : null)
             .OfType<RespNode>()
             .Append(own)
@@ -150,7 +150,7 @@ internal sealed class RespCluster(
 
     private IRespPeerService At(string silo) => GetGrainService(SiloAddress.FromParsableString(silo));
 
-    private readonly record struct Inputs(ClusterHealth Health, long Changes, bool Leaves);
+    private readonly record struct Inputs(Standings Standings, long Changes, bool Leaves);
 
     private sealed record FinalTopology(Inputs Inputs, Topology Topology);
 }

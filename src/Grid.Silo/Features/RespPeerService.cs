@@ -1,5 +1,5 @@
 using System.Net;
-using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Grid.Resp.Commands;
 using Grid.Resp.Hosting;
 using Grid.Silo.Features;
@@ -41,10 +41,10 @@ internal sealed record RespAddresses(
         int Advertise(int port) => port == 0 ? 0 : port + options.RespAdvertisedPortOffset;
     }
 
-    public RespNode ToNode(string silo, bool isLeaving, SiloHealth health) =>
-        new(silo, Host, Port, ClusterPort, SentinelPort, isLeaving || health is SiloHealth.Suspended or SiloHealth.Absent)
+    public RespNode ToNode(string silo, bool isLeaving, Standings standings) =>
+        new(silo, Host, Port, ClusterPort, SentinelPort, isLeaving || !standings.IsActive(silo))
         {
-            IsDemoted = health == SiloHealth.Demoted,
+            IsDemoted = standings.IsActive(silo) && !standings[silo].HoldsUpCommits,
         };
 }
 

@@ -38,7 +38,7 @@ internal sealed partial class OperatorGrain
             return new MoveProgress(false, null, "the shard has no primary at the moment");
         if (membership.IsDataless(silo))
             return Stuck($"silo {silo} holds no data (Grid:HoldsData)");
-        if (siloFacts.Of(silo).Draining)
+        if (siloFacts.Standings[silo].IsVacating)
             return Stuck($"silo {silo} is draining");
         if (Preflight.CheckMove(cluster, shard, silo, ForcedCalls.IsForced) is { } harm)
             return Stuck(harm);
@@ -124,7 +124,7 @@ internal sealed partial class OperatorGrain
     {
         if (plan.Best is { } best)
             return best.Name;
-        string[] draining = siloFacts.Draining;
+        IReadOnlySet<string> draining = siloFacts.Standings.Vacating;
         IReadOnlyList<string> active = membership.Current.Data.Active;
         IEnumerable<string> targets = active.Except(draining).Any() ? active.Except(draining) : active;
         foreach (string silo in Replication.Primary.ReplicaPlacement.Rank(shard, targets))

@@ -164,9 +164,7 @@ internal static class Preflight
             present.Where((_, shard) => layout[shard].Copies.Contains(silo.Silo)).Sum(static shard => shard.Size.NonEvictableBytes);
     }
 
-    /// <summary>
-    /// A demotion ends when another silo drains or stops, and the failing disk is then part of every persisted write again.
-    /// </summary>
+    /// <summary>A shard that loses another copy needs its replica on the failing disk again, until it has a replacement.</summary>
     private static string? CheckOtherDisks(ClusterStatus status, IReadOnlyCollection<string> addresses) =>
         FailingDisks(status).FirstOrDefault(silo => !addresses.Contains(silo.Address)) is { } failing
             ? $"persisted writes would fail, and others could be lost, because {Describe(failing)}. {RepairDisks}"
@@ -175,7 +173,7 @@ internal static class Preflight
     private static IEnumerable<SiloStatus> Active(ClusterStatus status) => status.Silos.Where(static silo => silo.State == "Active");
 
     private static IEnumerable<SiloStatus> Staying(ClusterStatus status, IReadOnlyCollection<string> leaving) =>
-        Active(status).Where(silo => !silo.Draining && !leaving.Contains(silo.Address));
+        Active(status).Where(silo => silo is { Draining: false, IsVacating: false } && !leaving.Contains(silo.Address));
 
     private static IEnumerable<SiloStatus> FailingDisks(ClusterStatus status) =>
         Active(status).Where(static silo => silo.Disk?.Trouble is not null);

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Grid.Client.Contracts.Operator;
-using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
 using Grid.Silo.Grains;
@@ -32,9 +32,11 @@ internal static class StatusReport
     public static List<SiloStatus> Silos(SiloMembership.View view, IReadOnlyCollection<SiloAnswer> answers)
     {
         Dictionary<string, SiloCopies?> bySilo = answers.ToDictionary(answer => answer.Silo, answer => answer.Copies);
+        Standings standings = new([.. bySilo.Values.OfType<SiloCopies>().Select(static copies => copies.Facts.ToState())]);
         return [.. view.Members
             .Where(member => member.Status != Orleans.Runtime.SiloStatus.Dead)
             .Select(member => Silo(member, bySilo.GetValueOrDefault(member.SiloAddress.ToParsableString())))
+            .Select(silo => WithStanding(silo, standings[silo.Address]))
             .Select(silo => silo.State == "Active" && !view.Data.Joined.Contains(silo.Address) ? silo with { State = "NoData" } : silo)
             .Select(silo => view.Suspended.Contains(silo.Address) ? silo with { State = "Suspended" } : silo)
             .OrderBy(silo => silo.Name, StringComparer.Ordinal)];
@@ -138,7 +140,7 @@ internal static class StatusReport
     }
 
     private static string? DemotionWarning(SiloAnswer answer) => answer.Copies?.Facts.Slowness?.DescribeDemotion() is { } reason
-        ? $"Silo {answer.Silo} is demoted because {reason}. Until it has recovered, writes can have one copy fewer, and rebalancing waits."
+        ? $"Silo {answer.Silo} is demoted because {reason}. Until it has recovered, writes can have one copy fewer."
         : null;
 
     private static ShardStatus Merge(int shard, IEnumerable<(string Silo, PrimaryView View)> primaries, IEnumerable<CopyStatus> copies)
@@ -178,8 +180,6 @@ internal static class StatusReport
         Replicas = copies?.Copies.Count(copy => !copy.IsPrimary) ?? 0,
         Zone = copies?.Facts.Zone ?? "",
         Weight = copies?.Facts.Weight ?? 0,
-        Draining = copies?.Facts is { Draining: true } facts
-            && (facts.Leaving || (!facts.IsDataless && facts.Slowness?.Cause != (int)DemotionCause.Memory)),
         DemotionReason = copies?.Facts.Slowness?.DescribeDemotion(),
         Disk = copies?.Disk,
         CertificateExpiresAt = copies?.CertificateExpiresAt,
@@ -189,6 +189,9 @@ internal static class StatusReport
         HeapLimitBytes = copies?.HeapLimitBytes ?? 0,
         UnsavedEntries = copies?.BackingStores?.Sum(static store => store.UnsavedEntries),
     };
+
+    private static SiloStatus WithStanding(SiloStatus silo, Standing standing) =>
+        silo with { Draining = standing.State.IsDrained || standing.State.IsLeaving, IsVacating = standing.IsVacating };
 
     private static void Name(List<string> warnings, IEnumerable<ShardStatus> shards, string what)
     {

@@ -20,8 +20,8 @@ internal sealed class AffinityWatch(SiloFactsCache siloFacts, EventRing events, 
     public async Task<string?> UpdateAsync(GridOptions options)
     {
         string? before = _affinity.Selected;
-        bool isEnabled = options is { Rebalance: true, PrimaryAffinity: true, Replicas: > 0 } && siloFacts.Demoted is null;
-        if (!isEnabled || (before is not null && !siloFacts.Staying.Contains(before)))
+        bool isEnabled = options is { Rebalance: true, PrimaryAffinity: true, Replicas: > 0 };
+        if (!isEnabled || (before is not null && !(siloFacts.Standings.IsActive(before) && siloFacts.Standings[before].TakesPrimaries)))
         {
             _affinity.Reset();
         }

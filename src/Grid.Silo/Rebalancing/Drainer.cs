@@ -231,7 +231,8 @@ internal sealed partial class Drainer(
     private async Task<IReadOnlyList<ShardCover>> CoverAsync(DrainExtension extension)
     {
         string[] targets = evacuation.Targets();
-        string[] paused = [.. membership.Current.Data.Suspended.Where(silo => silo != host.Silo && !siloFacts.Draining.Contains(silo))];
+        Standings standings = siloFacts.Standings;
+        string[] paused = [.. membership.Current.Data.Suspended.Where(silo => silo != host.Silo && !standings[silo].IsVacating)];
         int wanted = settings.Current.Replicas + 1;
 
         // Copies that will return with this silo are not replaced, as long as the shard stays writable without them.
@@ -248,7 +249,7 @@ internal sealed partial class Drainer(
         int? CountElsewhere(int shard)
         {
             if (poll.Shards.TryGetValue(shard, out ShardPresent? present))
-                return present.InSync.Count(targets.Contains);
+                return standings.CountDemoted(present, settings.Current.MinInSync).InSync.Count(targets.Contains);
             return poll.IsComplete || targets.Length == 0 ? 0 : null;
         }
     }

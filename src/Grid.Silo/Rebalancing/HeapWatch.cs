@@ -2,6 +2,7 @@ using Grid.Client.Contracts.Operator;
 using Grid.Formats.Buffers;
 using Grid.Node.Time;
 using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Grid.Silo.Contracts;
 using Grid.Silo.Copies;
 using Grid.Silo.Events;
@@ -114,13 +115,11 @@ internal sealed partial class HeapWatch(
 
     private HeapInputs ReadInputs()
     {
-        string[] peers = [.. membership.Current.Active.Where(silo => silo != membership.Local)];
-        string[] shortPeers = [.. peers.Where(siloFacts.LacksHeap)];
-        SiloFacts[] able = [.. peers.Select(siloFacts.Of).Where(static facts => !facts.Draining)];
-        int silos = settings.Current.DemoteSlowSilos ? 1 + able.Length + shortPeers.Length : 1;
-        return new HeapInputs(pages.Memory.IsExhausted, OtherBytes, Heap.LimitBytes, silos, settings.Current.MinInSync + 1, shortPeers)
+        Standings standings = settings.Current.DemoteSlowSilos ? siloFacts.Standings : Standings.Healthy;
+        IEnumerable<string> peers = standings.Staying.Where(silo => silo != membership.Local);
+        return new HeapInputs(pages.Memory.IsExhausted, OtherBytes, Heap.LimitBytes, standings, settings.Current.MinInSync + 1)
         {
-            LeastPeerShare = able.Select(static facts => facts.ApplicationHeapShare).DefaultIfEmpty().Min(),
+            LeastPeerShare = peers.Select(silo => siloFacts.Of(silo).ApplicationHeapShare).DefaultIfEmpty().Min(),
         };
     }
 

@@ -10,7 +10,7 @@ namespace Grid.Silo.Rebalancing;
 internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHost host, HandOvers handOvers, ILogger<Drainer> logger)
 {
     /// <summary>Returns the other silos that are staying.</summary>
-    public string[] Targets() => [.. siloFacts.Staying.Where(silo => silo != host.Silo)];
+    public string[] Targets() => [.. siloFacts.Standings.Staying.Where(silo => silo != host.Silo)];
 
     /// <summary>Returns whether a primary remains that another silo could take.</summary>
     public bool HasPrimaries() => host.All.Any(copy => ReceiversOf(copy).Length > 0);
@@ -23,12 +23,14 @@ internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHo
         Dictionary<string, double> load = Targets()
             .Select(siloFacts.Of)
             .ToDictionary(static facts => facts.Silo, static facts => facts.Primaries / (double)facts.Weight);
+        Standings standings = siloFacts.Standings;
         List<(HostedCopy Hosted, string To)> moves = [];
         foreach (HostedCopy hosted in host.All.Where(hosted => isDrain || !hosted.IsPinned).OrderBy(static hosted => hosted.Shard))
         {
             string? receiver = ReceiversOf(hosted)
                 .Where(silo => handOvers.Pauses.Left(hosted.Shard, silo, isDrain) == TimeSpan.Zero)
-                .MinBy(silo => (siloFacts.Health.Of(silo), IsStarting(silo), load.GetValueOrDefault(silo), silo));
+                .Where(silo => isDrain || standings[silo].Reason < standings[host.Silo].Reason)
+                .MinBy(silo => (standings[silo].SuccessorRank, load.GetValueOrDefault(silo), silo));
             if (receiver is null)
                 continue;
             load[receiver] = load.GetValueOrDefault(receiver) + (1.0 / siloFacts.Of(receiver).Weight);
@@ -46,8 +48,6 @@ internal sealed partial class PrimaryEvacuation(SiloFactsCache siloFacts, CopyHo
     /// <summary>While a handover waits for its turn, the rebalancer can move the primary, and the receiver can begin to stop.</summary>
     private string? WhyOutdated(HostedCopy hosted, string receiver) =>
         ReceiversOf(hosted).Contains(receiver) ? null : "the primary has moved, or the receiver is no longer available";
-
-    private bool IsStarting(string silo) => siloFacts.TenureOf(silo) == SiloTenure.Starting;
 
     private string[] ReceiversOf(HostedCopy hosted) =>
         hosted.Primary is { IsDown: false } primary && Targets() is { Length: > 0 } targets

@@ -57,8 +57,6 @@ internal sealed partial class Rebalancer(
     private long _handingOverSinceMs;
     private RebalanceStatus? _status;
     private Inputs? _settledOn;
-    private string? _demoted;
-    private Dictionary<string, long> _capacities = [];
     private (string Leader, long Revision) _notified = ("", 0);
 
     /// <inheritdoc/>
@@ -106,8 +104,8 @@ internal sealed partial class Rebalancer(
     /// <summary>Returns the leader, which is the first of the staying silos by address, or null if no silo is active.</summary>
     private string? FindLeader(SiloMembership.View view)
     {
-        string[] staying = siloFacts.Staying;
-        IReadOnlyList<string> candidates = staying.Length > 0 ? staying : view.Active;
+        IReadOnlyList<string> staying = siloFacts.Standings.Staying;
+        IReadOnlyList<string> candidates = staying.Count > 0 ? staying : view.Active;
         return candidates.Count > 0 ? candidates[0] : null;
     }
 
@@ -147,38 +145,49 @@ internal sealed partial class Rebalancer(
         GridOptions options = settings.Current;
         string? affinity = await _affinity.UpdateAsync(options);
         Inputs inputs = new(view, options, affinity, siloFacts.Changes, siloFacts.Report().Revision, siloFacts.Placement.ReadRevision());
-        if (inputs == _settledOn && siloFacts.Demoted == _demoted)
+        if (inputs == _settledOn)
             return IdlePeriod;
         Volatile.Write(ref _settledOn, null);
         await siloFacts.CompleteAsync();
-        ForgetMovesOnDemotion();
-        (ShardPresent[] present, bool isComplete, Dictionary<string, int[]> spares) = await PresentAsync(view);
-        if (HandsOver(present, nowMs))
+        PlacementPoll poll = await PlacementPoll.RunAsync(view, siloFacts);
+        Standings standings = siloFacts.Standings;
+        ShardPresent[] present = PresentOf(poll, standings, options);
+        if (HandsOver(present, standings, nowMs))
             return QuickPeriod;
 
-        // Make only mandatory moves while a silo is leaving, because the machines and the grain directory are busy and other moves would
-        // delay writes further. Fair shares also cannot be computed while a silo is unresponsive or expected to return with its copies.
-        bool isQuiet = isComplete && !awaited.IsAny(nowMs) && nowMs - _changedAtMs >= options.RebalanceDelayMs && !siloFacts.Active.Any(static silo => silo.Leaving);
-        LayoutSilo[] layout = [.. siloFacts.Active.Select(facts =>
-            facts.ToLayout() with { Spares = spares.GetValueOrDefault(facts.Silo), AttractsPrimaries = facts.Silo == affinity })];
-        layout = [.. layout.Select(silo => silo with { CapacityBytes = _capacities.GetValueOrDefault(silo.Silo) })];
+        string? delay = WhyNoBalancing(poll, options, nowMs);
+        bool isQuiet = delay is null;
+        LayoutSilo[] layout = [.. standings.ToLayout().Select(silo => silo with
+        {
+            Spares = poll.Spares.GetValueOrDefault(silo.Silo),
+            CapacityBytes = poll.Capacities.GetValueOrDefault(silo.Silo),
+            AttractsPrimaries = silo.Silo == affinity,
+        })];
         _plan.EnoughCopies = options.MinInSync + 1;
-        TrialLayout trial = TrialLayout.Select(layout, present, options.Replicas);
-        bool balances = options.Rebalance && isQuiet && _demoted is null && trial.MayBalance;
         IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps =
-            _plan.Next(present, options.Replicas, trial.Silos, balances, options.MovesMax, nowMs);
-        bool isFinal = balances && trial.Silos.Length == layout.Length;
-        string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : isFinal ? "Settled" : "Waiting";
-        Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs) with { Affinity = affinity });
+            _plan.Next(present, options.Replicas, layout, options.Rebalance && isQuiet, options.MovesMax, nowMs);
+        string? reason = options.Rebalance ? delay ?? standings.FindMissingShare() : null;
+        string state = _plan.Left > 0 ? "Moving" : !options.Rebalance ? "Paused" : reason is null ? "Settled" : "Waiting";
+        Volatile.Write(ref _status, _plan.ToStatus(host.Silo, state, nowMs) with { Affinity = affinity, Reason = reason });
         await TakeAllAsync(steps, present);
         await Task.WhenAll(layout.Where(silo => silo.Draining || (isQuiet && IsPlaced(silo))).SelectMany(ReleaseSpares));
-        if (_plan.Left > 0 || !isComplete || (!isQuiet && siloFacts.Draining.Length > 0))
+        if (_plan.Left > 0 || !poll.IsComplete || (!isQuiet && standings.Vacating.Count > 0))
             return QuickPeriod;
-        bool needsPolls = spares.Values.Any(static shards => shards.Length > 0);
-        if (isQuiet && !needsPolls)
+        if (isQuiet && poll.Spares.Values.All(static shards => shards.Length == 0))
             Volatile.Write(ref _settledOn, inputs);
         return isQuiet ? IdlePeriod : UntilDelayEnds(options);
     }
+
+    /// <summary>Returns why only mandatory moves may run, or null. Each of these states ends by itself.</summary>
+    /// <remarks>Shares cannot be computed without all silos, and other moves would delay the handovers of a leaving one.</remarks>
+    private string? WhyNoBalancing(PlacementPoll poll, GridOptions options, long nowMs) =>
+        !poll.IsComplete ? "a silo has not reported its shards"
+        : IsAnyLeaving() ? "a silo is leaving"
+        : awaited.IsAny(nowMs) ? "a silo is expected to return with its copies (Grid:NodeLeftDelayMs, Grid:MaxPauseMs)"
+        : nowMs - _changedAtMs < options.RebalanceDelayMs ? "the cluster has just changed (Grid:RebalanceDelayMs)"
+        : null;
+
+    private bool IsAnyLeaving() => siloFacts.Standings.Active.Any(static silo => silo.State.IsLeaving);
 
     /// <summary>Silos without data change the versions too, but replacing them all the time must not postpone balancing.</summary>
     private bool HasChanged(SiloMembership.View view)
@@ -200,23 +209,8 @@ internal sealed partial class Rebalancer(
         return left > QuickPeriod ? left : QuickPeriod;
     }
 
-    /// <summary>A running move could return a primary to the demoted silo, or wait for its replica forever.</summary>
-    private void ForgetMovesOnDemotion()
-    {
-        string? demoted = siloFacts.Demoted;
-        if (demoted is not null && demoted != _demoted)
-            _plan.Forget();
-        _demoted = demoted;
-    }
-
-    /// <summary>Counts a demoted replica as in sync until it has a replacement, so that a drain of its silo moves it.</summary>
-    private ShardPresent WithDemotedReplica(ShardPresent shard) =>
-        _demoted is { } demoted && shard.Linked.Contains(demoted) && shard.InSync.Count <= settings.Current.Replicas
-            ? shard with { InSync = [.. shard.InSync.Union([demoted])] }
-            : shard;
-
     /// <summary>An unproven silo has yet to receive its share, for which its spares save a transfer.</summary>
-    private bool IsPlaced(LayoutSilo silo) => _plan.Left == 0 && silo.Tenure == SiloTenure.Proven;
+    private bool IsPlaced(LayoutSilo silo) => _plan.Left == 0 && silo.Standing.State.Tenure == SiloTenure.Proven;
 
     private IEnumerable<Task> ReleaseSpares(LayoutSilo silo) =>
         (silo.Spares ?? []).Select(shard => grains.GetGrain<IReplicaGrain>(SiloBoundKey.ForReplica(shard, silo.Silo)).ReleaseSpareAsync());
@@ -225,10 +219,10 @@ internal sealed partial class Rebalancer(
     /// Returns whether a draining silo is still handing over its primaries. Writes wait for those handovers, so no other move should run
     /// meanwhile, unless a shard is at risk of being lost.
     /// </summary>
-    private bool HandsOver(ShardPresent[] present, long nowMs)
+    private bool HandsOver(ShardPresent[] present, Standings standings, long nowMs)
     {
-        string[] draining = siloFacts.Draining;
-        HashSet<string> staying = [.. siloFacts.Staying];
+        IReadOnlySet<string> draining = standings.Vacating;
+        HashSet<string> staying = [.. standings.Staying];
         if (present.Any(shard => MoveSchedule.IsAtRisk(shard, staying)) || !present.Any(shard => draining.Contains(shard.Primary) && !shard.InSync.All(draining.Contains)))
         {
             _handingOverSinceMs = 0;
@@ -241,17 +235,16 @@ internal sealed partial class Rebalancer(
     }
 
     /// <summary>Postpones a queued move if a silo has started leaving, because it would delay that silo's handovers.</summary>
-    private string? WhyNotNow() => _handingOverSinceMs == 0 && siloFacts.Active.Any(static silo => silo.Leaving) ? "a leaving silo takes priority" : null;
+    private string? WhyNotNow() => _handingOverSinceMs == 0 && IsAnyLeaving() ? "a leaving silo takes priority" : null;
 
-    /// <summary>Returns every shard's placement, whether all active silos responded, and their spare copies.</summary>
-    private async Task<(ShardPresent[] Shards, bool IsWhole, Dictionary<string, int[]> Spares)> PresentAsync(SiloMembership.View view)
+    /// <summary>Returns every shard's placement, and notes the new primaries.</summary>
+    private ShardPresent[] PresentOf(PlacementPoll poll, Standings standings, GridOptions options)
     {
-        PlacementPoll poll = await PlacementPoll.RunAsync(view, siloFacts);
-        _capacities = poll.Capacities;
-        ShardPresent[] present = new ShardPresent[settings.Current.ShardCount];
+        ShardPresent[] present = new ShardPresent[options.ShardCount];
         for (int shard = 0; shard < present.Length; shard++)
         {
-            present[shard] = WithDemotedReplica(poll.Shards.GetValueOrDefault(shard) ?? new ShardPresent(shard, "", [], [], null, 0));
+            ShardPresent reported = poll.Shards.GetValueOrDefault(shard) ?? new ShardPresent(shard, "", [], [], null, 0);
+            present[shard] = standings.CountDemoted(reported, options.MinInSync);
             long epoch = poll.EpochOf(shard);
             if (!_since.TryGetValue(shard, out (long Epoch, long SinceMs) known))
                 _since[shard] = (epoch, long.MinValue / 2);
@@ -259,7 +252,7 @@ internal sealed partial class Rebalancer(
                 _since[shard] = (epoch, time.NowMs);
         }
 
-        return (present, poll.IsComplete, poll.Spares);
+        return present;
     }
 
     /// <summary>A silo's first handover is its slowest, because it compiles code. It runs alone, and so blocks one shard.</summary>
@@ -267,7 +260,7 @@ internal sealed partial class Rebalancer(
     private async Task TakeAllAsync(IReadOnlyList<(ShardPresent Shard, ShardStep Step)> steps, ShardPresent[] present)
     {
         HashSet<string> withPrimaries = [.. present.Select(static shard => shard.Primary)];
-        bool canWait = siloFacts.Draining.Length == 0;
+        bool canWait = !withPrimaries.Overlaps(siloFacts.Standings.Vacating);
         ILookup<bool, (ShardPresent Shard, ShardStep Step)> byIsFirst =
             steps.ToLookup(next => canWait && next.Step.HandOverTo is { } receiver && withPrimaries.Add(receiver));
         foreach ((ShardPresent shard, ShardStep step) in byIsFirst[true])
@@ -291,7 +284,7 @@ internal sealed partial class Rebalancer(
                 LogHandsOver(shard.Shard, shard.Primary, receiver);
                 if (!failureReporter.IsFailing(Moving(shard.Shard)))
                     events.Add(EventKind.Move, EventSeverity.Info, shard.Shard, 0, "the rebalancer is moving the primary", receiver);
-                bool isUrgent = siloFacts.Draining.Contains(shard.Primary);
+                bool isUrgent = siloFacts.Standings[shard.Primary].IsVacating;
                 if (await handOvers.MoveAsync(shard.Shard, shard.Primary, receiver, WhyNotNow, isUrgent) is { } problem)
                     NotMoved(shard.Shard, problem, receiver, isPutOff: WhyNotNow() is not null);
                 else
@@ -306,7 +299,7 @@ internal sealed partial class Rebalancer(
 
     private bool MayHandOver(ShardPresent shard, string receiver) =>
         handOvers.Pauses.Left(shard.Shard, receiver) == TimeSpan.Zero
-        && (siloFacts.Draining.Contains(shard.Primary) || time.NowMs - _since.GetValueOrDefault(shard.Shard).SinceMs >= StaysMs);
+        && (siloFacts.Standings[shard.Primary].IsVacating || time.NowMs - _since.GetValueOrDefault(shard.Shard).SinceMs >= StaysMs);
 
     private void NotMoved(int shard, string reason, string receiver, bool isPutOff)
     {

@@ -1,14 +1,15 @@
-using Grid.Consensus;
+using Grid.Client;
 using Grid.Formats;
 using Grid.Node.Copies;
 using Grid.Node.Time;
-using Grid.Replication.Consensus;
 using Grid.Replication.Layout;
 using Grid.Silo.Events;
 using Grid.Silo.Membership;
 using Grid.Silo.Membership.Peers;
+using Grid.Silo.Metadata.Consensus;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Grid.Silo.Rebalancing;
 
@@ -20,17 +21,13 @@ internal sealed class RolloutWatch(
     AwaitedSilos awaited,
     GridSettings settings,
     SiloPhases phases,
+    IOptions<GridClientOptions> client,
     TimeProvider time,
     ILogger<Rebalancer> logger,
-    RegisterNode? embeddedStore = null) : SiloLoop
+    VoterStatus? voters = null) : SiloLoop
 {
-    /// <summary>Limits the wait for more voters, because a silo whose application has not started may not get a vote.</summary>
-    private const long MaxVoterWaitMs = 5000;
-
     /// <summary>A replica joins the in-sync set a record write after it has begun to serve, and nothing tells its silo.</summary>
     private static readonly Backoff Polls = Backoff.FromMilliseconds(20, 250);
-
-    private long? _lacksVotersSinceMs;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -63,24 +60,17 @@ internal sealed class RolloutWatch(
     private async Task PollAsync(long version)
     {
         PlacementPoll poll = await PlacementPoll.RunAsync(membership.Current, siloFacts);
-        RolloutCheck check = new(membership.Local, settings.Current.Replicas)
-        {
-            IsDemoted = siloFacts.Demoted == membership.Local,
-            AwaitsSilos = awaited.IsAny(time.NowMs),
-        };
-        string? obstacle = poll.IsComplete
-            ? check.FindObstacle(poll.Shards.Values) ?? FindVoterObstacle()
-            : "not all silos have reported the in-sync copies of their shards";
-        readiness.OnPrimariesPolled(obstacle, check.HasAllCopies(poll.Shards.Values, settings.Current.ShardCount, version));
-    }
+        GridOptions options = settings.Current;
+        Standings standings = siloFacts.Standings;
+        ShardPresent[] shards = [.. poll.Shards.Values.Select(shard => standings.CountDemoted(shard, options.MinInSync))];
+        RolloutCheck check = new(membership.Local, options.Replicas) { AwaitsSilos = awaited.IsAny(time.NowMs) };
 
-    /// <summary>The copies can be in sync before a new cluster has three voters. A crash of its only voter would then stop all takeovers.</summary>
-    private string? FindVoterObstacle()
-    {
-        int silos = membership.Current.Data.Active.Count;
-        if (embeddedStore?.Set is not { } set || !VoterPlan.IsTooSmall(set, silos, embeddedStore.Settings.Voters))
-            return null;
-        _lacksVotersSinceMs ??= time.NowMs;
-        return time.NowMs - _lacksVotersSinceMs < MaxVoterWaitMs ? "the metadata store does not have three voters yet" : null;
+        // All instances share the wait for a new cluster, so it does not concern an application that can run without the grid.
+        string? obstacle = !poll.IsComplete
+            ? "not all silos have reported the in-sync copies of their shards"
+            : (client.Value.OptionalSilo ? null : RolloutCheck.FindBootstrapObstacle(shards, options.ShardCount))
+                ?? check.FindObstacle(shards)
+                ?? voters?.FindObstacle(standings);
+        readiness.OnPrimariesPolled(obstacle, check.HasAllCopies(shards, options.ShardCount, version));
     }
 }

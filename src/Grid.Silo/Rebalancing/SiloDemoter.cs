@@ -4,6 +4,7 @@ using Grid.Node.Disks;
 using Grid.Node.FullSync;
 using Grid.Node.Time;
 using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Grid.Replication.Replica;
 using Grid.Silo.Contracts;
 using Grid.Silo.Events;
@@ -37,7 +38,6 @@ internal sealed partial class SiloDemoter(
     private const int EarlyMs = 50;
 
     private readonly DemotionPolicy _policy = new(membership.Local, delays);
-    private readonly Dictionary<string, SlownessReport> _peers = [];
     private readonly WakeTimer _reportChanged = new(time);
     private readonly WakeTimer _evacuationDue = new(time);
     private long _windowEndsMs = long.MinValue;
@@ -46,9 +46,9 @@ internal sealed partial class SiloDemoter(
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
-    /// <summary>A draining silo hands over its primaries anyway.</summary>
+    /// <summary>A silo whose copies must move hands over its primaries anyway.</summary>
     private bool ShouldEvacuate =>
-        siloFacts.Health.Of(membership.Local) == SiloHealth.Demoted && !role.IsDraining && settings.Current.Rebalance;
+        siloFacts.Standings[membership.Local].Reason is StandingReason.Slow or StandingReason.FailedDisk && settings.Current.Rebalance;
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
@@ -85,7 +85,7 @@ internal sealed partial class SiloDemoter(
             return;
         _windowEndsMs = nowMs + DemotionPolicy.WindowMs - EarlyMs;
         DemotionInputs inputs = ReadInputs();
-        delays.EndWindow(membership.Current.Data.Alive, siloFacts.Demoted, inputs.ThresholdMs);
+        delays.EndWindow(membership.Current.Data.Alive, siloFacts.Standings.Slow, inputs.ThresholdMs);
         disk.Flushes.LateMs = inputs.ThresholdMs;
         _policy.EndWindow(inputs, nowMs);
         heartbeat.Plan.SlowSilos = [.. _policy.Watched];
@@ -103,30 +103,19 @@ internal sealed partial class SiloDemoter(
     {
         GridOptions options = settings.Current;
         bool isAllowed = membership.HoldsData && options is { DemoteSlowSilos: true, Replicas: > 0 };
-        List<string> zones = [];
-        int failingDisks = 1;
-        _peers.Clear();
-        foreach (string silo in membership.Current.Data.Active)
-        {
-            if (silo == membership.Local)
-                continue;
-            SiloFacts facts = siloFacts.Of(silo);
-            isAllowed &= facts is { Slowness: not null, Draining: false };
-            zones.Add(facts.Zone);
-            failingDisks += facts.IsDiskFailing ? 1 : 0;
-            _peers[silo] = facts.Slowness?.ToReport() ?? default;
-        }
-
+        Standings standings = siloFacts.Standings;
+        SiloState[] peers = [.. standings.Active.Select(static silo => silo.State).Where(silo => silo.Silo != membership.Local)];
+        IEnumerable<string> zones = peers.Select(static peer => peer.Zone);
         return new DemotionInputs
         {
             IsAllowed = isAllowed && !DemotionPolicy.WouldLoseZone(siloFacts.Own.Zone, zones, options.Replicas),
             ThresholdMs = options.SlowSiloThresholdMs,
             ProbationMs = options.SlowSiloProbationMs,
             GraceMs = 2 * options.JoinGraceMs,
-            Peers = _peers,
+            Peers = peers.ToDictionary(static peer => peer.Silo, peer => siloFacts.Of(peer.Silo).Slowness?.ToReport() ?? default),
             IsSyncing = syncs.Held > 0 || host.All.Any(static copy => copy.Replica is { Phase: ReplicaPhase.Loading }),
             Disk = disk.Flushes.EndWindow(),
-            HasFailedDisk = disk.HasFailed && 2 * failingDisks <= _peers.Count,
+            HasFailedDisk = disk.HasFailed && DemotionPolicy.DoMostDisksWork(membership.Local, standings),
             SuspendedAfterMs = Interlocked.Exchange(ref _wasSuspended, false) ? limits.SuspendMs : null,
         };
     }

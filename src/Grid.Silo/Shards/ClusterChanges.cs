@@ -7,7 +7,7 @@ using Grid.Silo.Membership.Peers;
 namespace Grid.Silo.Shards;
 
 /// <summary>
-/// Notifies a shard's primary of cluster changes: which silos are alive, draining, demoted, awaited or joining, and whether a
+/// Notifies a shard's primary of cluster changes: which silos are alive, awaited or joining, their standings, and whether a
 /// majority is reachable.
 /// </summary>
 /// <remarks>Each activation has its own instance and uses it on its turns, except for <see cref="TryTick"/>.</remarks>
@@ -22,7 +22,6 @@ internal sealed class ClusterChanges(
     TimeProvider time)
 {
     private SiloMembership.View? _view;
-    private string[] _avoided = [];
     private bool _awaits;
     private long _lacksSinceMs;
 
@@ -53,10 +52,6 @@ internal sealed class ClusterChanges(
     public void Start(ShardPrimary primary, IPrimaryTurns turns)
     {
         _view = membership.Current.Data;
-        _avoided = [];
-        primary.Targets.TenureOf = siloFacts.TenureOf;
-        primary.Targets.LacksHeap = siloFacts.LacksHeap;
-        UpdateDrainingSilos(primary, turns);
         _awaits = false;
         _lacksSinceMs = time.NowMs;
         UpdateAwaited(primary, turns);
@@ -75,14 +70,13 @@ internal sealed class ClusterChanges(
             turns.Run(primary, ChangeView, view);
         }
 
-        UpdateDrainingSilos(primary, turns);
         turns.Run(primary, static (primary, changes, now) => changes.TickNow(primary, now), this);
     }
 
     /// <summary>Delivers a tick, unless there are changes to deliver first. Call this under the copy's lock, on any thread.</summary>
     public bool TryTick(ShardPrimary primary, Instant now)
     {
-        bool isUnchanged = !HasNewView && ReferenceEquals(siloFacts.Draining, _avoided) && Awaits(primary, now.MonotonicMs) == _awaits;
+        bool isUnchanged = !HasNewView && Awaits(primary, now.MonotonicMs) == _awaits;
         if (!isUnchanged || WhyInactive is not null)
             return false;
         TickNow(primary, now);
@@ -92,25 +86,27 @@ internal sealed class ClusterChanges(
     /// <summary>Returns whether all in-sync copies are on leaving silos while other silos remain.</summary>
     public bool WouldBeLost(ShardPrimary primary)
     {
-        string[] staying = siloFacts.Staying;
-        return staying.Length > 0 && !primary.Record.InSync.Any(copy => staying.Contains(copy.Silo));
+        IReadOnlyList<string> staying = siloFacts.Standings.Staying;
+        return staying.Count > 0 && !primary.Record.InSync.Any(copy => staying.Contains(copy.Silo));
     }
 
-    private static void Start(ShardPrimary primary, SiloMembership.View view, Instant now)
+    private void Start(ShardPrimary primary, SiloMembership.View view, Instant now)
     {
+        primary.Targets.Standings = siloFacts.Standings;
         primary.Targets.MembershipVersion = view.Version.Value;
         primary.Start(view.Active, now);
     }
 
-    private static void ChangeView(ShardPrimary primary, SiloMembership.View view, Instant now)
+    private void ChangeView(ShardPrimary primary, SiloMembership.View view, Instant now)
     {
+        primary.Targets.Standings = siloFacts.Standings;
         primary.Targets.MembershipVersion = view.Version.Value;
         primary.OnSilosChanged(view.Active, view.Suspended, now);
     }
 
     private void TickNow(ShardPrimary primary, Instant now)
     {
-        primary.Demoted = siloFacts.Demoted;
+        primary.Targets.Standings = siloFacts.Standings;
         primary.AreReplicasUnread = siloFacts.AreReplicasUnread;
         primary.Targets.IsSiloJoining = joining.IsAny(_view!, now.MonotonicMs);
         if (primary.NeedsMajority(now))
@@ -124,16 +120,6 @@ internal sealed class ClusterChanges(
         if (primary.Record.InSync.Length > settings.Current.Replicas)
             _lacksSinceMs = nowMs;
         return awaited.IsAnyFor(_lacksSinceMs, nowMs);
-    }
-
-    /// <summary>Prevents the primary from starting unrequested replicas on draining silos.</summary>
-    private void UpdateDrainingSilos(ShardPrimary primary, IPrimaryTurns turns)
-    {
-        string[] draining = siloFacts.Draining;
-        if (ReferenceEquals(draining, _avoided))
-            return;
-        _avoided = draining;
-        turns.Run(primary, static (primary, silos, _) => primary.Avoid(silos), draining);
     }
 
     /// <summary>Prevents the primary from replacing replicas whose silos are expected to return.</summary>

@@ -1,5 +1,5 @@
 using Grid.Client.Routing;
-using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Requests;
 
@@ -15,7 +15,7 @@ internal sealed class PrimaryLocator(GridSettings settings, PrimaryMap primaries
         GridOptions options = settings.Current;
         if (primaries.SiloOf(options.Routing.ShardOf(keyspace, key, options.ShardCount)) is not { } silo)
             return null;
-        bool keepsPrimaries = silos.Health.Of(silo) == SiloHealth.Healthy && !silos.Draining.Contains(silo);
-        return keepsPrimaries ? SiloAddress.FromParsableString(silo) : null;
+        Standings standings = silos.Standings;
+        return standings.IsActive(silo) && standings[silo].TakesPrimaries ? SiloAddress.FromParsableString(silo) : null;
     }
 }

@@ -45,11 +45,10 @@ internal sealed partial class SyncAdmission(
     /// <summary>Returns what a primary on this silo asks of a new replica's silo. A forced move counts as a lost copy.</summary>
     public SyncNeed GetNeed(HostedCopy hosted, bool isForced)
     {
-        string[] draining = siloFacts.Draining;
         long bytes = hosted.Use(copy => hosted.IsFreed ? 0 : memory.SizeOf(copy).NonEvictableBytes);
         string[] inSync = [.. hosted.Primary?.Record.InSync.Select(static member => member.Silo) ?? []];
         SyncPurpose purpose = inSync.Length == 0 ? SyncPurpose.Optional
-            : inSync.All(draining.Contains) ? SyncPurpose.LastCopy
+            : inSync.All(siloFacts.Standings.Vacating.Contains) ? SyncPurpose.LastCopy
             : isForced || inSync.Length <= Math.Min(_initialReplicas, settings.Current.Replicas) ? SyncPurpose.LostCopy
             : SyncPurpose.Optional;
         return new SyncNeed(bytes, purpose);

@@ -1,3 +1,4 @@
+using Grid.Replication.Demotion;
 using Grid.Replication.Layout;
 using Xunit;
 
@@ -17,9 +18,17 @@ public sealed class StopSafetyTests
     [InlineData("n", "", false, false, true)]
     public void A_new_silo_is_ready_when_no_shard_needs_it(string inSync, string linked, bool isDemoted, bool awaitsSilos, bool isReady)
     {
-        RolloutCheck check = new("n", Replicas: 2) { IsDemoted = isDemoted, AwaitsSilos = awaitsSilos };
-        Assert.Equal(isReady, check.FindObstacle([Shard(inSync, linked)]) is null);
+        RolloutCheck check = new("n", Replicas: 2) { AwaitsSilos = awaitsSilos };
+        Standings standings = new([new("n") { Demotion = isDemoted ? DemotionKind.Slow : DemotionKind.None }]);
+        Assert.Equal(isReady, check.FindObstacle([standings.CountDemoted(Shard(inSync, linked), minInSync: 0)]) is null);
     }
+
+    [Theory]
+    [InlineData(1, 0, true)]
+    [InlineData(2, 0, false)]
+    [InlineData(2, 100, true)]
+    public void A_shard_without_a_primary_delays_readiness_only_in_a_cluster_without_data(int shardCount, long dataBytes, bool isReady) =>
+        Assert.Equal(isReady, RolloutCheck.FindBootstrapObstacle([Shard("a", "") with { DataBytes = dataBytes }], shardCount) is null);
 
     [Theory]
     [InlineData(7, "", 1, true)]

@@ -1,4 +1,5 @@
 using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Xunit;
 
 namespace Grid.Core.Tests.Replication;
@@ -6,7 +7,7 @@ namespace Grid.Core.Tests.Replication;
 /// <summary>Tests when a silo gives up its copies because of its application's memory.</summary>
 public sealed class HeapShortageTests
 {
-    private static readonly HeapInputs Leaked = new(IsExhausted: true, OtherBytes: 800, LimitBytes: 1000, Silos: 3, NeededSilos: 2, []);
+    private static readonly HeapInputs Leaked = new(IsExhausted: true, OtherBytes: 800, LimitBytes: 1000, Cluster(3), NeededSilos: 2);
 
     private readonly HeapShortage _shortage = new("b");
 
@@ -47,7 +48,7 @@ public sealed class HeapShortageTests
     {
         string[] peers = [.. Enumerable.Range(0, others).Select(static peer => $"c{peer}")];
 
-        Assert.Equal(begins, After(Leaked with { Silos = silos, NeededSilos = needed, ShortPeers = peers }) is not null);
+        Assert.Equal(begins, After(Leaked with { Standings = Cluster(silos, peers), NeededSilos = needed }) is not null);
     }
 
     [Fact]
@@ -55,9 +56,26 @@ public sealed class HeapShortageTests
     {
         After(Leaked);
 
-        Assert.NotNull(After(Leaked with { ShortPeers = ["c"] }));
-        Assert.Null(After(Leaked with { ShortPeers = ["a"] }));
+        Assert.NotNull(After(Leaked with { Standings = Cluster(3, "c") }));
+        Assert.Null(After(Leaked with { Standings = Cluster(3, "a") }));
     }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_silo_with_a_failed_disk_does_not_count_for_the_writes(int needed, bool begins)
+    {
+        Standings standings = new([new("a") { Demotion = DemotionKind.FailedDisk }, new("b"), new("c")]);
+
+        Assert.Equal(begins, After(Leaked with { Standings = standings, NeededSilos = needed }) is not null);
+    }
+
+    private static Standings Cluster(int silos, params string[] leaking) => new(
+    [
+        new("b"),
+        .. leaking.Select(static silo => new SiloState(silo) { Demotion = DemotionKind.NoHeap }),
+        .. Enumerable.Range(0, silos - 1 - leaking.Length).Select(static silo => new SiloState($"h{silo}")),
+    ]);
 
     private long? After(HeapInputs inputs)
     {

@@ -1,4 +1,5 @@
 using Grid.Core.Tests.Replication.Rigs;
+using Grid.Replication.Layout;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Xunit;
@@ -18,10 +19,23 @@ public sealed class ReplicaTargetsTests
     [Fact]
     public void Without_a_desired_placement_members_stay_and_vacancies_go_to_silos_that_are_not_draining()
     {
-        _targets.Avoid(["c", "d"]);
+        _targets.Standings = new Standings([new("c") { IsDrained = true }, new("d") { IsLeaving = true }]);
         Assert.Equal(["b", "e"], _targets.Choose(Alive, Record("b"), replicas: 2));
         Assert.Equal(["d"], _targets.Choose(Alive, Record("d"), replicas: 1));
         Assert.Null(_targets.Named);
+    }
+
+    [Theory]
+    [InlineData("x y y z x", "", "d")]
+    [InlineData("x y y y z", "", "e")]
+    [InlineData("x y z y y", "cd", "e")]
+    [InlineData("x y z y y", "cde", "c")]
+    public void A_vacancy_goes_to_free_memory_and_then_to_another_zone(string zones, string crowded, string expected)
+    {
+        _targets.Standings = new Standings([.. Alive.Order().Zip(zones.Split(' '), (silo, zone) =>
+            new SiloState(silo, zone) { Memory = crowded.Contains(silo, StringComparison.Ordinal) ? MemoryLevel.Crowded : default })]);
+
+        Assert.Equal(expected, Assert.Single(_targets.Choose(Alive, Record("b"), replicas: 2).Skip(1)));
     }
 
     [Fact]

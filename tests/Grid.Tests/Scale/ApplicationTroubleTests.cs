@@ -20,7 +20,8 @@ public sealed class ApplicationTroubleTests
     {
         SimNode joined = JoinOnTrial(cluster);
         cluster.World.RunFor(ObservationMs);
-        Assert.Contains(cluster.Nodes, static node => node.Rebalancer.Status is { State: "Waiting" });
+        Assert.Contains(cluster.Nodes, static node =>
+            node.Rebalancer.Status is { State: "Waiting", Reason: { } reason } && reason.Contains("on trial", StringComparison.Ordinal));
         cluster.World.Crash(cluster.Nodes.First().Silo, restart: false);
         cluster.Until("the lost copies are replaced", () => cluster.AgreeOnMembers() && cluster.IsHealthy);
         cluster.World.RunFor(ObservationMs);
@@ -56,7 +57,7 @@ public sealed class ApplicationTroubleTests
         cluster.World.RunFor(ObservationMs);
         Assert.All(cluster.Shards, shard => Assert.True(cluster.IsAvailable(shard)));
         Assert.Equal(cluster.Nodes.Count() > 3, cluster.IsHealthy);
-        Assert.Equal(SiloHealth.Demoted, cluster.Nodes.First().Facts.Health.Of(leaking.Silo.Name));
+        Assert.Equal(StandingReason.NoHeap, cluster.Nodes.First().Facts.Standings[leaking.Silo.Name].Reason);
 
         leaking.Role.HeapShortage = null;
 

@@ -73,7 +73,9 @@ internal sealed class SimNode : ISiloControl, ILocalSiloDetails, IPrimaryTurns, 
 
     public SiloRole Role => Get<SiloRole>();
 
-    public FlushMeter Flushes => Get<CopyDisk>().Flushes;
+    public CopyDisk Disk => Get<CopyDisk>();
+
+    public FlushMeter Flushes => Disk.Flushes;
 
     public int Zone => Silo.Index % SimCluster.Zones;
 

@@ -1,4 +1,4 @@
-using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Grid.Replication.Records;
 using Grid.Tests.Simulation;
 using Xunit;
@@ -49,7 +49,7 @@ public sealed class SlowSiloTests
         cluster.World.RunFor(10 * periodMs);
         SimNode other = cluster.Nodes.Last();
         Assert.False(cluster.World.RunUntil(cluster.World.NowMs + (5 * periodMs), () =>
-            other.Facts.Health.Of(slow.Silo.Name) == SiloHealth.Healthy));
+            other.Facts.Standings[slow.Silo.Name].Reason == StandingReason.Healthy));
         Assert.DoesNotContain(cluster.Shards, shard => Names(cluster.World.Store.Current(shard), slow.Silo));
         cluster.Until("the silo is back in sync", () => cluster.IsHealthy);
     });
@@ -57,12 +57,12 @@ public sealed class SlowSiloTests
     [Fact]
     public void A_silo_resumes_as_demoted_from_its_third_suspension() => Run(3, static (cluster, slow) =>
     {
-        foreach (SiloHealth expected in (SiloHealth[])[SiloHealth.Healthy, SiloHealth.Healthy, SiloHealth.Demoted])
+        foreach (StandingReason expected in (StandingReason[])[StandingReason.Healthy, StandingReason.Healthy, StandingReason.Slow])
         {
             cluster.World.RunFor(30_000);
             slow.Silo.Freeze(2000);
             cluster.World.RunFor(5000);
-            Assert.All(cluster.Nodes, node => Assert.Equal(expected, node.Facts.Health.Of(slow.Silo.Name)));
+            Assert.All(cluster.Nodes, node => Assert.Equal(expected, node.Facts.Standings[slow.Silo.Name].Reason));
         }
 
         Assert.Contains("suspended", slow.Facts.Own.Slowness!.DescribeDemotion(), StringComparison.Ordinal);
@@ -101,7 +101,7 @@ public sealed class SlowSiloTests
 
         long afterMs = cluster.Until("two silos serve", () => !stopping.Silo.Up && cluster.Shards.All(cluster.IsAvailable));
         Assert.InRange(afterMs, 0, 6000);
-        cluster.Until("the demotion has ended", () => slow.Facts.Demoted is null);
+        cluster.Until("the demotion has ended", () => slow.Facts.Standings.Slow is null);
     });
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class SlowSiloTests
         slow.Silo.DelayMs = DelayMs;
         UntilDemoted(cluster, slow);
         cluster.Options.DemoteSlowSilos = false;
-        Assert.InRange(cluster.Until("the demotion has ended", () => slow.Facts.Demoted is null), 0, 2000);
+        Assert.InRange(cluster.Until("the demotion has ended", () => slow.Facts.Standings.Slow is null), 0, 2000);
         AssertNoDemotion(cluster, slow);
     });
 
@@ -134,13 +134,13 @@ public sealed class SlowSiloTests
     });
 
     private static long UntilDemoted(SimCluster cluster, SimNode slow) => cluster.Until("no commit waits for the silo", () =>
-        slow.Facts.Demoted == slow.Silo.Name
+        slow.Facts.Standings.Slow == slow.Silo.Name
         && cluster.Shards.All(shard => cluster.IsAvailable(shard) && !Names(cluster.World.Store.Current(shard), slow.Silo)));
 
     private static bool Names(ShardRecord record, SimSilo silo) => record.InSync.Any(copy => copy.Silo == silo.Name);
 
     private static void AssertNoDemotion(SimCluster cluster, SimNode slow) =>
-        Assert.False(cluster.World.RunUntil(cluster.World.NowMs + ObservationMs, () => slow.Facts.Demoted is not null));
+        Assert.False(cluster.World.RunUntil(cluster.World.NowMs + ObservationMs, () => slow.Facts.Standings.Slow is not null));
 
     private static void KeepFlushing(SimNode node, int flushMs)
     {

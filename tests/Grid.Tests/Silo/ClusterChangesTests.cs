@@ -59,7 +59,7 @@ public sealed class ClusterChangesTests : IDisposable
     }
 
     [Fact]
-    public void Live_draining_and_awaited_silos_are_reported_once()
+    public void Live_and_awaited_silos_are_reported_once()
     {
         string other = Other.ToParsableString();
         _changes.Start(_primary, _turns);
@@ -67,8 +67,8 @@ public sealed class ClusterChangesTests : IDisposable
         Assert.Equal([_changes], DeliveredByTick());
 
         _siloFacts.Note(Facts() with { Draining = true, Returns = true });
-        Assert.Equal([new[] { other }, _changes], DeliveredByTick());
         Assert.Equal([_changes], DeliveredByTick());
+        Assert.True(_siloFacts.Standings[other].IsVacating);
 
         _members.Set(Other, SiloStatus.Dead);
         Assert.Equal([true, new[] { _host.Silo }, _changes], DeliveredByTick());

@@ -1,6 +1,7 @@
 using System.Text;
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
+using Grid.Replication.Primary;
 using Grid.Replication.Records;
 using Grid.Storage;
 
@@ -31,6 +32,10 @@ internal sealed partial class Oracle
             Require(healthy >= Math.Max(1, primary.Options.MinInSync), $"26: the demoted {member} leaves {healthy} replicas: {proposed}");
         }
 
+        // A wanted replica that follows outside the set counts, as far as invariant 26 allows.
+        int outside = primary.Core.Links.Count(link => link.Phase == LinkPhase.Online && !before.Names(link.Copy)
+            && primary.FindsDemoted(link.Silo) && primary.Core.Wanted?.Contains(link.Silo) == true);
+        stay += stay >= Math.Max(1, primary.Options.MinInSync) ? outside : 0;
         foreach (CopyName member in leaving.Where(member => !primary.FindsDemoted(member.Silo)))
             Require(stay >= primary.Options.Replicas, $"in-sync: {member}, which is well, is to leave {before} when only {stay} others have everything: {proposed}; replicas are wanted on {string.Join(" ", primary.Core.Wanted ?? [])}");
     }

@@ -1,6 +1,8 @@
 using Grid.Formats.Transactions;
 using Grid.Node.Primaries;
 using Grid.Replication.Copies;
+using Grid.Replication.Demotion;
+using Grid.Replication.Layout;
 using Grid.Replication.Links;
 using Grid.Replication.Primary;
 using Grid.Replication.Records;
@@ -79,7 +81,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     private long MajorityAtMs => Silo.Contacts.MajorityAtMs(Silo.Working, Silo.Name, Now.MonotonicMs);
 
     /// <summary>Returns whether a silo is demoted, as far as this primary knows.</summary>
-    public bool FindsDemoted(string silo) => Core.Demoted == silo;
+    public bool FindsDemoted(string silo) => Core.Targets.Standings.Demoted.Contains(silo);
 
     /// <summary>Returns whether the link to a copy is healthy. Any other copy may be timing out at this moment.</summary>
     public bool FindsWell(CopyName member) => Core.Links.Any(link =>
@@ -178,7 +180,7 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
     public void Avoid(string[] silos) => Turn(() =>
     {
         _avoided = [.. silos];
-        Core.Avoid(silos);
+        UpdateStandings();
     });
 
     /// <summary>Executes a grain call.</summary>
@@ -296,7 +298,8 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
             return true;
         }
 
-        Core.Demoted = Silo.Demoted;
+        if (Silo.Demoted != Core.Targets.Standings.Slow)
+            UpdateStandings();
         Core.AreReplicasUnread = Core.Record.Epoch % 2 == 0;
         Core.OnMajorityAnswered(MajorityAtMs, Now);
         Core.Tick(Now);
@@ -337,4 +340,12 @@ internal sealed partial class SimPrimary : IShardOwner, IWorkQueue, IFlushable, 
             pipes.Add(silo, pipe = new Pipe(_world, this, _slot.Shard, silo, isSnapshot));
         return pipe;
     }
+
+    private void UpdateStandings() => Core.Targets.Standings = new Standings([.. _avoided
+        .Union(Silo.Demoted is { } demoted ? [demoted] : [])
+        .Select(silo => new SiloState(silo)
+        {
+            IsDrained = _avoided.Contains(silo),
+            Demotion = silo == Silo.Demoted ? DemotionKind.Slow : DemotionKind.None,
+        })]);
 }

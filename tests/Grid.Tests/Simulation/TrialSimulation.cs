@@ -1,43 +1,40 @@
 using Grid.Replication.Consensus;
 using Grid.Replication.Layout;
-using Grid.Replication.Primary;
-using Grid.Replication.Records;
+using Grid.Tests.Simulation.Placement;
 
 namespace Grid.Tests.Simulation;
 
 /// <summary>
-/// Runs the product's choice of replicas, moves and voters through the accidents of a deployment, and checks invariants U1 to U5 of
-/// <c>placement.md</c>. A sync takes one round.
+/// Runs a <see cref="PlacementModel"/> and the product's choice of voters through the accidents of a deployment and through combined
+/// faults, and checks the invariants of <c>placement.md</c>.
 /// </summary>
 internal sealed class TrialSimulation
 {
-    private const int Shards = 24;
     private const int Voters = 3;
-    private const int Rounds = 20;
+    private const int BootstrapMs = 8000;
 
     private readonly SimRandom _random;
     private readonly int _replicas;
-    private readonly Dictionary<string, LayoutSilo> _silos = [];
+    private readonly int _zones;
+    private readonly PlacementModel _model;
     private readonly Dictionary<string, Voter> _voters = [];
-    private readonly ShardPresent[] _shards = new ShardPresent[Shards];
-    private readonly MoveSchedule _moves = new();
     private VoterSet _set;
     private string _accident = "";
-    private long _nowMs;
 
     public TrialSimulation(ulong seed)
     {
+        const string First = "500-0";
         _random = new SimRandom(seed);
         _replicas = _random.Between(1, 2);
-        string first = Join(SiloTenure.Proven);
-        _set = VoterSet.First(_random.NextGuid(), _voters[first]);
-        for (int shard = 0; shard < Shards; shard++)
-            _shards[shard] = new ShardPresent(shard, first, [first], [], null, DataBytes: 1);
-        for (int more = _random.Between(0, 4); more > 0; more--)
+        _zones = _random.Chance(0.5) ? 0 : _random.Between(2, 4);
+        _model = new PlacementModel(_random, _replicas, First, NextZone(), BootstrapMs);
+        _voters[First] = new Voter(_random.NextGuid(), First, "old");
+        _set = VoterSet.First(_random.NextGuid(), _voters[First]);
+        for (int more = _random.Between(0, 5); more > 0; more--)
             Join(SiloTenure.Proven);
     }
 
-    private string[] Proven => Having(SiloTenure.Proven);
+    private string[] Proven => [.. _model.Silos.Where(static silo => silo.Tenure == SiloTenure.Proven).Select(static silo => silo.Name)];
 
     /// <exception cref="SimulationException">An invariant did not hold.</exception>
     public void Run()
@@ -45,15 +42,49 @@ internal sealed class TrialSimulation
         Action[] accidents = [FailedRelease, FailedRelease, Rollout, RestartFromDisk, SlowStart, ScaleIn];
         for (int step = 0; step < 4; step++)
         {
-            foreach (string silo in _silos.Keys.ToArray())
-                SetTenure(silo, SiloTenure.Proven);
-            Settle();
-            int[] shares = [.. _silos.Keys.Select(CopiesOn)];
-            Check(shares.Max() - shares.Min() <= 1, $"U5: proven silos hold {string.Join(", ", shares)} copies");
-            Action accident = _random.Pick(accidents);
+            _model.EndFaults();
+            for (int tick = 0; tick < 2 * PlacementModel.SettleTicks && _model.WhyNotSettled() is not null; tick++)
+                Tick();
+            Check(_model.WhyNotSettled() is null, $"U5: {_model.WhyNotSettled()}");
+            Action accident = step % 2 == 0 ? _random.Pick(accidents) : CombinedFaults;
             _accident = accident.Method.Name;
             accident();
         }
+    }
+
+    /// <summary>Faults accumulate while silos come and go. The model checks each lasting state.</summary>
+    private void CombinedFaults()
+    {
+        for (int round = 0; round < 3; round++)
+        {
+            for (int events = _random.Between(1, 4); events > 0; events--)
+            {
+                _random.Pick<Action>([_model.DrawFault, _model.DrawFault, _model.DrawFault, Grow, Shrink, Suspend])();
+                Run(ticks: _random.Below(8));
+            }
+
+            Run(PlacementModel.SettleTicks + _random.Below(20));
+        }
+    }
+
+    private void Grow() => _model[Join(SiloTenure.Starting)].KeepsTenure = false;
+
+    private void Shrink()
+    {
+        string silo = _random.Pick([.. _model.Silos]).Name;
+        if (_random.Chance(0.3) && _model.Silos.Count(static other => other.CapacityBytes == ModelSilo.AmpleBytes) > _replicas + 3)
+            Leave(silo);
+        else if (_model.Shards.All(shard => shard.InSync.Any(other => other != silo && _model.IsReachable(other))))
+            Crash([silo]);
+    }
+
+    private void Suspend()
+    {
+        string silo = _random.Pick([.. _model.Silos]).Name;
+        _model.SetReachable(silo, isReachable: false);
+        for (int ticks = _random.Between(1, 20); ticks > 0; ticks--)
+            _model.Tick();
+        _model.SetReachable(silo, isReachable: true);
     }
 
     /// <summary>The release's silos fail together with a proven one, after another proven one may have failed.</summary>
@@ -62,7 +93,7 @@ internal sealed class TrialSimulation
         SiloTenure reached = _random.Chance(0.5) ? SiloTenure.Starting : SiloTenure.OnTrial;
         string[] release = [.. Enumerable.Range(0, _random.Between(1, 4)).Select(_ => Join(reached))];
         Settle();
-        Check(_shards.All(shard => Proven.Contains(shard.Primary)), "U1: an unproven silo has taken a primary");
+        Check(_model.Shards.All(shard => Proven.Contains(shard.Primary)), "U1: an unproven silo has taken a primary");
         if (Proven.Length > 2 && _random.Chance(0.5))
         {
             Crash([_random.Pick(Proven)]);
@@ -82,7 +113,7 @@ internal sealed class TrialSimulation
         {
             string successor = Join(SiloTenure.OnTrial);
             Leave(silo);
-            Check(CopiesOn(successor) > 0, "U3: the remaining silos have taken all copies of a leaving one");
+            Check(_zones > 0 || CopiesOn(successor) > 0, "U3: the remaining silos have taken all copies of a leaving one");
             Check(old.Length <= _replicas || CopiesOn(stuck) == 0, "U1: a starting silo holds copies that started ones could hold");
         }
 
@@ -93,15 +124,18 @@ internal sealed class TrialSimulation
     {
         string silo = _random.Pick(Proven);
         int copies = CopiesOn(silo);
-        _silos[silo] = _silos[silo] with { Returns = true };
+        _model[silo].Returns = true;
+        _model[silo].KeepsTenure = true;
+        Join(SiloTenure.Proven);
         foreach (SiloTenure tenure in (SiloTenure[])[SiloTenure.Starting, SiloTenure.OnTrial])
         {
-            SetTenure(silo, tenure);
+            _model[silo].Tenure = tenure;
             Settle();
-            Check(CopiesOn(silo) == copies, $"U4: a silo that restored {copies} copies has {CopiesOn(silo)}");
+            Check(_zones > 0 || CopiesOn(silo) == copies, $"U4: a silo that restored {copies} copies has {CopiesOn(silo)}");
+            Check(CopiesOn(silo) == 0 || Proven.All(other => _zones > 0 || CopiesOn(other) > 0), "U5: an unproven silo stops balancing");
         }
 
-        _silos[silo] = _silos[silo] with { Returns = false };
+        _model[silo].Returns = false;
     }
 
     /// <summary>A silo that received copies for lack of others gives them up when better silos have joined.</summary>
@@ -124,10 +158,14 @@ internal sealed class TrialSimulation
         Crash(starting);
     }
 
+    private string NextZone() => _zones == 0 ? "" : $"zone-{_random.Below(_zones)}";
+
     private string Join(SiloTenure tenure)
     {
         string silo = $"{_random.Below(1000):000}-{_voters.Count}";
-        _silos[silo] = new LayoutSilo(silo, Zone: "", Weight: 100, Draining: false) { Tenure = tenure };
+        ModelSilo joined = _model.Join(silo, NextZone());
+        joined.Tenure = tenure;
+        joined.KeepsTenure = true;
 
         // A voter in a zone without one would be preferred.
         _voters[silo] = new Voter(_random.NextGuid(), silo, tenure == SiloTenure.Proven ? "old" : silo);
@@ -136,10 +174,10 @@ internal sealed class TrialSimulation
 
     private void Leave(string silo)
     {
-        _silos[silo] = _silos[silo] with { Draining = true, Leaving = true };
+        _model[silo].IsLeaving = true;
         Settle();
-        int wanted = Math.Min(_replicas + 1, _silos.Count - 1);
-        Check(_shards.All(shard => shard.InSync.Count(other => other != silo) >= wanted), "U3: a drain has not finished");
+        int wanted = Math.Min(_replicas + 1, _model.Standings.Staying.Count);
+        Check(_model.Shards.All(shard => shard.Holders.Count(other => other != silo) >= wanted), "U3: a drain has not finished");
         Crash([silo]);
         Settle();
     }
@@ -147,60 +185,45 @@ internal sealed class TrialSimulation
     private void Crash(string[] silos)
     {
         foreach (string silo in silos)
-            _silos.Remove(silo);
-        foreach (ShardPresent shard in _shards)
-        {
-            string[] left = [.. shard.InSync.Except(silos)];
-            Check(left.Length > 0, $"U1: shard {shard.Shard} is lost");
-            _shards[shard.Shard] = shard with { Primary = left.Contains(shard.Primary) ? shard.Primary : left[0], InSync = left };
-        }
-
-        if (_set.Voters.Count(voter => _silos.ContainsKey(voter.Address)) < _set.Majority)
-            _set = _set.Renewed(_voters[_silos.Keys.First()]);
+            _model.Remove(silo);
+        Check(_model.LostShards.Count == 0, "U1: shards are lost");
+        if (CountMissingVoters() > _set.Voters.Length - _set.Majority)
+            _set = _set.Renewed(_voters[_model.Silos.First().Name]);
     }
 
     private void Settle()
     {
-        for (int round = 0; round < Rounds; round++)
+        Tick();
+        for (int tick = 0; !_model.IsIdle; tick++)
         {
-            _nowMs += 1000;
-            foreach (ShardPresent shard in _shards)
-                _shards[shard.Shard] = FillVacancies(shard);
-            TrialLayout trial = TrialLayout.Select(_silos.Values, _shards, _replicas);
-            IReadOnlyList<(ShardPresent, ShardStep)> steps =
-                _moves.Next(_shards, _replicas, trial.Silos, trial.MayBalance, movesMax: Shards, _nowMs, out _);
-            foreach ((ShardPresent shard, ShardStep step) in steps)
-                _shards[shard.Shard] = Take(shard, step);
-            ChangeVoters();
-            if (round > 0 && _moves.Left == 0)
-                return;
+            Check(tick < 2 * PlacementModel.SettleTicks, "S2: the copies keep moving");
+            Tick();
         }
     }
 
-    private ShardPresent FillVacancies(ShardPresent shard)
+    private void Run(int ticks)
     {
-        ReplicaTargets targets = new(shard.Shard, shard.Primary, new LinkTable()) { TenureOf = silo => _silos[silo].Tenure };
-        targets.Avoid(_silos.Keys.Where(silo => _silos[silo].Draining));
-        CopyName[] members = [.. shard.InSync.Select(static silo => new CopyName(silo, Guid.Empty))];
-        ShardRecord record = ShardRecord.Fresh(shard.Shard, Guid.Empty, Guid.Empty)
-            .WithPrimary(new CopyName(shard.Primary, Guid.Empty), epoch: 1, members, Guid.Empty);
-        return shard with { InSync = [shard.Primary, .. targets.Choose([.. _silos.Keys], record, _replicas)] };
+        for (int tick = 0; tick < ticks; tick++)
+            Tick();
     }
 
-    /// <summary>A primary adds the wanted replicas, and drops the others as far as enough remain.</summary>
-    private ShardPresent Take(ShardPresent shard, ShardStep step)
+    /// <summary>A new silo waits for the voters exactly while the set is about to grow or lacks a member, and not for ever.</summary>
+    private void Tick()
     {
-        string primary = step.HandOverTo ?? shard.Primary;
-        IReadOnlyCollection<string> wanted = step.Want ?? shard.Wanted ?? [];
-        List<string> copies = [.. shard.InSync.Union(wanted)];
-        foreach (string unwanted in copies.Except([primary, .. wanted]).ToArray().TakeWhile(_ => copies.Count > _replicas + 1))
-            copies.Remove(unwanted);
-        return shard with { Primary = primary, InSync = copies, Wanted = step.HandOverTo is null ? wanted : null };
+        _model.Tick();
+        int missing = CountMissingVoters();
+        int before = _set.Voters.Length;
+        bool waits = RolloutCheck.FindVoterObstacle(_set, missing, Voters, _model.Standings, waitedMs: 0) is not null;
+        Check(RolloutCheck.FindVoterObstacle(_set, missing, Voters, _model.Standings, waitedMs: 60_000) is null, "S5: a wait never ends");
+        ChangeVoters();
+        Check(waits == (missing > 0 || _set.Voters.Length > before), $"S5: a new silo {(waits ? "waits" : "does not wait")} for voters");
     }
+
+    private int CountMissingVoters() => _set.Voters.Count(voter => !_model.IsReachable(voter.Address));
 
     private void ChangeVoters()
     {
-        Voter[] able = [.. _silos.Values.Where(static silo => !silo.Leaving).Select(silo => _voters[silo.Silo])];
+        Voter[] able = [.. _model.Silos.Where(static silo => !silo.IsLeaving).Select(silo => _voters[silo.Name])];
         if (VoterPlan.Next(_set, VoterPlan.Admit(_set, able, TenureOf, Voters), [], Voters) is not { } next)
             return;
         Voter[] added = [.. next.Except(_set.Voters)];
@@ -212,17 +235,13 @@ internal sealed class TrialSimulation
         Check(!isAnyAdded || starting < _set.Majority, "U2: starting silos have become a quorum");
     }
 
-    private SiloTenure TenureOf(Voter voter) => _silos[voter.Address].Tenure;
+    private SiloTenure TenureOf(Voter voter) => _model[voter.Address].Tenure;
 
-    private string[] Having(SiloTenure tenure) => [.. _silos.Keys.Where(silo => _silos[silo].Tenure == tenure)];
-
-    private void SetTenure(string silo, SiloTenure tenure) => _silos[silo] = _silos[silo] with { Tenure = tenure };
-
-    private int CopiesOn(string silo) => _shards.Count(shard => shard.InSync.Contains(silo));
+    private int CopiesOn(string silo) => _model.CopiesOn(silo);
 
     private void Check(bool holds, string violation)
     {
         if (!holds)
-            throw new SimulationException($"{violation}, in {_accident} with {_replicas} replicas.");
+            throw _model.Violation($"{violation}, in {_accident}");
     }
 }

@@ -53,9 +53,7 @@ public sealed record RebalanceStatus
     /// <summary>The silo that leads rebalancing.</summary>
     [Id(0)] public required string Leader { get; init; }
 
-    /// <summary>
-    /// The state: Settled, Moving, Waiting (the membership just changed, or a silo is demoted) or Paused (Grid:Rebalance is false).
-    /// </summary>
+    /// <summary>The state: Settled, Moving, Waiting (see <see cref="Reason"/>) or Paused (Grid:Rebalance is false).</summary>
     [Id(1)] public required string State { get; init; }
 
     /// <summary>The number of shards that are being moved.</summary>
@@ -75,4 +73,7 @@ public sealed record RebalanceStatus
 
     /// <summary>The address of the silo that attracts the primaries (Grid:PrimaryAffinity), or null if they are balanced.</summary>
     [Id(7)] public string? Affinity { get; init; }
+
+    /// <summary>Why balancing waits or leaves out a silo, or null if it does not or the leader does not report it.</summary>
+    [Id(8)] public string? Reason { get; init; }
 }

@@ -34,6 +34,9 @@ public sealed record SiloStatus
     /// <summary>Whether the silo is draining, at an operator's request or because it is stopping.</summary>
     [Id(8)] public bool Draining { get; init; }
 
+    /// <summary>Whether the silo's standing denies it copies, for any reason. Version 0.8.0 reports only <see cref="Draining"/>.</summary>
+    [Id(80)] internal bool IsVacating { get; init; }
+
     /// <summary>The status of persistence, or null if the silo keeps its data only in memory or does not report it.</summary>
     [Id(9)] public DiskStatus? Disk { get; init; }
 

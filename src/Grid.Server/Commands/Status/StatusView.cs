@@ -161,6 +161,7 @@ internal sealed class StatusView(bool all)
             return rebalance.State switch
             {
                 "Paused" => "Rebalance: paused (Grid:Rebalance is false).",
+                "Waiting" when rebalance.Reason is { } reason => $"Rebalance: waiting, because {reason}.",
                 "Waiting" => "Rebalance: waiting after a cluster change.",
                 _ => "Rebalance: nothing to move.",
             };

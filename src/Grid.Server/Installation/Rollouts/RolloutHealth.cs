@@ -16,7 +16,7 @@ internal static class RolloutHealth
         ?? CheckVoters(status, names.Count);
 
     /// <summary>Checks that the cluster is ready, and that nothing is moving.</summary>
-    /// <remarks>A demoted silo is out of sync and suspends rebalancing indefinitely, which must not prevent adding its replacement.</remarks>
+    /// <remarks>A demoted silo is out of sync and lacks its share indefinitely, which must not prevent adding its replacement.</remarks>
     public static string? CheckSettled(ClusterStatus status, IReadOnlyCollection<string> names) =>
         CheckReady(status, names) ?? status.Rebalance?.State switch
         {

@@ -6,7 +6,6 @@ using Grid.Node.Copies;
 using Grid.Node.Disks;
 using Grid.Node.Primaries;
 using Grid.Node.Time;
-using Grid.Replication.Demotion;
 using Grid.Replication.Layout;
 using Grid.Replication.Replica;
 using Grid.Replication.Suspension;
@@ -52,8 +51,8 @@ internal sealed partial class SiloFactsCache(
     private readonly Lock _recording = new();
     private readonly Lock _reporting = new();
     private SiloFacts _reported;
-    private string[] _draining = [];
-    private volatile string? _demoted;
+    private volatile KnownStandings? _standings;
+    private long _stateChanges;
     private long _changes;
     private volatile bool _areReplicasUnread;
 
@@ -84,6 +83,7 @@ internal sealed partial class SiloFactsCache(
                 Slowness = role.Demotion,
                 Tenure = (int)role.Tenure,
                 IsDiskFailing = disk.Trouble is not null,
+                Memory = (int)Placement.Memory,
                 Protocol = SiloProtocol.Current,
                 IsOnDisk = IsOnDisk,
                 IsDataless = !membership.HoldsData,
@@ -106,36 +106,30 @@ internal sealed partial class SiloFactsCache(
     /// <summary>Whether this silo's copies are on disk and therefore survive a restart.</summary>
     public bool IsOnDisk => disk is { IsKept: true, Trouble: null };
 
-    /// <summary>The draining silos, sorted. The same array instance is returned until the set changes.</summary>
-    public string[] Draining => Volatile.Read(ref _draining);
-
-    /// <summary>The demoted silo, or null.</summary>
-    public string? Demoted => _demoted;
-
-    /// <summary>The health of all silos.</summary>
-    public ClusterHealth Health
+    /// <summary>The standings of the live silos. The same instance is returned until the membership or a silo's state changes.</summary>
+    public Standings Standings
     {
         get
         {
             SiloMembership.View view = membership.Current;
-            return new ClusterHealth(view.Active, view.Suspended, Demoted);
+            (long, bool) version = (Volatile.Read(ref _stateChanges), role.Leaves);
+            if (_standings is { } known && ReferenceEquals(known.View, view) && known.Version == version)
+                return known.Standings;
+            HashSet<string> active = [.. view.Active], holders = [.. view.Data.Alive];
+            Standings standings = new([.. view.Alive.Select(silo =>
+                Of(silo).ToState() with { IsInactive = !active.Contains(silo), IsDataless = !holders.Contains(silo) })]);
+            _standings = new KnownStandings(view, version, standings);
+            return standings;
         }
     }
 
     /// <summary>Whether all other silos report that nothing reads their replicas.</summary>
     public bool AreReplicasUnread => _areReplicasUnread;
 
-    /// <summary>Returns the facts about a live silo, or defaults if it has not responded yet.</summary>
-    public SiloFacts Of(string silo) =>
-        silo == host.Silo ? Own : Find(silo) ?? new SiloFacts(silo, "", 100, false, false, 0) { Tenure = (int)TenureOf(silo) };
-
-    /// <summary>Returns a silo's tenure. Among applications, a silo that has not responded yet is not trusted.</summary>
-    public SiloTenure TenureOf(string silo) => silo == host.Silo
-        ? role.Tenure
-        : (SiloTenure?)Find(silo)?.Tenure ?? (role.HasTrial ? SiloTenure.Starting : SiloTenure.Proven);
-
-    /// <summary>Returns whether a silo reports that its application has taken its heap.</summary>
-    public bool LacksHeap(string silo) => DemotionOf(silo)?.Cause == (int)DemotionCause.Memory;
+    /// <summary>Returns the facts about a live silo. Among applications, one that has not responded yet counts as starting.</summary>
+    public SiloFacts Of(string silo) => silo == host.Silo
+        ? Own
+        : Find(silo) ?? new SiloFacts(silo, "", 100, false, false, 0) { Tenure = role.HasTrial ? (int)SiloTenure.Starting : 0 };
 
     /// <inheritdoc/>
     public int[]? FindPrimaries(string silo) => Find(silo)?.Shards;
@@ -151,9 +145,6 @@ internal sealed partial class SiloFactsCache(
     /// <summary>The facts about the active silos that hold data.</summary>
     public SiloFacts[] Active => [.. membership.Current.Data.Active.Select(Of)];
 
-    /// <summary>The silos that can receive copies.</summary>
-    public string[] Staying => [.. LayoutSilo.Staying(Active.Select(static facts => facts.ToLayout())).Select(static silo => silo.Silo)];
-
     /// <summary>Returns this silo's facts for other silos. Every state that one of them sees has a revision of its own.</summary>
     /// <param name="isChanged">True to begin a new revision in any case.</param>
     public SiloFacts Report(bool isChanged = false)
@@ -161,6 +152,8 @@ internal sealed partial class SiloFactsCache(
         lock (_reporting)
         {
             SiloFacts current = Own with { Shards = shards.Shards(), Suspects = heartbeat.Plan.Suspects, ReadableReplicas = FindReadable() };
+            if (current.ToState() != _reported.ToState())
+                Interlocked.Increment(ref _stateChanges);
             bool isSame = !isChanged && current.IsSameAs(_reported);
             _reported = current with { Revision = _reported.Revision + (isSame ? 0 : 1) };
             return _reported;
@@ -175,11 +168,11 @@ internal sealed partial class SiloFactsCache(
         ApplicationHeapShare = role.MeasureApplicationHeap?.Invoke() ?? 0,
     };
 
-    /// <summary>Returns the counters of the active silos as of their last polls, or null unless all of them have reported any.</summary>
+    /// <summary>Returns the counters of the healthy silos as of their last polls, or null unless all of them have reported any.</summary>
     public TrafficSample[]? ReadTraffic()
     {
         List<TrafficSample> samples = [];
-        foreach (string silo in membership.Current.Data.Active)
+        foreach (string silo in membership.Current.Data.Active.Except(Standings.Demoted))
         {
             if ((silo == host.Silo ? traffic.Read() : Find(silo)?.Traffic) is not { } counters)
                 return null;
@@ -213,7 +206,6 @@ internal sealed partial class SiloFactsCache(
     /// <summary>Sends this silo's facts to all other silos now.</summary>
     public async Task AnnounceAsync()
     {
-        UpdateRoles();
         SiloFacts facts = Report(isChanged: true);
         await Task.WhenAll(membership.Current.Alive.Where(silo => silo != host.Silo).Select(silo => SendAsync(silo, facts)));
     }
@@ -246,7 +238,7 @@ internal sealed partial class SiloFactsCache(
 
     private int[]? FindReadable()
     {
-        if (zone.Value.Zone.Length == 0 || !settings.Current.ReplicaReads || role.IsDraining || Demoted == host.Silo)
+        if (zone.Value.Zone.Length == 0 || !settings.Current.ReplicaReads || role.IsDraining || role.Demotion.IsDemoted)
             return null;
         return [.. host.All.Where(static copy => copy.Replica is { Phase: ReplicaPhase.Following }).Select(static copy => copy.Shard)];
     }
@@ -318,7 +310,7 @@ internal sealed partial class SiloFactsCache(
         }
 
         await Task.WhenAll(alive.Where(silo => silo != host.Silo && isDue(silo)).Select(AskAsync));
-        UpdateRoles();
+        UpdateReplicaReads();
     }
 
     /// <summary>Records late responses too, because the facts about a slow silo are the ones that matter most.</summary>
@@ -358,29 +350,23 @@ internal sealed partial class SiloFactsCache(
 
         if (facts.Suspensions is { } reported)
             membership.Learn(new Suspensions(reported.Version, [.. reported.Silos]), isStored: false);
-        bool hasNewRole = facts.Slowness?.Cause != before?.Slowness?.Cause || facts.AreReplicasUnread != before?.AreReplicasUnread;
-        if (facts.Draining || before?.Draining is true || hasNewRole)
-            UpdateRoles();
+        bool hasNewState = facts.ToState() != before?.ToState();
+        if (hasNewState)
+            Interlocked.Increment(ref _stateChanges);
+        if (facts.AreReplicasUnread != before?.AreReplicasUnread)
+            UpdateReplicaReads();
         if (facts.Revision != before?.Revision)
             Interlocked.Increment(ref _changes);
-        return facts.ToLayout() != before?.ToLayout();
+        return hasNewState;
     }
 
-    private void UpdateRoles()
+    private void UpdateReplicaReads()
     {
         lock (_recording)
-        {
-            string[] draining = [.. membership.Current.Data.Alive.Where(silo => Of(silo).Draining)];
-            if (!draining.SequenceEqual(Draining))
-                Volatile.Write(ref _draining, draining);
             _areReplicasUnread = membership.Current.Alive.All(silo => silo == host.Silo || Of(silo).AreReplicasUnread);
-            _demoted = membership.Current.Alive.FirstOrDefault(ReportsDemotion);
-        }
     }
 
-    private bool ReportsDemotion(string silo) => DemotionOf(silo) is { IsDemoted: true };
-
-    private SlownessFacts? DemotionOf(string silo) => silo == host.Silo ? role.Demotion : Find(silo)?.Slowness;
+    private sealed record KnownStandings(SiloMembership.View View, (long Changes, bool Leaves) Version, Standings Standings);
 
     [LoggerMessage(EventId = 2114, Level = LogLevel.Debug, Message = "Failed to poll silo {Silo}: {Reason}; keeping its last known state")]
     private partial void LogNoAnswer(string silo, string reason);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Grid.Node.Time;
-using Grid.Replication.Demotion;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -58,7 +57,7 @@ internal sealed partial class Suspicions(
     public bool IsWitness(string silo, long version) =>
         membership.Current.Suspensions.Version == version
         && heartbeat.SilenceMs(silo) >= limits.SuspendMs
-        && WhyExempt(silo, hasStallGrace: siloFacts.Health.Of(silo) != SiloHealth.Demoted) is null;
+        && WhyExempt(silo, hasStallGrace: siloFacts.Standings[silo].HoldsUpCommits) is null;
 
     /// <summary>Returns the silos for which this silo is a witness.</summary>
     public string[] FindSilent(IEnumerable<string> silos, long version) => [.. silos.Where(silo => IsWitness(silo, version))];

@@ -3,6 +3,7 @@ using Grid.Client.Hosting;
 using Grid.Consensus;
 using Grid.Node.Time;
 using Grid.Replication.Consensus;
+using Grid.Replication.Layout;
 using Grid.Silo.Time;
 using Microsoft.Extensions.Logging;
 
@@ -17,14 +18,9 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StartPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// How long a starting silo waits for all voters before it reports ready anyway, because a voter may be permanently gone.
-    /// </summary>
-    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(30);
-
     private volatile RecordsStatus? _last;
     private volatile bool _wasHealthy;
-    private long _began;
+    private long? _beganMs;
     private long _lastSet;
 
     /// <summary>The result of the last poll, or null before the first.</summary>
@@ -40,18 +36,13 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
         node.WaitsForQuorum
         || (Volatile.Read(ref _lastSet) == node.Set?.Number && _last is { } last && VoterStates.CountVoting(last) < last.Majority);
 
-    /// <summary>
-    /// Returns the reason why a rolling restart must wait, or null. Either this silo cannot write metadata to disk, or it has just started
-    /// and some voters are still missing, so that the next restart could lose the quorum. A lost quorum alone is not a reason, because the
-    /// silo still serves requests.
-    /// </summary>
-    public string? Obstacle()
+    private long WaitedMs => time.NowMs - _beganMs ?? 0;
+
+    /// <inheritdoc cref="RolloutCheck.FindVoterObstacle" path="/summary"/>
+    public string? FindObstacle(Standings standings)
     {
-        if (node.Voter.Trouble is { } failureReason)
-            return $"the silo cannot write the cluster metadata to disk: {failureReason}";
-        if (_wasHealthy || _last is not { } records || time.GetElapsedTime(_began) > StartTime)
-            return null;
-        return $"only {VoterStates.CountVoting(records)} of the {records.Keepers.Count} metadata voters are available so far";
+        int missing = !_wasHealthy && _last is { } records ? records.Keepers.Count - VoterStates.CountVoting(records) : 0;
+        return node.Set is { } set ? RolloutCheck.FindVoterObstacle(set, missing, node.Settings.Voters, standings, WaitedMs) : null;
     }
 
     /// <summary>
@@ -78,14 +69,14 @@ internal sealed class VoterStatus(RegisterNode node, TimeProvider time, ILogger<
 
     protected override async Task RunAsync(CancellationToken stopping)
     {
-        _began = time.GetTimestamp();
+        _beganMs = time.NowMs;
         using PeriodicTimer timer = new(StartPeriod, AlignedTime.Of(time));
         int ticks = 0;
         do
         {
             if (ticks++ % TicksPerRoutinePoll == 0 || !IsKnownHealthy())
                 await AskAsync(stopping);
-            timer.Period = _wasHealthy || time.GetElapsedTime(_began) > StartTime ? Period : StartPeriod;
+            timer.Period = _wasHealthy || WaitedMs > RolloutCheck.MaxVoterWaitMs ? Period : StartPeriod;
         }
         while (await timer.WaitForNextTickAsync(stopping));
     }
