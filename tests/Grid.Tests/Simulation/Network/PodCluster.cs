@@ -1,5 +1,6 @@
 using Grid.Replication.Consensus;
 using Grid.Replication.Suspension;
+using Grid.Tests.Simulation.Placement;
 
 namespace Grid.Tests.Simulation.Network;
 

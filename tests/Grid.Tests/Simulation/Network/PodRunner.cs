@@ -1,3 +1,5 @@
+using Grid.Tests.Simulation.Placement;
+
 namespace Grid.Tests.Simulation.Network;
 
 /// <summary>Advances every process and every cluster's shards by a second, and checks that no shard is served twice.</summary>
@@ -57,7 +59,7 @@ internal sealed class PodRunner(PodWorld world)
             pod.ViewAtMs = world.NowMs;
         }
 
-        for (int shard = 0; shard < PlacementModel.Shards; shard++)
+        for (int shard = 0; shard < PlacementModel.ShardCount; shard++)
         {
             if (Array.Find(working, pod => pod.Name == cluster.Placement.PrimaryOf(shard)) is { } primary)
                 primary.Terms[shard] = [.. cluster.Placement.InSync(shard).Select(silo => cluster.Rows[silo].Pod)];
