@@ -26,13 +26,14 @@ public sealed class GridHealth
     private readonly CopyDisk _disk;
     private readonly SiloResources _resources;
     private readonly CopyHost _copies;
+    private readonly FatalExit? _exit;
     private readonly VoterStatus? _voters;
     private readonly CallReadiness? _calls;
     private volatile bool _started;
 
     internal GridHealth(
         SiloMembership membership, SiloRole role, ShardSupervisor supervisor, SiloLiveness liveness, InitialCopiesReadiness fill,
-        CopyDisk disk, SiloResources resources, CopyHost copies,
+        CopyDisk disk, SiloResources resources, CopyHost copies, FatalExit? exit,
         VoterStatus? voters,
         CallReadiness? calls)
     {
@@ -44,6 +45,7 @@ public sealed class GridHealth
         _disk = disk;
         _resources = resources;
         _copies = copies;
+        _exit = exit;
         _voters = voters;
         _calls = calls;
     }
@@ -52,11 +54,10 @@ public sealed class GridHealth
     public bool IsStarted => _started = _started || HasJoined;
 
     /// <summary>
-    /// Returns the reason why the silo is hung and should be restarted. Returns null before the silo has joined and while it is responsive,
-    /// regardless of the state of the cluster. Also returns null if a restart would lose the last copy of a shard; a hung silo is then
-    /// only not ready.
+    /// Returns the reason why the silo should be restarted: it has been declared dead, has had another fatal error, or is hung. Otherwise,
+    /// returns null, regardless of the cluster's state. A hung silo is only not ready if a restart would lose the last copy of a shard.
     /// </summary>
-    public string? Hang() => Stall() is { } stall && !HoldsLastCopy() ? stall : null;
+    public string? Hang() => Death() ?? (Stall() is { } stall && !HoldsLastCopy() ? stall : null);
 
     /// <summary>
     /// Returns the reasons why the silo is not ready, or an empty list if it is ready. A silo is not ready if it has not joined, is
@@ -123,6 +124,14 @@ public sealed class GridHealth
     }
 
     private bool HasJoined => _membership.Current.Joined.Contains(_membership.Local);
+
+    /// <summary>An application's own fatal error handler can leave a dead silo running. A stopped silo is also marked dead.</summary>
+    private string? Death()
+    {
+        if (_exit?.Reason is { } reason)
+            return $"the process is ending after a fatal error: {reason}";
+        return _liveness.IsRunning && _membership.IsDead(_membership.Local) ? "the cluster has declared the silo dead" : null;
+    }
 
     private string? Stall()
     {

@@ -25,8 +25,8 @@ public static class GridHealthCheckExtensions
     }
 
     /// <summary>
-    /// Adds a health check for a liveness probe. It reports unhealthy only when this host's silo is hung, and a restart would not lose the
-    /// last copy of a shard. The state of the cluster does not affect it.
+    /// Adds a health check for a liveness probe. It reports unhealthy when this host's silo has been declared dead, or is hung and a
+    /// restart would not lose the last copy of a shard. The state of the other silos does not affect it.
     /// </summary>
     /// <param name="builder">The health checks builder.</param>
     /// <param name="name">The name of the check.</param>

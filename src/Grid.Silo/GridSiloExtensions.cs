@@ -150,6 +150,7 @@ public static class GridSiloExtensions
         services.AddLoop<Suspicions>();
         services.AddGridSuspension();
         services.AddLoop<SiloLiveness>();
+        FatalExit.AddTo(services);
         services.AddLoop<ClockWatch>();
         SteadyTime.AddTo(services);
         OrleansTime.AddTo(services);
@@ -170,6 +171,7 @@ public static class GridSiloExtensions
             sp.GetRequiredService<CopyDisk>(),
             sp.GetRequiredService<SiloResources>(),
             sp.GetRequiredService<CopyHost>(),
+            sp.GetRequiredService<IFatalErrorHandler>() as FatalExit,
             sp.GetService<VoterStatus>(),
             sp.GetService<CallReadiness>()));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static sp => sp.GetRequiredService<Drainer>());

@@ -24,8 +24,11 @@ internal sealed class SiloLiveness(IGridSiloServiceClient silos, CopyHost host, 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
 
+    /// <summary>Whether the silo has become active, and is not stopping.</summary>
+    public bool IsRunning => Volatile.Read(ref _last) != 0 && !Stopping.IsCancellationRequested;
+
     /// <summary>The time since the last successful call; zero before the silo is active and once it is stopping.</summary>
-    public TimeSpan Stall => Volatile.Read(ref _last) is var last && last != 0 && !Stopping.IsCancellationRequested ? time.GetElapsedTime(last) : TimeSpan.Zero;
+    public TimeSpan Stall => IsRunning ? time.GetElapsedTime(Volatile.Read(ref _last)) : TimeSpan.Zero;
 
     protected override Task PrepareAsync(CancellationToken cancellation)
     {
