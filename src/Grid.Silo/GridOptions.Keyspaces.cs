@@ -46,8 +46,19 @@ public sealed partial class GridOptions
     /// <summary><see cref="MemoryMax"/> in bytes; 0 for no limit.</summary>
     internal long MemoryBytesMax => MemoryAmount.Parse(MemoryMax, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) ?? 0;
 
-    /// <summary>Whether <see cref="MemoryMax"/> is the default of a profile, which leaves little to an application.</summary>
-    internal bool HasServerMemoryShare => _memoryMax is null && Profile != GridProfile.None;
+    /// <summary>Whether the silo shares its heap with an application.</summary>
+    internal bool IsEmbedded { get; set; }
+
+    /// <summary>Whether <see cref="MemoryMax"/> is the production profile's default, which leaves little to an application.</summary>
+    internal bool HasServerMemoryShare => _memoryMax is null && Profile == GridProfile.Production;
+
+    /// <summary>A cache fills all the memory that it may use, so it must leave most of the heap to its application.</summary>
+    private string DefaultMemoryMax => Profile switch
+    {
+        GridProfile.None => "",
+        GridProfile.Cache when IsEmbedded => "30%",
+        _ => "80%",
+    };
 
     /// <summary>The budget of this silo's backlogs. Its size is 0 if there is none.</summary>
     internal BacklogBudget BacklogBudget => new(

@@ -151,12 +151,13 @@ public sealed partial class GridOptions
     /// The memory limit for this silo's data: bytes, a size such as <c>8GiB</c>, or a percentage such as <c>80%</c> of the memory available
     /// to .NET (75% of a container's limit, otherwise the machine's memory). It covers entries, indexes, logs and loading copies. At the
     /// limit, keyspaces with an eviction policy evict entries; if there is nothing to evict, writes that need more memory are rejected. If
-    /// empty, data is limited only by the memory available to the process. Both profiles select <c>80%</c>.
+    /// empty, data is limited only by the memory available to the process. Both profiles select <c>80%</c>, but <c>Cache</c>
+    /// selects <c>30%</c> in an application.
     /// </summary>
     [Setting(Amount = true)]
     public string MemoryMax
     {
-        get => _memoryMax ?? (Profile == GridProfile.None ? "" : "80%");
+        get => _memoryMax ?? DefaultMemoryMax;
         set => _memoryMax = value;
     }
 

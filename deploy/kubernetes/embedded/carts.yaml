@@ -75,9 +75,6 @@ spec:
             # Until a silent pod is declared dead, its successor can't join.
             - name: Grid__MaxPauseMs
               value: "15000"
-            # The rest of the heap is for the application.
-            - name: Grid__MemoryMax
-              value: 30%
             - name: Silo__Address
               valueFrom:
                 fieldRef:

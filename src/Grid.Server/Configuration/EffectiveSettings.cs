@@ -23,7 +23,8 @@ internal static class EffectiveSettings
     public static IEnumerable<EffectiveSetting> Of(ServerConfiguration configuration)
     {
         ClusteringProvider provider = Enum.TryParse(configuration.Root[$"{ClusteringSettings.Section}:{nameof(ClusteringSettings.Provider)}"], ignoreCase: true, out ClusteringProvider named) ? named : default;
-        GridOptions grid = new SettingsReader(configuration).Read(GridConstants.ConfigurationSection, new GridOptions());
+        GridOptions defaults = new() { IsEmbedded = configuration.IsApplication };
+        GridOptions grid = new SettingsReader(configuration).Read(GridConstants.ConfigurationSection, defaults);
         foreach (Setting setting in configuration.IsApplication ? OfApplication() : SettingsCatalog.All)
         {
             bool isOmittedGridSetting = setting.Property.DeclaringType == typeof(GridOptions) && configuration.Omits(setting.Key);

@@ -17,7 +17,7 @@ namespace Grid.Silo.Hosting;
 /// <remarks>All instruments in one collection share a snapshot, so each copy's lock is taken once.</remarks>
 internal sealed class CopyInstruments : ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>The share of the heap that stands in for <c>Grid:MemoryMax</c> if that is not set. The profiles select the same.</summary>
+    /// <summary>The share of the heap that stands in for <c>Grid:MemoryMax</c> if that is not set. A server's profiles select it.</summary>
     private const double DataShareOfHeap = 0.8;
 
     private static readonly TimeSpan SnapshotLifetime = TimeSpan.FromMilliseconds(200);

@@ -23,7 +23,7 @@ internal sealed class EmbeddedSettings(IConfiguration configuration, SectionRead
     public HostSettings Read(bool isTestServer = false)
     {
         EmbeddedSiloSection silo = _reader.Read(SiloSection.Section, new EmbeddedSiloSection());
-        GridOptions grid = _reader.Read(GridConstants.ConfigurationSection, new GridOptions());
+        GridOptions grid = _reader.Read(GridConstants.ConfigurationSection, new GridOptions { IsEmbedded = true });
         ConnectionText cluster = ReadConnection();
         silo.ClusterId = MergeId(nameof(silo.ClusterId), silo.ClusterId, cluster.ClusterId, "cluster");
         silo.ServiceId = MergeId(nameof(silo.ServiceId), silo.ServiceId, cluster.ServiceId, "service");

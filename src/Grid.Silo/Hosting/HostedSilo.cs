@@ -44,6 +44,10 @@ internal static class HostedSilo
         if (SiloSetup.Find(services) is not { } setup)
         {
             setup = Register(silo, ReadSettings);
+
+            // This precedes the application's code, because binding a section to the options stores their current defaults.
+            services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<GridOptions>>(
+                new ConfigureOptions<GridOptions>(static grid => grid.IsEmbedded = true)));
             SiloService.AddTo(services);
             services.AddSingleton<HostedStart>().AddHostedService(static provider => provider.GetRequiredService<HostedStart>());
             services.AddSingleton<FirstUse>().AddSingleton(static provider => provider.GetRequiredService<FirstUse>().Calls);

@@ -187,8 +187,9 @@ public sealed class ApplicationAccidentTests
     }
 
     [Theory]
-    [InlineData("Grid:Profile=Cache", "Grid:MemoryMax has the profile's default", true)]
-    [InlineData("Grid:Profile=Cache Grid:MemoryMax=80%", "Grid:MemoryMax", false)]
+    [InlineData("Grid:Profile=Production", "Grid:MemoryMax has the profile's default", true)]
+    [InlineData("Grid:Profile=Production Grid:MemoryMax=80%", "Grid:MemoryMax", false)]
+    [InlineData("Grid:Profile=Cache", "Grid:MemoryMax", false)]
     [InlineData("Grid:RecoverUnattended=true", "Grid:RecoverUnattended has no effect", true)]
     [InlineData("Grid:RecoverUnattended=true Grid:Profile=Cache", "Grid:RecoverUnattended has no effect", false)]
     public void Startup_warns_about_a_setting_that_does_not_suit_the_application(string settings, string warning, bool isExpected)
