@@ -35,6 +35,11 @@ IKeyspace<string, string> carts = app.Services.GetRequiredService<IGrid>().GetKe
 app.MapPut("/carts/{id}/{product}", async (string id, string product) => (await carts.SetAsync(id, product)).Version);
 app.MapGet("/carts/{id}", async (string id) =>
     (await carts.GetAsync(id)).TryGet(out string? product) ? Results.Text(product) : Results.NotFound());
+
+// Only the first request can check a cart out.
+IKeyspace<string, bool> checkouts = app.Services.GetRequiredService<IGrid>().GetKeyspace<string, bool>("checkouts");
+app.MapPut("/checkouts/{id}", async (string id) =>
+    (await checkouts.SetAsync(id, true, SetOptions.IfAbsent)).Applied ? Results.Ok() : Results.Conflict());
 #endif
 await app.RunAsync();
 
