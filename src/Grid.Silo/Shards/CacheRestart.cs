@@ -55,6 +55,13 @@ internal sealed partial class CacheRestart(
     /// <summary>The number of renewals of the metadata. After one, a record can be missing or outdated.</summary>
     private long Renewals => settings.Current.IsMemoryCache ? node?.Set?.Renewals ?? 0 : 0;
 
+    /// <summary>Returns whether a silo has recorded its own exit, or has a successor at its address.</summary>
+    /// <remarks>A missing row counts too, because Orleans removes only the rows of silos that died long ago.</remarks>
+    internal static bool HasExited(SiloAddress silo, MembershipTableData members) =>
+        members.TryGet(silo)?.Item1 is not { } row
+        || (row.Status == SiloStatus.Dead && row.SuspectTimes?.Exists(vote => vote.Item1.Equals(silo)) is true)
+        || members.Members.Any(member => member.Item1.SiloAddress.IsSuccessorOf(silo));
+
     /// <summary>Records that this silo has renewed the metadata.</summary>
     public void OnRenewed() => Volatile.Write(ref _renewedAtMs, time.NowMs);
 
@@ -70,13 +77,6 @@ internal sealed partial class CacheRestart(
                 await Parallel.ForEachAsync(unavailable, parallel, CheckAsync);
         }
     }
-
-    /// <summary>Returns whether a silo has recorded its own exit, or has a successor at its address.</summary>
-    /// <remarks>A missing row counts too, because Orleans removes only the rows of silos that died long ago.</remarks>
-    private static bool HasExited(SiloAddress silo, MembershipTableData members) =>
-        members.TryGet(silo)?.Item1 is not { } row
-        || (row.Status == SiloStatus.Dead && row.SuspectTimes?.Exists(vote => vote.Item1.Equals(silo)) is true)
-        || members.Members.Any(member => member.Item1.SiloAddress.IsSuccessorOf(silo));
 
     private int[] FindUnavailable() => time.NowMs - Volatile.Read(ref _renewedAtMs) < RenewalMs
         ? [.. Enumerable.Range(0, settings.Current.ShardCount).Where(shard => primaries.SiloOf(shard) is null)]

@@ -11,7 +11,7 @@ internal sealed class PodCluster(VoterSet set, PlacementModel placement, long st
 
     public PlacementModel Placement => placement;
 
-    public long StartedAtMs => startedAtMs;
+    public long StartedAtMs { get; } = startedAtMs;
 
     /// <summary>The membership table by the name of the silo.</summary>
     public Dictionary<string, Row> Rows { get; } = [];
