@@ -1,6 +1,6 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Grid.Client.Hosting;
 using Grid.Replication.Suspension;
 using Grid.Transport.Sockets;
 
@@ -46,7 +46,7 @@ internal static class ClosedPorts
 
     /// <summary>Returns whether no process listens at an endpoint, which can be proven only on this machine.</summary>
     public static async Task<bool> IsVacantAsync(IPEndPoint endpoint, CancellationToken cancellation) =>
-        IsOnThisMachine(endpoint.Address) && ExitEvidence.IsProof(await CheckAsync(endpoint, cancellation).ConfigureAwait(false));
+        IsOnThisMachine(endpoint) && ExitEvidence.IsProof(await CheckAsync(endpoint, cancellation).ConfigureAwait(false));
 
     /// <summary>Attempts a connection for at most <see cref="Timeout"/>. The state is unknown if the attempt is canceled.</summary>
     public static async Task<PortState> CheckAsync(IPEndPoint endpoint, CancellationToken cancellation = default)
@@ -61,7 +61,7 @@ internal static class ClosedPorts
         }
         catch (SocketException failure) when (failure.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            return IsOnThisMachine(endpoint.Address) ? PortState.Closed : PortState.Refusing;
+            return IsOnThisMachine(endpoint) ? PortState.Closed : PortState.Refusing;
         }
         catch (Exception failure) when (failure is SocketException or OperationCanceledException)
         {
@@ -69,6 +69,6 @@ internal static class ClosedPorts
         }
     }
 
-    private static bool IsOnThisMachine(IPAddress address) => IPAddress.IsLoopback(address)
-        || IPGlobalProperties.GetIPGlobalProperties().GetUnicastAddresses().Any(own => own.Address.Equals(address));
+    private static bool IsOnThisMachine(IPEndPoint endpoint) =>
+        IPAddress.IsLoopback(endpoint.Address) || endpoint.Address.Equals(OwnHostName.Towards(endpoint));
 }

@@ -35,11 +35,11 @@ internal sealed class NetworkSimulation
     public void Run()
     {
         Deploy();
-        Action[] episodes = [MixFaults, MixFaults, MixFaults, MixFaults, MixFaults, MixFaults, LoopCrashes, ReplaceVotersOutOfSight];
+        Action[] scripts = [LoopCrashes, ReplaceVotersOutOfSight, CutOffShard, JoinDuringOutage];
         for (int episode = 0; episode < Episodes; episode++)
         {
             Settle();
-            Random.Pick(episodes)();
+            (Random.Chance(0.6) ? MixFaults : Random.Pick(scripts))();
         }
 
         Settle();
@@ -65,11 +65,11 @@ internal sealed class NetworkSimulation
     {
         Network.Obstruction = Random.Pick(Enum.GetValues<Obstruction>());
         _world.Dns.Begin(Random.Pick((DnsFault[])[DnsFault.None, DnsFault.Fails, DnsFault.Lags, DnsFault.Freezes, DnsFault.ListsLostPods]));
-        int sides = Random.Pick((int[])[0, 1, 2, 2, 3, MaxMachines]);
+        int sides = Random.Pick((int[])[0, 1, 2, 2, 3, 100]);
         int seconds = Random.Pick((int[])[Random.Between(1, 10), Random.Between(10, 45), Random.Between(45, 200)]);
         _world.Episode = $"{seconds} s with {sides} sides, {Network.Obstruction} connections and DNS fault {_world.Dns.Fault}";
         if (sides > 0)
-            Partition(index => 1 + (sides == MaxMachines ? index : Random.Below(sides)));
+            Partition(_ => 1 + Random.Below(sides));
         double eventsPerSecond = Random.Between(0, 6) / (double)seconds;
         for (int second = 0; second < seconds; second++)
         {
@@ -129,8 +129,8 @@ internal sealed class NetworkSimulation
     {
         _world.Episode = "a replacement of the voters out of sight";
         Network.Obstruction = Random.Pick(Enum.GetValues<Obstruction>());
-        Partition(static index => index == 0 ? 1 : 2);
-        Pod isolated = Network.Pods.Single(pod => Network.Sides[pod.Address] == 1);
+        Pod isolated = Random.Pick([.. Network.Pods]);
+        Partition(address => address == isolated.Address ? 1 : 2);
         bool hasUnknownMembers = Network.Sides.Count + 2 <= MaxMachines && Random.Chance(0.5);
         for (int added = 0; hasUnknownMembers && added < 2; added++)
             _world.AddMachine(side: 2);
@@ -148,17 +148,41 @@ internal sealed class NetworkSimulation
         EndFaults();
     }
 
+    /// <summary>All copies of a shard are cut off for about the time after which their silos are declared dead.</summary>
+    private void CutOffShard()
+    {
+        _world.Episode = "a partition of all copies of a shard";
+        Network.Obstruction = Random.Pick(Enum.GetValues<Obstruction>());
+        PodCluster cluster = _world.Clusters[0];
+        string[] holders = [.. cluster.Placement.InSync(0).Select(silo => cluster.Rows[silo].Pod.Address)];
+        Partition(address => holders.Contains(address) ? 2 : 1);
+        _runner.RunFor((int)(_world.Limits.DeathMs / 1000) + Random.Between(-10, 15));
+        EndFaults();
+    }
+
+    /// <summary>New pods wait until a long outage ends, when every member looks stale.</summary>
+    private void JoinDuringOutage()
+    {
+        _world.Episode = "an outage with new pods";
+        int side = 1;
+        Partition(_ => side++);
+        for (int added = 0; added < 2 && Network.Sides.Count < MaxMachines; added++)
+            _world.AddMachine(side++);
+        _runner.RunFor(60);
+        EndFaults();
+    }
+
     private void StartMissing(Pod[] crashed)
     {
         foreach (Pod pod in crashed.Where(pod => Network.Pods.All(running => running.Address != pod.Address)))
             _world.Start(pod.Address);
     }
 
-    private void Partition(Func<int, int> sideOf)
+    private void Partition(Func<string, int> sideOf)
     {
         _world.PartitionSinceMs = _world.NowMs;
-        foreach ((int index, string address) in Network.Sides.Keys.OrderBy(_ => Random.Next()).Index().ToArray())
-            Network.Sides[address] = sideOf(index);
+        foreach (string address in Network.Sides.Keys.ToArray())
+            Network.Sides[address] = sideOf(address);
     }
 
     /// <summary>The machines return one after another, and DNS recovers last.</summary>
@@ -195,7 +219,7 @@ internal sealed class NetworkSimulation
     /// <summary>An operator renews the metadata, and accepts the loss of shards unless the cache must do that itself.</summary>
     private void Operate(PodCluster cluster)
     {
-        if (cluster.Members.FirstOrDefault(Network.IsRunning) is not { } pod)
+        if (Network.Pods.FirstOrDefault(pod => pod.Cluster == cluster && pod.ExitsAtMs is null) is not { } pod)
             return;
         if (!_world.HasQuorum(pod, cluster))
         {

@@ -20,7 +20,9 @@ internal sealed class PodHealing(PodWorld world)
             pod.Terms.Clear();
         if (!hasQuorum || pod.Recovery?.HasQuorum is false)
             Recover(pod, cluster);
-        if (hasQuorum && IsWorking(pod, cluster))
+
+        // The product first waits for leases and fences.
+        if (hasQuorum && IsWorking(pod, cluster) && world.Random.Chance(0.1))
             RestartLostShards(pod, cluster);
     }
 
@@ -31,14 +33,22 @@ internal sealed class PodHealing(PodWorld world)
         && !cluster.Rows[pod.Name].IsDead
         && !cluster.Suspensions.Contains(pod.Name);
 
-    /// <summary>Makes a member the only voter. The members that it doesn't reach are dead from then on.</summary>
+    /// <summary>Makes a member the only voter. Its view replaces the table, without the members that it doesn't reach.</summary>
     public void Renew(Pod pod, PodCluster cluster)
     {
         if (Network.Pods.FirstOrDefault(other => other.Cluster == cluster && world.HasQuorum(other, cluster)) is { } working)
             world.Fail($"N1: {pod} renews the metadata although {working} has a quorum");
         foreach (Pod lost in cluster.Members.Where(member => !Network.Reaches(pod, member)).ToArray())
             world.DeclareDead(cluster, lost, graceMs: lost.IsActive ? long.MaxValue : 0);
+        foreach (Pod revived in pod.Members.Where(member => cluster.Rows[member.Name].IsDead && Network.Reaches(pod, member)))
+        {
+            cluster.Rows[revived.Name].IsDead = false;
+            if (revived.IsActive)
+                cluster.Placement.Join(revived.Name, revived.Voter.Zone);
+        }
+
         cluster.Set = cluster.Set.Renewed(pod.Voter);
+        pod.Set = cluster.Set;
     }
 
     private void Recover(Pod pod, PodCluster cluster)

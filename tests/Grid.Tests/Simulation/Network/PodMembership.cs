@@ -70,7 +70,8 @@ internal sealed class PodMembership(PodWorld world)
             return false;
         }
 
-        if (NowMs - own.HeartbeatAtMs >= HeartbeatPeriodMs && world.Random.Chance(0.5))
+        // Orleans retries a failed heartbeat with a backoff.
+        if (NowMs - own.HeartbeatAtMs >= HeartbeatPeriodMs && world.Random.Chance(0.3))
             own.HeartbeatAtMs = NowMs;
         pod.Set = cluster.Set;
         pod.Members = [.. cluster.Members];

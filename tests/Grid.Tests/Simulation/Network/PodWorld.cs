@@ -107,6 +107,11 @@ internal sealed class PodWorld
             cluster.Placement.Remove(pod.Name);
     }
 
-    public void Fail(string violation) =>
-        throw new SimulationException($"{violation}, at second {NowMs / 1000}, in {Episode} (RecoverUnattended: {RecoversUnattended}).");
+    public void Fail(string violation)
+    {
+        IEnumerable<string> pods = Network.Pods.Select(pod => $"{pod} on side {Network.Sides[pod.Address]}: active {pod.IsActive}, " +
+            $"dead {pod.Cluster?.Rows[pod.Name].IsDead}, knows {pod.Set} and {string.Join<Pod>(' ', pod.Members)}");
+        throw new SimulationException(
+            $"{violation}, at second {NowMs / 1000}, in {Episode} (RecoverUnattended: {RecoversUnattended}).\n{string.Join('\n', pods)}");
+    }
 }
