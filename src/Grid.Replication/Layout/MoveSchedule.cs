@@ -154,7 +154,7 @@ public sealed class MoveSchedule
     {
         foreach ((int shard, ShardMove move) in _moving)
         {
-            if (move.Reason == MoveReason.Balance && silos.Contains(move.Target.Primary))
+            if (move.Reason != MoveReason.LastCopyLeaves && silos.Contains(move.Target.Primary))
                 _moving.Remove(shard);
         }
     }

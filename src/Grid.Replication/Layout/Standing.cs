@@ -52,7 +52,7 @@ internal readonly record struct SiloState(string Silo, string Zone = "", int Wei
 /// <param name="Demotion">The demotion that counts.</param>
 internal readonly record struct Standing(SiloState State, StandingReason Reason, DemotionKind Demotion)
 {
-    /// <summary>Whether balancing gives the silo copies and primaries. Any other silo only fills a vacancy that no better one can.</summary>
+    /// <summary>Whether balancing gives the silo copies and primaries. Any other only fills a vacancy that no better one can.</summary>
     public bool ReceivesCopies => Reason == StandingReason.Healthy;
 
     /// <summary>Whether the silo's copies stay. A starting silo has its copies only for lack of a better one, or from its disk.</summary>

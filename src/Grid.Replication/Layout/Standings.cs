@@ -53,7 +53,7 @@ internal sealed class Standings
             Standing = silo,
         });
 
-    /// <summary>Counts the demoted replicas that a shard does without as in sync, so that no move, drain or rollout waits for them.</summary>
+    /// <summary>Counts the demoted replicas that a shard does without as in sync, so that no move or rollout waits for them.</summary>
     public ShardPresent CountDemoted(ShardPresent shard, int minInSync)
     {
         bool doesWithout = Demoted.Count > 0 && shard.InSync.Count(silo => !Vacating.Contains(silo)) > Math.Max(1, minInSync);

@@ -57,7 +57,7 @@ internal sealed class ReplicaTargets(int shard, string own, LinkTable links)
     /// <summary>Returns whether a desired placement is set and excludes the silo.</summary>
     public bool IsUnwanted(string silo) => _named is not null && !_named.Contains(silo);
 
-    /// <summary>Returns whether a member lets the shard do without a demoted replica. One that a finished move left behind does not.</summary>
+    /// <summary>Returns whether a member lets the shard do without a demoted replica. One that a move left behind does not.</summary>
     public bool CanReplace(string member, string demoted, ShardRecord record, int replicas) =>
         Standings[member].CanReplace(Standings[demoted]) && !(IsUnwanted(member) && IsNamed(demoted) && CountNamed(record) >= replicas);
 

@@ -18,7 +18,7 @@ internal sealed class LocalPlacement(CopyHost host, DataMemory memory)
     private (long LimitBytes, int FillStep) _lastMemory;
     private long _revision;
 
-    /// <summary>The level at the last <see cref="ReadRevision"/>. Measuring it takes the locks of the copies, which a report must not.</summary>
+    /// <summary>The level at the last <see cref="ReadRevision"/>. A report cannot measure it, because that takes locks.</summary>
     public MemoryLevel Memory { get; private set; }
 
     /// <summary>Returns the placement. Takes the lock of each primary.</summary>

@@ -32,7 +32,7 @@ internal static class StatusReport
     public static List<SiloStatus> Silos(SiloMembership.View view, IReadOnlyCollection<SiloAnswer> answers)
     {
         Dictionary<string, SiloCopies?> bySilo = answers.ToDictionary(answer => answer.Silo, answer => answer.Copies);
-        Standings standings = new([.. bySilo.Values.OfType<SiloCopies>().Select(static copies => copies.Facts.ToState())]);
+        Standings standings = new([.. bySilo.Select(static silo => (silo.Value?.Facts ?? default).ToState() with { Silo = silo.Key })]);
         return [.. view.Members
             .Where(member => member.Status != Orleans.Runtime.SiloStatus.Dead)
             .Select(member => Silo(member, bySilo.GetValueOrDefault(member.SiloAddress.ToParsableString())))

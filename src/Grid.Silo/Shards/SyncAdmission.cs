@@ -47,9 +47,10 @@ internal sealed partial class SyncAdmission(
     {
         long bytes = hosted.Use(copy => hosted.IsFreed ? 0 : memory.SizeOf(copy).NonEvictableBytes);
         string[] inSync = [.. hosted.Primary?.Record.InSync.Select(static member => member.Silo) ?? []];
+        int copies = inSync.Union(hosted.Primary?.Wanted?.Where(siloFacts.Standings.Demoted.Contains) ?? []).Count();
         SyncPurpose purpose = inSync.Length == 0 ? SyncPurpose.Optional
             : inSync.All(siloFacts.Standings.Vacating.Contains) ? SyncPurpose.LastCopy
-            : isForced || inSync.Length <= Math.Min(_initialReplicas, settings.Current.Replicas) ? SyncPurpose.LostCopy
+            : isForced || copies <= Math.Min(_initialReplicas, settings.Current.Replicas) ? SyncPurpose.LostCopy
             : SyncPurpose.Optional;
         return new SyncNeed(bytes, purpose);
     }

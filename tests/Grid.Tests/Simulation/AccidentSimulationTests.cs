@@ -6,7 +6,7 @@ namespace Grid.Tests.Simulation;
 public sealed class AccidentSimulationTests
 {
     [Fact]
-    public void A_failed_release_takes_neither_data_nor_the_quorum() => Seeds.Run(200, static seed => new TrialSimulation(seed).Run());
+    public void Placement_survives_failed_releases_and_combined_faults() => Seeds.Run(200, static seed => new TrialSimulation(seed).Run());
 
     [Fact]
     public void A_cache_heals_and_never_serves_on_two_sides() => Seeds.Run(1000, static seed => new RecoverySimulation(seed).Run());

@@ -116,9 +116,11 @@ internal sealed partial class SiloFactsCache(
             if (_standings is { } known && ReferenceEquals(known.View, view) && known.Version == version)
                 return known.Standings;
             HashSet<string> active = [.. view.Active], holders = [.. view.Data.Alive];
-            Standings standings = new([.. view.Alive.Select(silo =>
-                Of(silo).ToState() with { IsInactive = !active.Contains(silo), IsDataless = !holders.Contains(silo) })]);
-            _standings = new KnownStandings(view, version, standings);
+            SiloState own = Own.ToState();
+            Standings standings = new([.. view.Alive
+                .Select(silo => silo == own.Silo ? own : Of(silo).ToState())
+                .Select(state => state with { IsInactive = !active.Contains(state.Silo), IsDataless = !holders.Contains(state.Silo) })]);
+            _standings = new KnownStandings(view, version, own, standings);
             return standings;
         }
     }
@@ -152,7 +154,7 @@ internal sealed partial class SiloFactsCache(
         lock (_reporting)
         {
             SiloFacts current = Own with { Shards = shards.Shards(), Suspects = heartbeat.Plan.Suspects, ReadableReplicas = FindReadable() };
-            if (current.ToState() != _reported.ToState())
+            if (current.ToState() != _standings?.Own)
                 Interlocked.Increment(ref _stateChanges);
             bool isSame = !isChanged && current.IsSameAs(_reported);
             _reported = current with { Revision = _reported.Revision + (isSame ? 0 : 1) };
@@ -366,7 +368,7 @@ internal sealed partial class SiloFactsCache(
             _areReplicasUnread = membership.Current.Alive.All(silo => silo == host.Silo || Of(silo).AreReplicasUnread);
     }
 
-    private sealed record KnownStandings(SiloMembership.View View, (long Changes, bool Leaves) Version, Standings Standings);
+    private sealed record KnownStandings(SiloMembership.View View, (long Changes, bool Leaves) Version, SiloState Own, Standings Standings);
 
     [LoggerMessage(EventId = 2114, Level = LogLevel.Debug, Message = "Failed to poll silo {Silo}: {Reason}; keeping its last known state")]
     private partial void LogNoAnswer(string silo, string reason);

@@ -6,7 +6,7 @@ using Grid.Replication.Time;
 
 namespace Grid.Tests.Simulation.Placement;
 
-/// <summary>A shard of a <see cref="PlacementModel"/>, with the product's choice of replicas and in-sync set. A sync takes a tick.</summary>
+/// <summary>A shard of a <see cref="PlacementModel"/>, with the product's replica targets and in-sync set. A sync takes a tick.</summary>
 internal sealed class ModelShard(int number, PlacementModel model, SimRandom random)
 {
     public const long Bytes = 100;

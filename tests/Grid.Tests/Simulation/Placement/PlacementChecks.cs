@@ -61,8 +61,10 @@ internal static class PlacementChecks
         if (shards.Length == 0 || staying.Length == 0)
             return null;
         bool balances = shards.Length == model.Shards.Count && !model.Reachable.Any(static silo => silo.IsLeaving);
-        return shards.Select(shard => FindFlaw(model, shard, staying, balances)).FirstOrDefault(static flaw => flaw is not null)
-            ?? (balances ? FindImbalance(model, staying) : null)
+        string? flaw = shards.Select(shard => FindFlaw(model, shard, staying, balances)).OfType<string>().FirstOrDefault();
+        if (flaw is not null || !balances)
+            return flaw;
+        return FindImbalance(model, staying)
             ?? staying.Where(static silo => !silo.IsReady).Select(static silo => $"{silo.Name} is not ready").FirstOrDefault();
     }
 

@@ -70,7 +70,7 @@ internal sealed class PlacementModel
 
     public bool IsReachable(string silo) => _silos.GetValueOrDefault(silo) is { IsReachable: true };
 
-    /// <summary>Returns the in-sync set of a shard's record. A removed or unreachable silo leaves it with the next tick, if it can.</summary>
+    /// <summary>Returns a shard's in-sync set. A removed or unreachable silo leaves it with the next tick, if it can.</summary>
     public IReadOnlyList<string> InSync(int shard) => Shards[shard].InSync;
 
     /// <summary>Returns the silo of a shard's primary, or null if it has none.</summary>
