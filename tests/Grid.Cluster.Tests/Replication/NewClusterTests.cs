@@ -36,9 +36,12 @@ public sealed class NewClusterTests
             async () => (waiting = await grid.GetStatusAsync()).Shards.All(static shard => shard.Problem == "the new cluster is waiting for 2 silos (Grid:BootstrapSilos), 1 so far"),
             () => string.Join("; ", waiting?.Shards.Select(static shard => shard.Problem) ?? []));
         Assert.Equal(BatchStatus.Unavailable, (await new RawClient(cluster.Client, Shards).TryGetAsync(1)).Batch);
+        GridHealth health = cluster.ServicesOf(cluster.Silos[0]).GetRequiredService<GridHealth>();
+        await Until.TrueAsync("it is not ready", () => health.Obstacles().Contains("4 of the cluster's 4 shards have no primary yet"));
 
         await cluster.StartSiloAsync();
         await cluster.UntilHealthyAsync(copies: 2);
+        await Until.TrueAsync("the silo is ready", () => health.Obstacles().Count == 0);
 
         // A warning is also logged if a silo takes more than two seconds to report that it has no copies, or if the machine's clock is
         // adjusted.

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Grid.Client;
 using Grid.Client.Contracts.Operator;
+using Grid.Cluster.Tests.Disks;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Cluster.Tests.Server;
 using Grid.Server;
@@ -52,6 +53,32 @@ public sealed class EmbeddedClusteringTests
         await ExpectAllAsync(cluster);
         await LoseTheMajorityAsync(cluster);
         await ExpectAllAsync(cluster);
+    }
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Extended)]
+    public async Task A_voter_whose_disk_is_full_stays_ready()
+    {
+        using TemporaryDirectory home = new();
+        using SmallDisk disk = new(Directory.CreateDirectory(home.Sub("small")).FullName, megabytes: 192);
+        await using GridProcesses cluster = await GridProcesses.StartAsync(
+            home.Sub("grid"), 2, "--Clustering:Provider=Embedded", "--Grid:ShardCount=32", "--Grid:DataDirectory=data");
+        int full = cluster.StartSilo(sameAs: null, $"--Grid:DataDirectory={disk.Folder}");
+        await cluster.UntilAsync("three voters have all copies", WaitLimit, static status =>
+            GridProcesses.IsWhole(status, copies: 3) && status.Records is { Keepers.Count: 3 });
+        IKeyspace keyspace = cluster.Grid.GetKeyspace("default");
+        CancellationToken token = TestContext.Current.CancellationToken;
+
+        await Until.AnswersAsync("the silo reports its voter's disk", async () =>
+        {
+            disk.Fill();
+            await keyspace.SetAsync(Bytes($"{Guid.NewGuid()}"), new byte[1 << 20], cancellationToken: token);
+            return (await cluster.StatusAsync()).Records!.Keepers.Any(static voter => voter.State == VoterStates.Failing)
+                && (await HealthAsync(cluster, full)).Contains("metadata", StringComparison.OrdinalIgnoreCase);
+        });
+
+        await Until.AnswersAsync("it is ready", async () =>
+            (await HealthAsync(cluster, full)).Contains("\"ok\":true", StringComparison.Ordinal));
     }
 
     /// <summary>Kills a second silo before the third is back, so that both restart without their state.</summary>

@@ -39,7 +39,7 @@ internal sealed class TrialSimulation
     /// <exception cref="SimulationException">An invariant did not hold.</exception>
     public void Run()
     {
-        Action[] accidents = [FailedRelease, FailedRelease, Rollout, RestartFromDisk, SlowStart, ScaleIn];
+        Action[] accidents = [FailedRelease, FailedRelease, Rollout, RestartFromDisk, SlowStart, ScaleIn, CrashWhileFull];
         for (int step = 0; step < 4; step++)
         {
             _model.EndFaults();
@@ -112,9 +112,11 @@ internal sealed class TrialSimulation
         foreach (string silo in old)
         {
             string successor = Join(SiloTenure.OnTrial);
-            Leave(silo);
+            Drain(silo);
             Check(_zones > 0 || CopiesOn(successor) > 0, "U3: the remaining silos have taken all copies of a leaving one");
             Check(old.Length <= _replicas || CopiesOn(stuck) == 0, "U1: a starting silo holds copies that started ones could hold");
+            Crash([silo]);
+            Settle();
         }
 
         Crash([stuck]);
@@ -150,6 +152,15 @@ internal sealed class TrialSimulation
         Crash([slow]);
     }
 
+    /// <summary>A silo fails before the rebalancer can relieve another one.</summary>
+    private void CrashWhileFull()
+    {
+        _model.FillMemory(_random.Pick(Proven));
+        if (Proven.Length > 1)
+            Crash([_random.Pick(Proven)]);
+        Settle();
+    }
+
     private void ScaleIn()
     {
         string[] starting = [Join(SiloTenure.Starting), Join(SiloTenure.Starting)];
@@ -174,12 +185,17 @@ internal sealed class TrialSimulation
 
     private void Leave(string silo)
     {
+        Drain(silo);
+        Crash([silo]);
+        Settle();
+    }
+
+    private void Drain(string silo)
+    {
         _model[silo].IsLeaving = true;
         Settle();
         int wanted = Math.Min(_replicas + 1, _model.Standings.Staying.Count);
         Check(_model.Shards.All(shard => shard.Holders.Count(other => other != silo) >= wanted), "U3: a drain has not finished");
-        Crash([silo]);
-        Settle();
     }
 
     private void Crash(string[] silos)

@@ -124,11 +124,18 @@ internal sealed class PlacementModel
             () => silo.IsSlow = true,
             () => silo.HasFailedDisk = true,
             () => silo.Leaks = true,
-            () => silo.CapacityBytes = (long)(Math.Max(CopiesOn(silo.Name), 1) * ModelShard.Bytes / 0.93),
+            () => FillMemory(silo.Name),
             () => silos.MaxBy(static one => one.Tenure)!.KeepsTenure = true,
             () => Return(silo),
         ];
         _random.Pick(faults)();
+        OnChanged();
+    }
+
+    /// <summary>Leaves a silo so little memory that its copies nearly fill it, until <see cref="EndFaults"/>.</summary>
+    public void FillMemory(string silo)
+    {
+        this[silo].CapacityBytes = (long)(Math.Max(CopiesOn(silo), 1) * ModelShard.Bytes / 0.93);
         OnChanged();
     }
 
