@@ -70,7 +70,7 @@ internal sealed class PlacementModel
 
     public bool IsReachable(string silo) => _silos.GetValueOrDefault(silo) is { IsReachable: true };
 
-    /// <summary>Returns the in-sync set of a shard's record. A removed or unreachable silo leaves it with the next tick, if it can.</summary>
+    /// <summary>Returns a shard's in-sync set. A removed or unreachable silo leaves it with the next tick, if it can.</summary>
     public IReadOnlyList<string> InSync(int shard) => Shards[shard].InSync;
 
     /// <summary>Returns the silo of a shard's primary, or null if it has none.</summary>
@@ -124,11 +124,18 @@ internal sealed class PlacementModel
             () => silo.IsSlow = true,
             () => silo.HasFailedDisk = true,
             () => silo.Leaks = true,
-            () => silo.CapacityBytes = (long)(Math.Max(CopiesOn(silo.Name), 1) * ModelShard.Bytes / 0.93),
+            () => FillMemory(silo.Name),
             () => silos.MaxBy(static one => one.Tenure)!.KeepsTenure = true,
             () => Return(silo),
         ];
         _random.Pick(faults)();
+        OnChanged();
+    }
+
+    /// <summary>Leaves a silo so little memory that its copies nearly fill it, until <see cref="EndFaults"/>.</summary>
+    public void FillMemory(string silo)
+    {
+        this[silo].CapacityBytes = (long)(Math.Max(CopiesOn(silo), 1) * ModelShard.Bytes / 0.93);
         OnChanged();
     }
 
