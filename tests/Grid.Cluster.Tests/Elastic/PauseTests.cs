@@ -53,7 +53,7 @@ public sealed class PauseTests
         ClusterStatus after = await cluster.UntilAsync("the silo has caught up", Timeout, IsHealthy);
         Assert.False(cluster.Silo(paused).HasExited);
 
-        // A full sync gives a copy a new ID.
+        // A full sync gives a copy a new ID. It is needed if a primary has applied a write but not sent it, so none was in flight.
         Assert.Equal(CopiesOn(address, before), CopiesOn(address, after));
 
         // The query omits a silo that responds slowly, and only the paused silo has the event of its resumption.

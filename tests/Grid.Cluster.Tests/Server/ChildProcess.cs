@@ -59,7 +59,15 @@ internal sealed class ChildProcess : IAsyncDisposable
     public void Interrupt() => Signal("INT");
 
     /// <summary>Suspends the process, as if its machine had stalled.</summary>
-    public void Freeze() => Signal("STOP");
+    /// <remarks>
+    /// The signal takes effect only when the main thread gets a CPU. Until then, the other threads would execute the test's next requests.
+    /// </remarks>
+    public void Freeze()
+    {
+        Signal("STOP");
+        if (OperatingSystem.IsLinux())
+            Assert.True(SpinWait.SpinUntil(() => !IsRunning(), EndTime), $"Process {Id} has not stopped.");
+    }
 
     /// <summary>Resumes the process.</summary>
     public void Thaw() => Signal("CONT");
@@ -99,6 +107,20 @@ internal sealed class ChildProcess : IAsyncDisposable
     {
         using Process kill = Process.Start("kill", [$"-{name}", Id.ToString()]);
         kill.WaitForExit();
+    }
+
+    /// <summary>Returns false if the process is stopped or has ended. Its state follows its name in <c>/proc/PID/stat</c>.</summary>
+    private bool IsRunning()
+    {
+        try
+        {
+            string status = File.ReadAllText($"/proc/{Id}/stat");
+            return status[status.LastIndexOf(')') + 2] is not ('T' or 't' or 'Z');
+        }
+        catch (IOException)
+        {
+            return false;
+        }
     }
 
     private static void Append(StringBuilder text, string? line)
