@@ -50,7 +50,8 @@ internal sealed class RecoverySurveyor(RegisterNode node)
         IPEndPoint endpoint = IPEndPoint.Parse(address);
         HostPort silo = new(endpoint.Address.ToString(), endpoint.Port);
         VoterHandshake? handshake = await node.Peers.HandshakeAsync(silo, cancellation).ConfigureAwait(false);
-        return new Contact(address, handshake, handshake is null && await ClosedPorts.IsVacantAsync(endpoint, cancellation).ConfigureAwait(false));
+        bool isVacant = handshake is null && await ClosedPorts.IsVacantAsync(endpoint, cancellation).ConfigureAwait(false);
+        return new Contact(address, handshake, isVacant);
     }
 
     private sealed record Contact(string Address, VoterHandshake? Handshake, bool IsVacant);

@@ -147,7 +147,7 @@ internal sealed class RegisterNode : IAsyncDisposable
     /// <summary>Returns whether a silo certainly belongs to this cluster. A silo that has not found its cluster yet does not.</summary>
     public bool IsMember(VoterHandshake other) => other.Set is not null && !IsForeign(other);
 
-    /// <summary>Returns whether the voter that ran at an address now runs at another one, which proves that its process has exited.</summary>
+    /// <summary>Returns whether the voter of an address now runs at another one, which proves that its process has exited.</summary>
     public bool HasMovedFrom(IPEndPoint address) => Set?.Voters.FirstOrDefault(voter => voter.Address == address.ToString()) is { } voter
         && (voter.Id == Voter.Id ? Self.Address : Peers.AddressOf(voter)?.ToString()) != voter.Address;
 

@@ -133,6 +133,6 @@ internal sealed partial class RivalClusters(Func<VoterHandshake> handshake, ILog
             + "continues. If the two are meant to be one cluster, stop one of them. Otherwise, give each its own Grid:Installation")]
     private static partial void LogForeign(ILogger logger, string address, string cluster);
 
-    /// <summary>The start of a cluster. An age is independent of the wall clock, but two clusters measure each other's differently.</summary>
+    /// <summary>The start of a cluster. Its age must not follow the wall clock, but two clusters must compare exact values.</summary>
     private readonly record struct Start(long MonotonicMs, long UnixMs);
 }

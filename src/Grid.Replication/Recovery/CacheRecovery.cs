@@ -87,7 +87,8 @@ internal sealed class CacheRecovery(string own, VoterSet first)
         _replacedMembers.RemoveWhere(member => !survey.Members.ContainsKey(member));
         foreach ((string address, SurveyedSilo silo) in survey.Responses.Where(static silo => !silo.Value.IsSearching))
         {
-            _replacedVoters.UnionWith(Set.Voters.Where(voter => voter.Address == address && voter.Id != silo.VoterId).Select(static voter => voter.Id));
+            foreach (Voter voter in Set.Voters.Where(voter => voter.Address == address && voter.Id != silo.VoterId))
+                _replacedVoters.Add(voter.Id);
             if (silo.Set is null)
                 _replacedMembers.UnionWith(survey.Members.Keys.Where(member => survey.Members[member] == address));
         }
@@ -99,7 +100,9 @@ internal sealed class CacheRecovery(string own, VoterSet first)
         && survey.Members.All(member => IsAccountedFor(survey, member.Key, member.Value));
 
     private bool IsAccountedFor(RecoverySurvey survey, string member, string address) =>
-        survey.Responses.GetValueOrDefault(address)?.Set is not null || _replacedMembers.Contains(member) || survey.Vacant.Contains(address);
+        survey.Responses.GetValueOrDefault(address)?.Set is not null
+        || _replacedMembers.Contains(member)
+        || survey.Vacant.Contains(address);
 
     private bool HaveOthersAgreed(RecoverySurvey survey) => survey.Responses
         .All(silo => silo.Key == own || silo.Value.Set is null || silo.Value.State?.AgreedSet == Set.Number);

@@ -3,7 +3,7 @@ namespace Grid.Replication.Suspension;
 /// <summary>The outcome of an attempt to connect to a silo's port.</summary>
 internal enum PortState
 {
-    /// <summary>The attempt timed out or was accepted. A proxy accepts connections for a process that is gone, so neither proves anything.</summary>
+    /// <summary>The attempt timed out or was accepted, which a proxy also does for a process that is gone.</summary>
     Unknown,
 
     /// <summary>Another machine's address refuses connections. Its process may have exited, or a network policy may reject them.</summary>
@@ -17,7 +17,7 @@ internal enum PortState
 internal static class ExitEvidence
 {
     /// <param name="port">The state of the port.</param>
-    /// <param name="hasAnnouncedExit">Whether the silo has handed over its shards in order to stop, so that a wrong guess costs nothing.</param>
+    /// <param name="hasAnnouncedExit">Whether the silo has handed over its shards in order to stop, so that its death costs nothing.</param>
     public static bool IsProof(PortState port, bool hasAnnouncedExit = false) =>
         port == PortState.Closed || (port == PortState.Refusing && hasAnnouncedExit);
 }

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Grid.Core.Tests.Replication;
 
-/// <summary>Tests the rules of a cache's recovery that its simulation doesn't model: silos on one machine, and the epochs of lost shards.</summary>
+/// <summary>Tests the rules of a cache's recovery that its simulation doesn't model: closed ports, and the epochs of lost shards.</summary>
 public sealed class CacheRecoveryTests
 {
     private const long Clock = 35_000;

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Grid.Consensus;
 using Grid.Replication.Consensus;
 using Xunit;
@@ -85,12 +86,19 @@ public sealed class BootstrapElectionTests
         Assert.NotEqual(foreign.Node.Set!.Cluster, Assert.Single(nodes.Select(static node => node.Set!.Cluster).Distinct()));
     }
 
+    /// <summary>A listener that never responds stands for a sidecar.</summary>
     [Fact]
-    public async Task The_addresses_of_another_family_do_not_block_the_bootstrap()
+    public async Task An_address_of_another_family_does_not_block_the_bootstrap()
     {
-        await using ListeningNode silo = new() { Resolve = static _ => Task.FromResult((IPAddress[])[IPAddress.Loopback, IPAddress.IPv6Loopback]) };
+        Assert.SkipUnless(Socket.OSSupportsIPv6, "This test needs IPv6.");
+        IPAddress[] addresses = [IPAddress.Loopback, IPAddress.IPv6Loopback];
+        await using ListeningNode silo = new() { Resolve = _ => Task.FromResult(addresses) };
+        using TcpListener silent = new(IPAddress.IPv6Loopback, silo.Endpoint.Port);
+        silent.Start();
         CancellationToken token = TestContext.Current.CancellationToken;
+
         await silo.Start(null, [new("silos.test", silo.Endpoint.Port)]).JoinAsync(token).WaitAsync(ListeningNode.Timeout, token);
+
         Assert.Equal(silo.Node.Self, Assert.Single(silo.Node.Set!.Voters));
     }
 

@@ -60,10 +60,13 @@ public sealed class RivalClustersTests : IDisposable
         string? installation, string seedsOfB, string seedsOfA, bool yields)
     {
         ClusterStanding standing = new(IsRunning: true, Hour, HasData: true, StartedAtMs: 1000);
-        VoterHandshake a = Handshake("a:1", standing, setNumber: 3) with { Installation = installation, SeedAddresses = seedsOfA.Split(',') };
-        VoterHandshake b = Handshake("b:1", standing, setNumber: 3) with { Installation = installation, SeedAddresses = seedsOfB.Split(',') };
+        VoterHandshake a = Describe("a:1", seedsOfA);
+        VoterHandshake b = Describe("b:1", seedsOfB);
         Assert.Equal(yields, ClusterStanding.Yields(a, b) != ClusterStanding.Yields(b, a));
         Assert.Equal(yields, ClusterStanding.Yields(a with { Standing = standing with { StartedAtMs = 1001 } }, b));
+
+        VoterHandshake Describe(string address, string seeds) =>
+            Handshake(address, standing, setNumber: 3) with { Installation = installation, SeedAddresses = seeds.Split(',') };
     }
 
     [Theory]

@@ -70,12 +70,13 @@ internal sealed partial class StalledConnections(
         Message = "Replacing the connections to silo {Silo}, which responds only on new ones, as after a network outage")]
     private partial void LogStalled(string silo);
 
-    /// <summary>Orleans' open connections to other silos. It has no dependencies, because connections are created before most services.</summary>
+    /// <summary>Orleans' connections to other silos. It has no dependencies, because they are opened before most services exist.</summary>
     internal sealed class Registry
     {
         private readonly ConcurrentDictionary<ConnectionContext, OrleansTypes.PeerConnection> _open = new();
 
-        public ConnectionContext[] Find(SiloAddress silo) => [.. _open.Where(open => silo.Equals(open.Value.Peer)).Select(static open => open.Key)];
+        public ConnectionContext[] Find(SiloAddress silo) =>
+            [.. _open.Where(open => silo.Equals(open.Value.Peer)).Select(static open => open.Key)];
 
         public void Track(IConnectionBuilder connections) => connections.Use(next => async context =>
         {

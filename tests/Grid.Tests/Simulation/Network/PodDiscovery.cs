@@ -50,7 +50,8 @@ internal sealed class PodDiscovery(PodWorld world)
                 Meet(pod, other);
         }
 
-        if (world.Dns.Fault == DnsFault.ListsLostPods && Array.Find(pod.Listed, address => !Network.Sides.ContainsKey(address)) is { } reused)
+        string? reused = Array.Find(pod.Listed, address => !Network.Sides.ContainsKey(address));
+        if (world.Dns.Fault == DnsFault.ListsLostPods && reused is not null)
             MeetUnrelated(pod, reused);
     }
 

@@ -64,7 +64,8 @@ internal sealed class PodHealing(PodWorld world)
 
         if (!mustRenew)
             return;
-        if (pod.Members.FirstOrDefault(member => member.IsActive && Network.Reaches(pod, member) && member.Epoch <= cluster.Epoch) is { } low)
+        IEnumerable<Pod> survivors = pod.Members.Where(member => member.IsActive && Network.Reaches(pod, member));
+        if (survivors.FirstOrDefault(member => member.Epoch <= cluster.Epoch) is { } low)
             world.Fail($"N4: {low} continues after a renewal in an epoch that has been used");
         Renew(pod, cluster);
     }
@@ -91,7 +92,8 @@ internal sealed class PodHealing(PodWorld world)
         bool isWaiting = pod.Cluster is null && world.NowMs - pod.SearchesAtMs >= SearchMs;
         RecoveryState state = new(isWaiting ? RecoveryState.AnySet : pod.Recovery?.AgreedSet ?? 0, KnowsCluster: pod.IsActive);
         long votesIn = pod.Set?.Find(pod.Voter.Id) is null ? 0 : pod.Set.Number;
-        return new SurveyedSilo(pod.Voter.Id, isMember ? pod.Set : null, votesIn, IsLeaving: false, state, !isMember && pod.Cluster is not null);
+        bool isForeign = !isMember && pod.Cluster is not null;
+        return new SurveyedSilo(pod.Voter.Id, isMember ? pod.Set : null, votesIn, IsLeaving: false, state, isForeign);
     }
 
     private void RestartLostShards(Pod pod, PodCluster cluster)
@@ -101,7 +103,8 @@ internal sealed class PodHealing(PodWorld world)
             Pod[] holders = [.. cluster.Placement.InSync(shard).Select(silo => cluster.Rows[silo].Pod)];
             if (!CacheLoss.MayRestart(holders.Select(holder => StateOf(pod, cluster, holder)), world.RecoversUnattended))
                 continue;
-            if (Array.Find(holders, holder => world.RecoversUnattended ? Network.Reaches(pod, holder) : Network.IsRunning(holder)) is { } alive)
+            Pod? alive = Array.Find(holders, holder => world.RecoversUnattended ? Network.Reaches(pod, holder) : Network.IsRunning(holder));
+            if (alive is not null)
                 world.Fail($"N3: shard {shard} restarts empty although {alive} has an in-sync copy");
             cluster.Placement.RestartEmpty(shard, pod.Name);
         }
