@@ -260,7 +260,10 @@ internal sealed class PlacementModel
     private bool StepShards()
     {
         HashSet<string> active = [.. Reachable.Select(static silo => silo.Name)];
-        return Shards.Count(shard => shard.Step(active, _mode.Awaits)) > 0;
+        bool hasChanged = false;
+        foreach (ModelShard shard in Shards)
+            hasChanged |= shard.Step(active, _mode.Awaits);
+        return hasChanged;
     }
 
     private ShardPresent[] Poll() => [.. Shards.Select(shard => Standings.CountDemoted(shard.ToPresent(), MinInSync))];
