@@ -1,6 +1,5 @@
 using Grid.Node.Time;
 using Grid.Replication.Demotion;
-using Grid.Replication.Suspension;
 using Grid.Silo.Membership.Peers;
 using Grid.Silo.Metadata;
 using Grid.Silo.Time;

@@ -35,7 +35,7 @@ public sealed class ReusedAddressTests : IAsyncDisposable
             await peers.HandshakeAsync(new HostPort("127.0.0.1", target.Endpoint.Port), Token) is not null);
         Assert.Null(younger.Services.GetRequiredService<RegisterNode>().Rivals.SupersededBy);
 
-        older.Services.GetRequiredService<IGridSiloServiceClient>().At(target).IsGoneAsync(target).AsTask().Ignore();
+        older.Services.GetRequiredService<IGridSiloServiceClient>().At(target).GreetAsync().AsTask().Ignore();
         await UntilLoggedAsync("Refused the silo");
         Assert.Equal("older", await ReadOwnerAsync(older));
         Assert.Equal("younger", await ReadOwnerAsync(younger));
