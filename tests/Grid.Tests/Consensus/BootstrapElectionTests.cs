@@ -96,8 +96,10 @@ public sealed class BootstrapElectionTests
         using TcpListener silent = new(IPAddress.IPv6Loopback, silo.Endpoint.Port);
         silent.Start();
         CancellationToken token = TestContext.Current.CancellationToken;
+        RegisterNode node = silo.Start(null, [new("silos.test", silo.Endpoint.Port)]);
+        node.Peers.AnswerTime = TimeSpan.FromMilliseconds(100);
 
-        await silo.Start(null, [new("silos.test", silo.Endpoint.Port)]).JoinAsync(token).WaitAsync(ListeningNode.Timeout, token);
+        await node.JoinAsync(token).WaitAsync(ListeningNode.Timeout, token);
 
         Assert.Equal(silo.Node.Self, Assert.Single(silo.Node.Set!.Voters));
     }

@@ -93,12 +93,13 @@ public sealed partial class TidyTests
     [Fact]
     public void The_silo_reads_the_time_from_its_provider()
     {
-        // These adapt the system's provider, or need the real time: for file times, spans, unique numbers, CPU bursts
-        // and the scripts' CPU limit. The in-process host keeps the real time beside a test's clock.
+        // These adapt the system's provider, or need the real time: for file times, spans, unique numbers, CPU bursts, the scripts'
+        // CPU limit, and the start times that two clusters compare. The in-process host keeps the real time beside a test's clock.
         string[] exempt =
         [
-            "AwaitedAcknowledgements", "BackgroundThreads", "BeatThread", "CopyHost", "EarlierSilos", "GridSiloExtensions",
-            "GridSiloServiceClient", "RespFeature", "SiloClock", "SnapshotFiles", "StoreAttempt", "SyncTraces",
+            "AwaitedAcknowledgements", "BackgroundThreads", "BeatThread", "ClusterStanding", "CopyHost", "EarlierSilos",
+            "GridSiloExtensions", "GridSiloServiceClient", "RespFeature", "RivalClusters", "SiloClock", "SnapshotFiles", "StoreAttempt",
+            "SyncTraces",
         ];
         string[] clocks = ["TimeProvider.System", "TickCount", ".UtcNow", "DateTime.Now"];
         Assert.Equal(exempt, Sources()
