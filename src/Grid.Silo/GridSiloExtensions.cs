@@ -161,7 +161,7 @@ public static class GridSiloExtensions
         JoinPreparation.AddTo(services);
         services.AddLoop<MemoryWarning>();
         services.AddLoop<UsageExchange>();
-        services.AddSingleton<InitialCopiesReadiness>();
+        services.AddSingleton(static sp => InitialCopiesReadiness.Of(sp.GetRequiredService<CopyHost>(), sp.GetRequiredService<TimeProvider>()));
         services.AddSingleton(static sp => new GridDrain(sp.GetRequiredService<Drainer>(), sp.GetRequiredService<SiloFactsCache>()));
         services.AddSingleton(static sp => new GridHealth(
             sp.GetRequiredService<SiloMembership>(),

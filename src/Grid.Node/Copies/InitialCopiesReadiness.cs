@@ -35,16 +35,14 @@ internal sealed class InitialCopiesReadiness(Func<IEnumerable<CopyProgress>> rea
     private long _quietSince;
     private string? _primariesObstacle = Waiting;
 
-    public InitialCopiesReadiness(CopyHost host, TimeProvider time)
-        : this(() => host.All.Select(ProgressOf), time)
-    {
-    }
-
     /// <summary>Occurs on any thread when a copy may have begun to serve. Handlers must not block.</summary>
     public event Action? CopyChanged;
 
     /// <summary>Whether all copies were serving at the last evaluation, so that only the primaries' confirmation is missing.</summary>
     public bool AwaitsPrimaries { get; private set; }
+
+    /// <summary>Tracks the copies of a host.</summary>
+    public static InitialCopiesReadiness Of(CopyHost host, TimeProvider time) => new(() => host.All.Select(ProgressOf), time);
 
     /// <summary>Raises <see cref="CopyChanged"/>.</summary>
     public void OnCopyChanged() => CopyChanged?.Invoke();

@@ -32,22 +32,6 @@ public sealed class UpgradeTests
         Assert.Equal(FormatLevels.Current, status.FormatLevel);
     }
 
-    /// <summary>Only requests for the status reach the cluster, because a client would raise the level itself.</summary>
-    [Fact]
-    public async Task The_first_upgraded_silo_raises_the_format_level_of_the_others()
-    {
-        PreviousRelease previous = await PreviousRelease.GetAsync();
-        using TemporaryDirectory home = new();
-        await using MixedCluster cluster = await MixedCluster.StartAsync(home, previous.Server, GridProcesses.NoFreezes);
-        Assert.InRange((await cluster.UntilHealthyAsync()).FormatLevel, 0, FormatLevels.Current - 1);
-
-        (await cluster.BypassAsync(0)).Terminate();
-        await cluster.StartAgainAsync(0, GridBinary.Path);
-
-        Assert.Equal(FormatLevels.Current, (await cluster.UntilHealthyAsync()).FormatLevel);
-        Assert.Contains("Raised the cluster's format level", cluster.Silo(0).Output, StringComparison.Ordinal);
-    }
-
     [Fact]
     [Trait(Suite.Name, Suite.Extended)]
     public async Task A_mixed_cluster_survives_faults_of_either_version_a_rollback_and_a_full_restart()

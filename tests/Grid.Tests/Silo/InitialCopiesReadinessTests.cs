@@ -23,7 +23,7 @@ public sealed class InitialCopiesReadinessTests
         copy.NoteRestored(new DiskOrigin(copy.Name.CopyId, null), 0, 0);
         HostedCopy restored = host.Restore(copy);
         Assert.Equal(isSpare, restored.Spare.TryKeep(copy, new GridOptions { Rebalance = isSpare }.ToNodeOptions(), nowMs: 1000));
-        InitialCopiesReadiness readiness = new(host, time);
+        InitialCopiesReadiness readiness = InitialCopiesReadiness.Of(host, time);
         Assert.NotNull(readiness.Obstacle());
 
         time.Advance(TimeSpan.FromSeconds(10));
