@@ -17,7 +17,7 @@ internal static class PublishedSilos
     private const string VolumePath = "/home/app";
 
     private const string Dockerfile = $"""
-        FROM mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
+        FROM mcr.microsoft.com/dotnet/aspnet:11.0-noble-chiseled
         WORKDIR /app
         COPY --chown=1654:1654 . .
         USER 1654:1654

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 #region store-program
 using Grid.Client;
 using Grid.EntityFrameworkCore;

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 #region entity-cache
 using Grid.EntityFrameworkCore;
 using Grid.Silo;

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 #region quick-start
 using Grid.Client;
 using Grid.Silo;

@@ -10,7 +10,7 @@ internal static class Sandbox
     public static string PreviousBuild => Read("GRID_PREVIOUS_BUILD");
 
     /// <summary>The build of the example application, which is built with these tests.</summary>
-    public static string CartsBuild => Repository.PathOf("tests/samples/Grid.Carts/bin/Release/net10.0");
+    public static string CartsBuild => Repository.PathOf("tests/samples/Grid.Carts/bin/Release/net11.0");
 
     /// <summary>The kubeconfig file that <c>kubectl</c> and <c>helm</c> read. The control plane creates it.</summary>
     public static string Kubeconfig => Path.Combine(Work(), "kubeconfig");

@@ -59,7 +59,7 @@ internal sealed class Suites(Report report, CancellationToken stop)
     }
 
     private static string ProgramOf(string folder) =>
-        Path.GetFullPath($"tests/{folder}/bin/Release/net10.0/{Path.GetFileName(folder)}{(OperatingSystem.IsWindows() ? ".exe" : "")}");
+        Path.GetFullPath($"tests/{folder}/bin/Release/net11.0/{Path.GetFileName(folder)}{(OperatingSystem.IsWindows() ? ".exe" : "")}");
 
     /// <summary>Starts the test program itself, because <c>dotnet test</c> would add three processes and a minute of CPU time.</summary>
     private Step Tests(string name, string project, bool isIdle, params string[] options)

@@ -43,7 +43,7 @@ internal sealed class CacheJson<T>(JsonSerializerOptions options, TypeGuard guar
         // A reference to another object has none of its members.
         if (!ValueTraits<T>.HasMembers || (options.ReferenceHandler is { } handler && handler != ReferenceHandler.IgnoreCycles))
             return;
-        foreach (ValueNode node in ValueTree.Scan(stored, options.GetTypeInfo(typeof(T)), probesConverters: false).Nodes)
+        foreach (ValueNode node in ValueTree.Scan(stored, options.GetTypeInfo<T>(), probesConverters: false).Nodes)
         {
             if (node.Missing.FirstOrDefault(member => node.Unknown is not null || IsAlwaysWrittenArgument(member)) is { } missing)
                 throw new JsonException($"The entry lacks the member '{missing.Name}' of {node.Type.Name}.");

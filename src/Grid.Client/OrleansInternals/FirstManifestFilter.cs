@@ -72,7 +72,8 @@ internal sealed class FirstManifestFilter(IServiceProvider services, Action? res
             {
                 requests.RemoveAll(static request => request.IsFaulted);
                 requests.AddRange(await AskAllAsync(context).ConfigureAwait(false));
-                answered = await FirstSuccessAsync(requests, Task.WhenAny(silence, Task.Delay(RepeatDelay, time))).ConfigureAwait(false);
+                Task repeat = Task.Delay(RepeatDelay, time);
+                answered = await FirstSuccessAsync(requests, Task.WhenAny(silence, repeat)).ConfigureAwait(false);
             }
             while (answered is null && !silence.IsCompleted && !original.IsCompleted);
         }

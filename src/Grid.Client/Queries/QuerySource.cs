@@ -124,6 +124,6 @@ internal sealed class QuerySource<TKey, TValue> : QuerySource
     public QueryBuilder StartQuery() => new() { KeyPrefix = _own?.KeyPrefix ?? "", KeySuffix = _own?.KeySuffix ?? "" };
 
     public TValue ReadValue(QueryRow row) => row.Type == EntryType.Hash
-        ? JsonSerializer.Deserialize<TValue>(RowJson.Of(row, _json.GetTypeInfo(typeof(TValue))), _json)!
+        ? JsonSerializer.Deserialize<TValue>(RowJson.Of(row, _json.GetTypeInfo<TValue>()), _json)!
         : _values.Read(row.Body);
 }

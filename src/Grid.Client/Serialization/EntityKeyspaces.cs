@@ -22,7 +22,7 @@ internal sealed class EntityKeyspaces(Dictionary<string, string[]>? ignoredColum
 
     private static JsonForm<T>? CreateForm<T>(string[] columns)
     {
-        if (JsonSettings.Options.GetTypeInfo(typeof(T)) is not { Kind: JsonTypeInfoKind.Object } plain || JsonLosses.Find(plain) is not null)
+        if (JsonSettings.Options.GetTypeInfo<T>() is not { Kind: JsonTypeInfoKind.Object } plain || JsonLosses.Find(plain) is not null)
             return null;
         bool isExplicit = true;
         JsonSerializerOptions options = new(JsonSettings.Options)
@@ -32,7 +32,7 @@ internal sealed class EntityKeyspaces(Dictionary<string, string[]>? ignoredColum
         options.MakeReadOnly();
 
         // This also resolves the types of the members.
-        JsonTypeInfo<T> contract = (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+        JsonTypeInfo<T> contract = options.GetTypeInfo<T>();
         return new JsonForm<T>(contract) { IsExplicit = isExplicit };
     }
 

@@ -70,7 +70,7 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
     /// <summary>Refuses an entity that was written by its model's contract, if this one would silently skip some of its members.</summary>
     public static JsonTypeInfo<T> ExamineForReading(ReadOnlySpan<byte> source)
     {
-        JsonTypeInfo<T> type = (JsonTypeInfo<T>)JsonSettings.Options.GetTypeInfo(typeof(T));
+        JsonTypeInfo<T> type = JsonSettings.Options.GetTypeInfo<T>();
         if (source.StartsWith(JsonSettings.EntityPrefix) && JsonLosses.Find(type) is { } loss)
             throw new NotSupportedException($"{loss} For an entity of EF Core, call AddGridEntityClient in this client instead.");
         return type;
@@ -79,7 +79,7 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
     /// <summary>Verifies that the first value is readable, or each value in full if the names of the type's fields leave a doubt.</summary>
     private void WriteAndVerify(T value, IBufferWriter<byte> destination)
     {
-        JsonTypeInfo<T> type = (JsonTypeInfo<T>)JsonSettings.Options.GetTypeInfo(typeof(T));
+        JsonTypeInfo<T> type = JsonSettings.Options.GetTypeInfo<T>();
         if (!_isDoubtful && JsonLosses.FindCertain(type) is { } certain)
             throw new NotSupportedException(certain);
         _isDoubtful = _isDoubtful || JsonLosses.Find(type) is not null;

@@ -16,7 +16,7 @@ internal static class KeyContracts
             return null;
         try
         {
-            return Options.GetTypeInfo(typeof(T)) is JsonTypeInfo<T> contract && JsonLosses.Find(contract) is null ? contract : null;
+            return Options.GetTypeInfo<T>() is { } contract && JsonLosses.Find(contract) is null ? contract : null;
         }
         catch (Exception invalid) when (invalid is InvalidOperationException or NotSupportedException)
         {

@@ -110,7 +110,7 @@ internal sealed class UpdateScope
                 return JsonMerge.DescribeUnwritable((own ?? target.Replaced)?.FirstUnknown ?? target.FindDoubt(null));
             }
 
-            ValueTree written = ValueTree.Scan(bytes, JsonSettings.Options.GetTypeInfo(typeof(T)), probesConverters: false);
+            ValueTree written = ValueTree.Scan(bytes, JsonSettings.Options.GetTypeInfo<T>(), probesConverters: false);
             Dictionary<(int End, Type Contract), object> instances = objects.ByPosition();
             written.Nodes.ForEach(node => node.Instance = instances.GetValueOrDefault((node.End, node.Type)));
             string? loss = new JsonMerge(_origins, written, target).Write(destination);

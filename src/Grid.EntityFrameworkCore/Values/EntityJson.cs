@@ -31,7 +31,7 @@ internal static class EntityJson
     {
         JsonSerializerOptions options = new(JsonSettings.Options) { Converters = { ColumnJson.CreateConverter(key, typeof(TKey)) } };
         options.MakeReadOnly();
-        return new JsonForm<TKey>((JsonTypeInfo<TKey>)options.GetTypeInfo(typeof(TKey)));
+        return new JsonForm<TKey>(options.GetTypeInfo<TKey>());
     }
 
     /// <summary>Returns whether the default contract restores all of a type's state.</summary>
@@ -63,7 +63,7 @@ internal static class EntityJson
             },
         };
         options.MakeReadOnly();
-        return (JsonTypeInfo<TEntity>)options.GetTypeInfo(typeof(TEntity));
+        return options.GetTypeInfo<TEntity>();
     }
 
     /// <summary><c>[JsonIgnore]</c> still excludes a navigation to other rows, and a column that JSON cannot represent.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
 namespace Grid.Formats.Snapshots;
@@ -35,6 +36,7 @@ internal static class VersionPacking
     /// <summary>Unpacks into exactly the length of <paramref name="versions"/>.</summary>
     /// <returns>False if the bytes are malformed or hold another number of versions.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    [SuppressMessage("Performance", "CA1517", Justification = "The span is written through a reference.")]
     public static bool TryUnpack(ReadOnlySpan<byte> packed, Span<ulong> versions)
     {
         int at = 0;

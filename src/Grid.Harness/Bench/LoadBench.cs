@@ -196,7 +196,8 @@ public sealed class LoadBench
     {
         long before = 0;
         long then = Stopwatch.GetTimestamp();
-        while (await Task.WhenAny(work, Task.Delay(ReportEvery)) != work)
+        using PeriodicTimer timer = new(ReportEvery);
+        while (await Task.WhenAny(work, timer.WaitForNextTickAsync().AsTask()) != work)
         {
             long now = operations();
             _progress?.Invoke(new LoadProgress(

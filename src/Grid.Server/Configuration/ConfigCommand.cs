@@ -64,7 +64,7 @@ internal static class ConfigCommand
             string subject = configuration.IsApplication ? "The application's configuration" : "The configuration";
             await Console.Out.WriteLineAsync(warnings.Count == 0
                 ? $"{subject} is valid ({configuration.File ?? "no file"})."
-                : $"{subject} is valid, with {warnings.Count} warning(s).");
+                : $"{subject} is valid, with {warnings.Count} warning(s).", CancellationToken.None);
             return warnings.Count == 0 ? ExitCode.Done : ExitCode.No;
         });
         return check;

@@ -17,7 +17,8 @@ internal sealed class SeparateSiloService(IServiceProvider application) : IHoste
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         _parts = [.. _silo.GetServices<IHostedService>()];
-        _silo.GetService<IStartupValidator>()?.Validate();
+        foreach (IAsyncStartupValidator validator in _silo.GetServices<IAsyncStartupValidator>())
+            await validator.ValidateAsync(cancellationToken).ConfigureAwait(false);
         foreach (IHostedLifecycleService part in LifecycleParts)
             await part.StartingAsync(cancellationToken).ConfigureAwait(false);
     }

@@ -131,6 +131,7 @@ internal sealed unsafe class SearchBatch(NodeHeap heap)
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
+    [SuppressMessage("Performance", "CA1517", Justification = "The span is written through a reference.")]
     private static void SearchNodes(Span<Search> searches, int low)
     {
         foreach (ref Search search in searches)

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
@@ -25,6 +26,7 @@ internal static class StreamFields
     /// <param name="names">Space for the fields and the <see cref="Padding"/>.</param>
     /// <param name="values">As much again. A tag can be one byte longer than a length, but each name takes at least one byte.</param>
     [MethodImpl(MethodImplOptions.NoInlining)]
+    [SuppressMessage("Performance", "CA1517", Justification = "The span is written through a reference.")]
     public static (int NamesLength, int ValuesLength) Split(ReadOnlySpan<byte> fields, Span<byte> names, Span<byte> values)
     {
         ref byte source = ref MemoryMarshal.GetReference(fields);

@@ -122,7 +122,7 @@ internal sealed class KeyUsageTracker
             SetCount(line, otherPlace, now);
     }
 
-    private static int CountAt(Span<byte> line, int place) => (line[place >> 1] >> ((place & 1) * 4)) & MaxCount;
+    private static int CountAt(ReadOnlySpan<byte> line, int place) => (line[place >> 1] >> ((place & 1) * 4)) & MaxCount;
 
     private static void SetCount(Span<byte> line, int place, int count)
     {

@@ -34,7 +34,7 @@ public sealed class DockerfileTests
     {
         DockerInstruction[] bases = [.. All.Where(instruction => instruction.Name == "FROM")];
         Assert.Equal(["build", "final"], bases.Select(instruction => instruction.Stage));
-        Assert.Equal("mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled", bases[^1].Words[0]);
+        Assert.Equal("mcr.microsoft.com/dotnet/aspnet:11.0-noble-chiseled", bases[^1].Words[0]);
         Assert.All(bases, instruction => Assert.DoesNotContain("latest", instruction.Text));
         Assert.DoesNotContain(All, instruction => instruction.Name == "ADD");
         Assert.Empty(Final("RUN"));
@@ -69,7 +69,7 @@ public sealed class DockerfileTests
     [InlineData("src/Grid.Server/Program.cs", false)]
     [InlineData("silo.json", false)]
     [InlineData(".editorconfig", false)]
-    [InlineData("src/Grid.Server/bin/Release/net10.0/grid", true)]
+    [InlineData("src/Grid.Server/bin/Release/net11.0/grid", true)]
     [InlineData("src/Grid.Silo/obj/project.assets.json", true)]
     [InlineData("tests/Grid.Tests/Tidy/TidyTests.cs", true)]
     [InlineData(".git/config", true)]

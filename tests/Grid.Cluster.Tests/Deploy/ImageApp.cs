@@ -107,7 +107,7 @@ public sealed class ImageApp : IAsyncDisposable
     /// <returns>False if the tests are not a release build.</returns>
     private static bool TryReuseLibraries(string source)
     {
-        string output = Path.Combine("Release", "net10.0");
+        string output = Path.Combine("Release", "net11.0");
         if (!Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory).EndsWith(output, StringComparison.Ordinal))
             return false;
         foreach (string project in Directory.GetDirectories(Path.Combine(source, "src"), "Grid.*"))

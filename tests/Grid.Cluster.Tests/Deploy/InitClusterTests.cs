@@ -13,7 +13,7 @@ public sealed class InitClusterTests : IAsyncDisposable
 {
     private const string Hosts = "127.0.0.1 127.0.0.2 127.0.0.3";
     private const string Build = "dotnet run -c Release --project src/Grid.Server --";
-    private const string Built = "src/Grid.Server/bin/Release/net10.0/grid";
+    private const string Built = "src/Grid.Server/bin/Release/net11.0/grid";
     private const string AsAdministrator = "--config grid-cluster/admin/silo.json --timeout 60";
 
     private readonly OperatorMachine _machine = new();

@@ -54,7 +54,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         {
             string[] files = Files(package);
             Assert.Empty(((string[])["README.md", "icon.png", "LICENSE.txt"]).Except(files));
-            Assert.Contains(files, file => file.StartsWith("lib/net10.0/Grid.", StringComparison.Ordinal) && file.EndsWith(".xml", StringComparison.Ordinal) || file == "tools/net10.0/any/grid.xml");
+            Assert.Contains(files, file => file.StartsWith("lib/net11.0/Grid.", StringComparison.Ordinal) && file.EndsWith(".xml", StringComparison.Ordinal) || file == "tools/net11.0/any/grid.xml");
 
             // The package is architecture-neutral, so it must contain no native files. Azure.Identity has a managed one for Windows.
             Assert.All(
@@ -66,7 +66,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
 
     [Fact]
     public void The_package_of_the_transport_has_nothing_to_compile_against() => Assert.Equal(
-        ["ref/net10.0/_._"],
+        ["ref/net11.0/_._"],
         Files(Directory.GetFiles(workshop.Packages, "Grid.Transport.*.nupkg").Single())
             .Where(static file => file.StartsWith("ref/", StringComparison.Ordinal)));
 
@@ -109,14 +109,14 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         Assert.Contains("Runtime", compiler.Attribute("exclude")!.Value, StringComparison.Ordinal);
 
         static XElement FindDependency(string package, string name) => Metadata(package).Descendants()
-            .Where(static group => group.Attribute("targetFramework")?.Value == "net10.0").Elements()
+            .Where(static group => group.Attribute("targetFramework")?.Value == "net11.0").Elements()
             .Single(one => one.Attribute("id")?.Value == $"Microsoft.CodeAnalysis.{name}");
     }
 
     [Theory]
-    [InlineData("lib/net10.0", false)]
-    [InlineData("runtimes/linux-x64/lib/net10.0", true)]
-    [InlineData("runtimes/linux-arm64/lib/net10.0", true)]
+    [InlineData("lib/net11.0", false)]
+    [InlineData("runtimes/linux-x64/lib/net11.0", true)]
+    [InlineData("runtimes/linux-arm64/lib/net11.0", true)]
     public void A_library_has_ReadyToRun_code_for_Linux_and_portable_code_for_other_platforms(string folder, bool isReadyToRun)
     {
         string file = Path.Combine(workshop.Folder("precompiled"), $"{folder.Replace('/', '-')}.dll");
@@ -163,7 +163,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     }
 
     [Theory]
-    [InlineData("Grid.Server", "tools/net10.0/any")]
+    [InlineData("Grid.Server", "tools/net11.0/any")]
     [InlineData("Grid.Aspire.Hosting", "tools/server")]
     public async Task A_package_with_grid_also_runs_the_harness(string name, string server)
     {
@@ -268,7 +268,7 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
                 <Project Sdk="Microsoft.NET.Sdk">
                   <PropertyGroup>
                     <OutputType>Exe</OutputType>
-                    <TargetFramework>net10.0</TargetFramework>
+                    <TargetFramework>net11.0</TargetFramework>
                     <ImplicitUsings>enable</ImplicitUsings>
                     <Nullable>enable</Nullable>
                     <TreatWarningsAsErrors>true</TreatWarningsAsErrors>

@@ -8,7 +8,7 @@ namespace Grid.Cluster.Tests.Server;
 [Collection(FewProcesses.Name)]
 public sealed partial class ReadmeShellTests : IDisposable
 {
-    private const string Built = "src/Grid.Server/bin/Release/net10.0/grid";
+    private const string Built = "src/Grid.Server/bin/Release/net11.0/grid";
 
     private readonly TemporaryDirectory _home = new();
 
@@ -106,6 +106,9 @@ public sealed partial class ReadmeShellTests : IDisposable
         {
             ["POWERSHELL_TELEMETRY_OPTOUT"] = "1",
             ["POWERSHELL_UPDATECHECK"] = "Off",
+
+            // PowerShell 7.6 is built for an earlier runtime.
+            ["DOTNET_ROLL_FORWARD"] = "Major",
         };
         return ChildProcess.Start("sh", ["-c", """exec "$@" < "$0" """, input, .. command], Clone, variables);
     }

@@ -115,17 +115,20 @@ internal sealed class PreviousRelease
         await ZipFile.ExtractToDirectoryAsync(archive, source, TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Builds the project in a folder of such sources.</summary>
+    /// <summary>Builds the project in a folder of such sources. Its programs run on the current runtime.</summary>
     public static async Task BuildAsync(string project)
     {
         // Lower the priority, because the silos of other tests need the CPUs. A second MSBuild process would only add its startup.
         string[] build =
         [
             "dotnet", "build", "-m:1", "-c", "Release", "-p:RunAnalyzers=false", "-p:DebugType=none", "-p:GenerateDocumentationFile=false",
-            "-p:ProduceReferenceAssembly=false", "-p:Features=run-nullable-analysis=never",
+            "-p:ProduceReferenceAssembly=false", "-p:Features=run-nullable-analysis=never", "-p:RollForward=Major",
         ];
         (await RunAsync(project, "nice", ["-n", "5", .. build])).Expect(0);
     }
+
+    /// <summary>Returns the output folder of such a project, which is named after the framework of its release.</summary>
+    public static string FindOutput(string project) => Directory.GetDirectories(Path.Combine(project, "bin", "Release")).Single();
 
     /// <summary>Builds a project among the sources of this or an earlier release, unless an earlier run has done that.</summary>
     /// <param name="version">The release's version, for the name of the folder.</param>
@@ -184,7 +187,7 @@ internal sealed class PreviousRelease
 
     private static void CopyOutput(string project, string target)
     {
-        string output = Path.Combine(project, "bin", "Release", "net10.0");
+        string output = FindOutput(project);
         foreach (string file in Directory.EnumerateFiles(output, "*", SearchOption.AllDirectories))
         {
             string copy = Path.Combine(target, Path.GetRelativePath(output, file));

@@ -15,11 +15,11 @@ internal sealed class ReleasedProject(string name) : IDisposable
 
     private readonly TemporaryDirectory _home = new();
 
-    private string Output => _home.Sub($"root/tests/{name}/bin/{Configuration}/net10.0");
+    private string Output => _home.Sub($"root/tests/{name}/bin/{Configuration}/net11.0");
 
     public async Task<CommandOutcome> BuildAsync(IReadOnlyList<ReleasedFile> files)
     {
-        bool isBuilt = File.Exists(Path.Combine(Root, "tests", name, "bin", Configuration, "net10.0", $"{name}.dll"));
+        bool isBuilt = File.Exists(Path.Combine(Root, "tests", name, "bin", Configuration, "net11.0", $"{name}.dll"));
         Assert.SkipUnless(isBuilt, $"This test needs a {Configuration} build of tests/{name}.");
 
         // Tests find the programs of other projects relative to their own.

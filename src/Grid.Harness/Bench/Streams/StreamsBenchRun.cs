@@ -111,7 +111,8 @@ internal sealed class StreamsBenchRun
         await _progress.WriteLineAsync(
             $"{source.Provider,-6} {size,9:N0} B  {result.MegabytesPerSecond,8:N1} MB/s  {result.ItemsPerSecond,11:N0} items/s  "
             + $"{result.Received:N0} of {sent:N0} items in {result.Seconds:N2} s, {refused:N0} refused, "
-            + $"{result.AllocatedBytesPerItem:N0} B allocated per item");
+            + $"{result.AllocatedBytesPerItem:N0} B allocated per item",
+            CancellationToken.None);
         return result;
 
         async Task SendAsync()
@@ -151,7 +152,8 @@ internal sealed class StreamsBenchRun
         long[] times = await sink.SortedTimesAsync();
         var result = new StreamsBenchLatency(rate, times.Length, At(0.5), At(0.99));
         await _progress.WriteLineAsync(
-            $"{source.Provider,-6} {rate,9:N0} items/s  p50 {result.P50Ms,8:N3} ms  p99 {result.P99Ms,8:N3} ms  ({times.Length:N0} items)");
+            $"{source.Provider,-6} {rate,9:N0} items/s  p50 {result.P50Ms,8:N3} ms  p99 {result.P99Ms,8:N3} ms  ({times.Length:N0} items)",
+            CancellationToken.None);
         return result;
 
         double At(double part) => times.Length == 0

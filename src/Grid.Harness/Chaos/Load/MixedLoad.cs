@@ -106,7 +106,8 @@ internal sealed class MixedLoad : IAsyncDisposable
     {
         while (true)
         {
-            if (await Task.WhenAny(calls, Task.Delay(EndTime)) == calls)
+            await calls.WaitAsync(EndTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (calls.IsCompleted)
             {
                 await calls;
                 return null;

@@ -56,7 +56,8 @@ internal sealed class WriteFlood : IAsyncDisposable
     {
         await _stop.CancelAsync();
         Task all = Task.WhenAll(_writers);
-        if (await Task.WhenAny(all, Task.Delay(EndTime)) != all)
+        await all.WaitAsync(EndTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!all.IsCompleted)
             return string.Create(CultureInfo.InvariantCulture, $"{_writers.Count(static writer => !writer.IsCompleted)} flood calls did not complete within {EndTime.TotalSeconds} s");
         await all;
         return null;

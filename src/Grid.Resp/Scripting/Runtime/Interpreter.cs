@@ -300,7 +300,7 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static LuaValue Read(Span<LuaValue> registers, LuaValue[] constants, int operand) =>
+    private static LuaValue Read(ReadOnlySpan<LuaValue> registers, LuaValue[] constants, int operand) =>
         operand >= 0 ? registers[operand] : constants[~operand];
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -327,7 +327,7 @@ internal sealed partial class Interpreter(LuaTable globals, ScriptBudget budget)
         return Entered;
     }
 
-    private static void NoteCounter(Frame frame, Instruction assignment, Span<LuaValue> registers, LuaValue[] constants)
+    private static void NoteCounter(Frame frame, Instruction assignment, ReadOnlySpan<LuaValue> registers, LuaValue[] constants)
     {
         if (assignment.Operation == Operation.SetUpvalue)
         {

@@ -46,7 +46,8 @@ internal static class DropCommand
             }
 
             await Console.Out.WriteLineAsync(
-                $"{replicas.Length - failed} of {replicas.Length} replicas dropped; follow the full syncs with 'grid status --watch'.");
+                $"{replicas.Length - failed} of {replicas.Length} replicas dropped; follow the full syncs with 'grid status --watch'.",
+                CancellationToken.None);
             return failed == 0 ? ExitCode.Done : ExitCode.Failed;
         });
         return drop;

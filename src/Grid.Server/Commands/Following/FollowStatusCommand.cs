@@ -23,9 +23,11 @@ internal static class FollowStatusCommand
             if (parsed.GetValue(json))
                 Terminal.WriteJson(links);
             else if (links.Length == 0)
-                await Console.Out.WriteLineAsync("The cluster has no link.");
+                await Console.Out.WriteLineAsync("The cluster has no link.", CancellationToken.None);
             else
-                await Console.Out.WriteLineAsync(string.Join("\n\n", links.Select(link => Describe(link, silo => SiloNames.Of(status, silo)))));
+                await Console.Out.WriteLineAsync(
+                    string.Join("\n\n", links.Select(link => Describe(link, silo => SiloNames.Of(status, silo)))),
+                    CancellationToken.None);
             return links.Length > 0 && Array.TrueForAll(links, static link => link.State == FollowState.Streaming) ? ExitCode.Done : ExitCode.No;
         });
         return command;

@@ -37,7 +37,9 @@ internal static class AcceptLossCommand
             int[] shards = all ? [.. status.Shards.Where(static known => known.Primary is null).Select(static known => known.Shard)] : ShardNumbers.Parse(named, status.Shards.Count);
             if (shards.Length == 0)
             {
-                await Console.Out.WriteLineAsync($"All {status.Shards.Count} shards have a primary: there is no loss to accept.");
+                await Console.Out.WriteLineAsync(
+                    $"All {status.Shards.Count} shards have a primary: there is no loss to accept.",
+                    CancellationToken.None);
                 return ExitCode.Done;
             }
 
@@ -71,8 +73,8 @@ internal static class AcceptLossCommand
         LossReport[] lost = [.. plans.Where(static plan => plan.Obstacle is null)];
         if (lost.Length == 0)
             throw new CommandException(ExitCode.Failed, "no loss can be accepted now; nothing was done.");
-        await Console.Out.WriteLineAsync(DescribeAll(lost));
-        await Console.Out.WriteAsync(DescribeDisks(status, lost) + DescribeTransactions(lost));
+        await Console.Out.WriteLineAsync(DescribeAll(lost), CancellationToken.None);
+        await Console.Out.WriteAsync(DescribeDisks(status, lost) + DescribeTransactions(lost), CancellationToken.None);
         if (!yes && !Confirms(string.Create(CultureInfo.InvariantCulture,
             $"Accept the loss of {Shards(lost.Length)}? Type the number of shards, {lost.Length}, to continue: "), lost.Length))
             throw new CommandException(ExitCode.No, "nothing was done.");
@@ -82,7 +84,7 @@ internal static class AcceptLossCommand
         await Console.Out.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
             $"{accepted} of {Shards(shards.Length)} resumed, {done.Count(static report => report is { Obstacle: null, Empty: true })} of " +
-                $"them empty, each with a new lineage; see 'grid status'."));
+                $"them empty, each with a new lineage; see 'grid status'."), CancellationToken.None);
         return accepted == shards.Length ? ExitCode.Done : ExitCode.Failed;
     }
 

@@ -71,9 +71,11 @@ internal static class DrainCommand
             if (await ForcedCalls.RunAsync(isForced, () => cluster.Operator.SetDrainingAsync(address, draining)) is { } problem)
                 throw new CommandException(ExitCode.Failed, $"{problem}.");
             if (!draining)
-                await Console.Out.WriteLineAsync($"{name} accepts shard copies again.");
+                await Console.Out.WriteLineAsync($"{name} accepts shard copies again.", CancellationToken.None);
             else if (parsed.GetValue(noWait))
-                await Console.Out.WriteLineAsync($"{name} is draining; follow the progress with 'grid status --watch'.");
+                await Console.Out.WriteLineAsync(
+                    $"{name} is draining; follow the progress with 'grid status --watch'.",
+                    CancellationToken.None);
             else
                 return await WaitAsync(cluster.Operator, address, name, TimeProvider.System, cancellation);
             return ExitCode.Done;
@@ -110,20 +112,21 @@ internal static class DrainCommand
         {
             await Console.Out.WriteLineAsync(
                 $"{name} is drained ({total} copies moved). Stop it, or undo the drain with 'grid drain {name} --cancel'. After a restart, " +
-                $"it accepts shard copies again.");
+                $"it accepts shard copies again.",
+                CancellationToken.None);
             return ExitCode.Done;
         }
 
         if (FindShortage(last) is { } shortage)
         {
-            await Console.Out.WriteLineAsync($"{name} keeps {left.Length} copies: {shortage}.");
+            await Console.Out.WriteLineAsync($"{name} keeps {left.Length} copies: {shortage}.", CancellationToken.None);
             return ExitCode.No;
         }
 
         await Console.Out.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
             $"{name} holds {left.Length} copies that cannot be moved: each shard needs {last.Replicas + 1} copies, and only " +
-                $"{Targets(last)} other silo(s) accept copies. Those silos already hold every copy that they can."));
+                $"{Targets(last)} other silo(s) accept copies. Those silos already hold every copy that they can."), CancellationToken.None);
         return ExitCode.No;
     }
 
@@ -149,7 +152,7 @@ internal static class DrainCommand
         UncheckedMemory.Warn(status, Terminal.Note);
         if (Preflight.CheckLeave(status, [.. members.Select(silo => SiloNames.Find(status, silo))]) is { } harm)
             throw new CommandException(ExitCode.No, $"the drain would be refused: {harm}.");
-        await Console.Out.WriteLineAsync("No check objects to the drain. Nothing was changed.");
+        await Console.Out.WriteLineAsync("No check objects to the drain. Nothing was changed.", CancellationToken.None);
         return ExitCode.Done;
     }
 

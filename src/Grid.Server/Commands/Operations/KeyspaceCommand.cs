@@ -137,11 +137,11 @@ internal static class KeyspaceCommand
             }
 
             if (keyspaces.Count == 0)
-                await Console.Out.WriteLineAsync("No keyspace has entries or settings.");
+                await Console.Out.WriteLineAsync("No keyspace has entries or settings.", CancellationToken.None);
             else
                 Terminal.Out.Write(StatusView.Limited(keyspaces, "Keyspace"));
             foreach (IGrouping<string, string> same in (stored.PrefixRules ?? []).GroupBy(static one => one.Value, static one => one.Key))
-                await Console.Out.WriteLineAsync($"Prefix rules {same.Key} apply to {string.Join(", ", same)}.");
+                await Console.Out.WriteLineAsync($"Prefix rules {same.Key} apply to {string.Join(", ", same)}.", CancellationToken.None);
             return ExitCode.Done;
         });
         return list;

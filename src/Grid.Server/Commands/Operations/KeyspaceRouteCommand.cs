@@ -53,7 +53,7 @@ internal static class KeyspaceRouteCommand
             KeyspaceSettings settings = await KeyspaceCommand.CallsOf(cluster).GetAsync(keyspace, cancellation);
             await Console.Out.WriteLineAsync(settings.PrefixRuleText is { } rules
                 ? $"Keyspace '{keyspace}' has the prefix rules {rules}"
-                : $"Keyspace '{keyspace}' has no prefix rules.");
+                : $"Keyspace '{keyspace}' has no prefix rules.", CancellationToken.None);
             return ExitCode.Done;
         });
         return route;

@@ -30,7 +30,7 @@ internal static class MoveRecordsCommand
             if (parsed.GetValue(json))
                 Terminal.WriteJson(state);
             else if (state.Obstacle is null)
-                await Console.Out.WriteLineAsync(Describe(state));
+                await Console.Out.WriteLineAsync(Describe(state), CancellationToken.None);
             if (state.Obstacle is { } problem)
                 throw new CommandException(ExitCode.Failed,
                     $"cannot move the records: {problem}.{(state.Moved > 0 ? $" {Count(state)}." : "")}");

@@ -56,13 +56,14 @@ internal static class RecordsCommand
             (HostPort at, RenewalReport plan) = await PlanAsync(client, silos, cancellation);
             Refuse(plan.Obstacle);
             int lost = plan.Keepers!.Keepers.Count - VoterStates.CountVoting(plan.Keepers);
-            await Console.Out.WriteLineAsync(RenewalClient.Describe(plan, at));
+            await Console.Out.WriteLineAsync(RenewalClient.Describe(plan, at), CancellationToken.None);
             if (!parsed.GetValue(yes) && !AcceptLossCommand.Confirms(string.Create(CultureInfo.InvariantCulture,
                 $"Renew the metadata? Type the number of voters to remove, {lost}, to continue: "), lost))
                 throw new CommandException(ExitCode.No, "nothing was done.");
             Refuse(await client.RenewAsync(at, cancellation));
             await Console.Out.WriteLineAsync(
-                $"{at} now stores the cluster metadata. Waiting silos will join and replicate it. See 'grid status'.");
+                $"{at} now stores the cluster metadata. Waiting silos will join and replicate it. See 'grid status'.",
+                CancellationToken.None);
             return ExitCode.Done;
         });
         return renew;

@@ -42,7 +42,9 @@ internal static class ShardCommand
             }
 
             await MoveAsync(cluster.Operator, number, address, isForced, cancellation);
-            await Console.Out.WriteLineAsync($"The primary of shard {number} is on {SiloNames.Of(status, address)}.");
+            await Console.Out.WriteLineAsync(
+                $"The primary of shard {number} is on {SiloNames.Of(status, address)}.",
+                CancellationToken.None);
             return ExitCode.Done;
         });
         return move;
@@ -60,7 +62,9 @@ internal static class ShardCommand
             int number = SiloNames.Shard(await cluster.Operator.AskStatusAsync(cancellation), parsed.GetValue(shard)!);
             if (await cluster.Operator.ReleaseShardAsync(number) is { } problem)
                 throw new CommandException(ExitCode.Failed, $"cannot release shard {number}: {problem}.");
-            await Console.Out.WriteLineAsync($"Shard {number} is released and can be rebalanced if Grid:Rebalance is enabled.");
+            await Console.Out.WriteLineAsync(
+                $"Shard {number} is released and can be rebalanced if Grid:Rebalance is enabled.",
+                CancellationToken.None);
             return ExitCode.Done;
         });
         return release;

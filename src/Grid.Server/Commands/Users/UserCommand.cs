@@ -195,7 +195,9 @@ internal static class UserCommand
             if (users.Length > 0)
                 Terminal.Out.Write(table);
             else
-                await Console.Out.WriteLineAsync("There are no users, so any client that can reach a silo has full access.");
+                await Console.Out.WriteLineAsync(
+                    "There are no users, so any client that can reach a silo has full access.",
+                    CancellationToken.None);
             return ExitCode.Done;
         });
         return list;
@@ -264,7 +266,7 @@ internal static class UserCommand
         }
 
         if (changes.Length == 0)
-            await Console.Out.WriteLineAsync("The declared users already match.");
+            await Console.Out.WriteLineAsync("The declared users already match.", CancellationToken.None);
         if (!prune && UserChanges.FindUndeclared(existing, declared, caller) is { Length: > 0 } others)
             Terminal.Note($"these users are not declared, and keep their access: {string.Join(", ", others)}.");
     }

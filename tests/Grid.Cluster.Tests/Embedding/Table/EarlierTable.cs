@@ -56,7 +56,7 @@ internal static class EarlierTable
         File.WriteAllText(Path.Combine(project, "table.csproj"), DescribeProject(root, version));
         File.WriteAllText(Path.Combine(project, "Program.cs"), Program);
         await PreviousRelease.BuildAsync(project);
-        return Path.Combine(project, "bin", "Release", "net10.0", "table.dll");
+        return Path.Combine(PreviousRelease.FindOutput(project), "table.dll");
     }
 
     private static string DescribeProject(string root, string version)

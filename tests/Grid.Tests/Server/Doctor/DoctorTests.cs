@@ -274,7 +274,7 @@ public sealed partial class DoctorTests
     {
         Silo = name,
         Version = "1",
-        Runtime = ".NET 10",
+        Runtime = ".NET 11",
         MemoryLimitBytes = 4 * GiB,
         HeapLimitBytes = 3 * GiB,
         ResidentBytes = GiB,

@@ -35,7 +35,7 @@ internal static class SiteBuilder
         string[] assemblies = [.. Directory.GetDirectories(Path.Combine(root, "src"))
             .Where(static folder => File.Exists(Path.Combine(folder, "PublicAPI.Shipped.txt")))
             .Select(Path.GetFileName)
-            .Select(static name => $"{name}/bin/Release/net10.0/{name}.dll")];
+            .Select(static name => $"{name}/bin/Release/net11.0/{name}.dll")];
         if (assemblies.FirstOrDefault(path => !File.Exists(Path.Combine(root, "src", path))) is { } missing)
             throw new FileNotFoundException($"src/{missing} doesn't exist. Build in the Release configuration.");
 
