@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Numerics;
+using System.Text;
 
 namespace Grid.Client.Serialization;
 
@@ -63,8 +64,10 @@ internal abstract class NumberType<T>
         {
             if (!HasFractions)
                 return double.IsInteger(delta) ? Add(value, checked((long)delta)) : throw new ArithmeticException("The amount is not an integer.");
-            TNumber sum = Unwrap(value) + TNumber.CreateChecked(delta);
-            return TNumber.IsFinite(sum) ? ((T)(object)sum, double.CreateChecked(sum)) : throw new OverflowException("The sum is not finite.");
+
+            // A conversion to decimal would keep the binary error of an amount such as 0.1.
+            (T sum, _) = Add(value, Encoding.ASCII.GetBytes(delta.ToString(CultureInfo.InvariantCulture)));
+            return (sum, double.CreateChecked(Unwrap(sum)));
         }
 
         private static TNumber Unwrap(T value) => value is TNumber number ? number : throw new ArithmeticException("The value is null.");

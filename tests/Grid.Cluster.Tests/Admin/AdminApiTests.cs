@@ -153,7 +153,7 @@ public sealed class AdminApiTests(OneSilo shared)
         string text = await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         Assert.True(answer.StatusCode == expected, $"{path}: {answer.StatusCode} {text}");
         Assert.Equal("application/json", answer.Content.Headers.ContentType?.MediaType);
-        return JsonElement.Parse(text);
+        return JsonDocument.Parse(text).RootElement;
     }
 
     private static async Task<(HttpStatusCode Status, JsonElement Answer)> PostAsync(HttpClient http, string action, object body, string? token)
@@ -162,6 +162,6 @@ public sealed class AdminApiTests(OneSilo shared)
         if (token is not null)
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
         using HttpResponseMessage answer = await http.SendAsync(request, TestContext.Current.CancellationToken);
-        return (answer.StatusCode, JsonElement.Parse(await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)));
+        return (answer.StatusCode, JsonDocument.Parse(await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).RootElement);
     }
 }

@@ -201,7 +201,7 @@ public sealed class AdminPageTests
         follower.Interrupt();
         Assert.Equal(0, await follower.ExitAsync(WaitLimit));
         Assert.Equal(0, await live.ExitAsync(WaitLimit));
-        string[] followed = [.. follower.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonElement.Parse(line)).Select(static line => $"{line.GetProperty("silo")} {line.GetProperty("number")}")];
+        string[] followed = [.. follower.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonDocument.Parse(line).RootElement).Select(static line => $"{line.GetProperty("silo")} {line.GetProperty("number")}")];
         Assert.Equal(followed.Length, followed.Distinct().Count());
         await cluster.UntilAsync("the silo is dead", WaitLimit, status => status.Silos.Count == 2 && GridProcesses.IsWhole(status, copies: 2));
         string[] kinds = [];
@@ -209,7 +209,7 @@ public sealed class AdminPageTests
         {
             // The events of a silo that does not respond within a second are missing.
             string[] lines = (await cluster.RunAsync("events", "--json", "--most", "2000")).Expect(0).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-            kinds = [.. lines.Select(static line => JsonElement.Parse(line).GetProperty("kind").GetString()!)];
+            kinds = [.. lines.Select(static line => JsonDocument.Parse(line).RootElement.GetProperty("kind").GetString()!)];
             return kinds.Contains("SiloDead") && kinds.Contains("Failover") && kinds.Contains("SyncEnded");
         });
         Assert.Single(kinds, "SiloDead");

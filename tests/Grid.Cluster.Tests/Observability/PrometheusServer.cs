@@ -107,7 +107,7 @@ internal sealed class PrometheusServer : IAsyncDisposable
         using HttpResponseMessage answer = await Http.GetAsync(new Uri(_url + path), TestContext.Current.CancellationToken);
         string body = await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         Assert.True(answer.IsSuccessStatusCode, $"{Uri.UnescapeDataString(path)}: {body}");
-        return JsonElement.Parse(body).GetProperty("data");
+        return JsonDocument.Parse(body).RootElement.GetProperty("data");
     }
 
     private static double Number(JsonElement text) => text.GetString() switch

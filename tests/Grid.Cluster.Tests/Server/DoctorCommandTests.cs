@@ -92,6 +92,6 @@ public sealed class DoctorCommandTests
         File.WriteAllText(Path.Combine(home.Sub("x"), "silo.json"), json);
         await using ChildProcess doctor = ChildProcess.Start(GridBinary.Path, ["doctor", "--json", .. arguments], home.Sub("x"));
         int code = await doctor.ExitAsync(TimeSpan.FromMinutes(1));
-        return (code, JsonElement.Parse(doctor.Output));
+        return (code, JsonDocument.Parse(doctor.Output).RootElement);
     }
 }

@@ -13,7 +13,7 @@ namespace Grid.Cluster.Tests.Server;
 /// <summary>The output and exit code of a command.</summary>
 internal sealed record CommandOutcome(int ExitCode, string Output, string Errors)
 {
-    public JsonElement Json => JsonElement.Parse(Output);
+    public JsonElement Json => JsonDocument.Parse(Output).RootElement;
 
     public CommandOutcome Expect(int exitCode)
     {
