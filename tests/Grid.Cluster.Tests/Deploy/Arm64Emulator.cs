@@ -51,7 +51,7 @@ internal static class Arm64Emulator
         string? pack = JsonNode.Parse(File.ReadAllText(assets))!["packageFolders"]!.AsObject()
             .Select(cache => Path.Combine(cache.Key, $"{name.ToLowerInvariant()}.linux-arm64"))
             .Where(Directory.Exists)
-            .SelectMany(static versions => Directory.GetDirectories(versions, "10.*"))
+            .SelectMany(static versions => Directory.GetDirectories(versions, $"{Environment.Version.Major}.*"))
             .MaxBy(static folder => Version.Parse(Path.GetFileName(folder).Split('-')[0]));
         Assert.True(pack is not null, $"{name}.linux-arm64 is missing. Run 'dotnet restore Grid.sln'.");
         return (Path.Combine(pack, "runtimes", "linux-arm64"), Path.GetFileName(pack));

@@ -109,7 +109,8 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
         Assert.Contains("Runtime", compiler.Attribute("exclude")!.Value, StringComparison.Ordinal);
 
         static XElement FindDependency(string package, string name) => Metadata(package).Descendants()
-            .Where(static group => group.Attribute("targetFramework")?.Value == "net11.0").Elements()
+            .Where(static one => one.Name.LocalName == "dependencies").Elements()
+            .MaxBy(static group => Version.Parse(group.Attribute("targetFramework")!.Value["net".Length..]))!.Elements()
             .Single(one => one.Attribute("id")?.Value == $"Microsoft.CodeAnalysis.{name}");
     }
 
@@ -195,8 +196,8 @@ public sealed class PackagesTests(Workshop workshop) : IClassFixture<Workshop>
     }
 
     [Theory]
-    [InlineData("v8.0", true)]
-    [InlineData("v10.0", false)]
+    [InlineData("v10.0", true)]
+    [InlineData("v11.0", false)]
     public async Task A_build_ignores_Native_AOT_and_warns_about_an_earlier_framework(string version, bool warns)
     {
         string folder = workshop.Folder($"framework-{version}", ("app.proj", $"""

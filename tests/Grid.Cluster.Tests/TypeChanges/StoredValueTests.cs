@@ -80,8 +80,21 @@ public sealed class StoredValueTests : IAsyncDisposable
         await RefusedAsync(new Box<List<Item>>([new("tea"), new Gift("tea", "Hi")]), "a Gift in Box`1.Value");
         await AgainAsync<Plain.Payment>(new Plain.Transfer());
         await RefusedAsync<Plain.Payment>(new Plain.Transfer().Settle(true), "Transfer.IsSettled");
-        await AgainAsync(new Box<IReadOnlySet<int>?>(null));
-        await RefusedAsync(new Box<IReadOnlySet<int>?>(new HashSet<int>()), "cannot be read back");
+        await AgainAsync(new Box<ConcurrentBag<int>?>(null));
+        await RefusedAsync(new Box<ConcurrentBag<int>?>([]), "cannot be read back");
+    }
+
+    [Fact]
+    public async Task A_read_only_set_is_stored() => Assert.Equal([1], (await AgainAsync(new Box<IReadOnlySet<int>>(new HashSet<int> { 1 }))).Value);
+
+    [Fact]
+    public async Task A_union_keeps_its_case_or_is_refused()
+    {
+        Assert.Equal(1, (await AgainAsync<Lookup>(1)).Value);
+        Assert.Equal(new Item("tea"), (await AgainAsync<Lookup>(new Item("tea"))).Value);
+        await RefusedAsync<Lookup>(new Gift("tea", "Hi"), "Gift");
+        await AgainAsync(new Box<Ambiguous?>(null));
+        await RefusedAsync(new Box<Ambiguous?>(new Item("tea")), "cannot be read back");
     }
 
     [Fact]
@@ -216,6 +229,12 @@ public sealed class StoredValueTests : IAsyncDisposable
     private record Item(string Name);
 
     private sealed record Gift(string Name, string Message) : Item(Name);
+
+    private sealed record Label(string Name);
+
+    private union Lookup(int, Item);
+
+    private union Ambiguous(Item, Label);
 
     private sealed class Gifts : IBackingStore<string, Box<Item>>
     {

@@ -66,7 +66,7 @@ public sealed partial class DoctorTests
         ("clock.silos", Severity.Error, all => Silos(all, Silo("a"), Silo("b") with { ClockAheadMs = -6000, ClockUncertaintyMs = 20 })),
         ("profile.none", Severity.Note, all => Silos(all, Silo("10.0.0.1:11111@1"), Silo("10.0.0.2:11111@1"))),
         ("version.mix", Severity.Warning, all => Silos(all, Silo("a"), Silo("b") with { Version = "2" })),
-        ("version.runtime", Severity.Warning, all => Silos(all, Silo("a"), Silo("b") with { Runtime = ".NET 11" })),
+        ("version.runtime", Severity.Warning, all => Silos(all, Silo("a"), Silo("b") with { Runtime = ".NET 12" })),
         ("settings.differ", Severity.Warning, all => Silos(all, Silo("a"), Silo("b", new GridOptions { LeaseMs = 2000 }))),
         ("memory.gc", Severity.Warning, all => Silos(all, Silo("a") with { ServerGc = false }, Silo("b"))),
         ("memory.limit", Severity.Error, all => Silos(all, Silo("a") with { HeapLimitBytes = 5 * GiB }, Silo("b"))),
