@@ -67,8 +67,10 @@ internal sealed partial class CacheHealer(
         using PeriodicTimer timer = new(Period, AlignedTime.Of(time));
         while (await timer.WaitForNextTickAsync(stopping))
         {
-            bool isCutOff = CacheLoss.IsCutOff(heartbeat.LongestSilenceMs, suspicions.SuspensionsAgeMs, limits);
-            string? fence = isCutOff && !role.Ended.IsCancellationRequested ? CutOff : null;
+            // A silo that has drained will not serve again.
+            if (role.Ended.IsCancellationRequested)
+                continue;
+            string? fence = CacheLoss.IsCutOff(heartbeat.LongestSilenceMs, suspicions.SuspensionsAgeMs, limits) ? CutOff : null;
             if (fence is null && role.Fence is not null && !await IsStillMemberAsync())
                 continue;
             if (fence is not null && role.Fence is null)
@@ -171,7 +173,8 @@ internal sealed partial class CacheHealer(
     }
 
     [LoggerMessage(EventId = 2320, Level = LogLevel.Warning,
-        Message = "Renewing the metadata of the cache, because too many of its voters have stopped: {Set}")]
+        Message = "Renewing the metadata of the cache, because too many of its voters have stopped: {Set}. " +
+            "If this silo was cut off before they stopped, its copies lack their last writes and deletes")]
     private partial void LogProof(VoterSet set);
 
     [LoggerMessage(EventId = 2322, Level = LogLevel.Warning, Message = "Failed to renew the metadata of the cache; retrying: {Reason}")]

@@ -145,7 +145,7 @@ internal sealed partial class CacheRestart(
         if (kept is { } survivor ? !await TryWriteAsync(plan, stored, survivor.Name) : !await TryRestartEmptyAsync(plan, stored))
             return;
         string outcome = kept is null ? "restarts empty" : "continues with its best remaining copy";
-        events.Add(EventKind.LossAccepted, EventSeverity.Warning, shard, plan.Epoch, $"its silos have stopped: the cache {outcome}");
+        events.Add(EventKind.LossAccepted, EventSeverity.Warning, shard, plan.Epoch, $"its silos are lost: the cache {outcome}");
         LogRestarted(shard, outcome);
         supervisor.Wake(shard);
     }
@@ -170,7 +170,7 @@ internal sealed partial class CacheRestart(
         (await records.WriteAsync(plan.Next(stored.Record, copy, Guid.NewGuid(), Guid.NewGuid()), stored.ETag, Stopping)).Written;
 
     [LoggerMessage(EventId = 2880, Level = LogLevel.Information,
-        Message = "Shard {Shard} of the cache {Outcome}, because its silos have stopped")]
+        Message = "Shard {Shard} of the cache {Outcome}, because its silos are lost")]
     private partial void LogRestarted(int shard, string outcome);
 
     [LoggerMessage(EventId = 2881, Level = LogLevel.Debug, Message = "Shard {Shard}: failed to check whether it is lost; retrying")]
