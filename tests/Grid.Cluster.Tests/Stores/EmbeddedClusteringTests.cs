@@ -62,7 +62,7 @@ public sealed class EmbeddedClusteringTests
         using TemporaryDirectory home = new();
         using SmallDisk disk = new(Directory.CreateDirectory(home.Sub("small")).FullName, megabytes: 192);
         await using GridProcesses cluster = await GridProcesses.StartAsync(
-            home.Sub("grid"), 2, "--Clustering:Provider=Embedded", "--Grid:ShardCount=32", "--Grid:DataDirectory=data");
+            home.Sub("grid"), 2, "--Clustering:Provider=Embedded", "--Grid:ShardCount=32", "--Grid:Replicas=2", "--Grid:DataDirectory=data");
         int full = cluster.StartSilo(sameAs: null, $"--Grid:DataDirectory={disk.Folder}");
         await cluster.UntilAsync("three voters have all copies", WaitLimit, static status =>
             GridProcesses.IsWhole(status, copies: 3) && status.Records is { Keepers.Count: 3 });

@@ -92,7 +92,7 @@ public sealed class StoredValueTests : IAsyncDisposable
     {
         Assert.Equal(1, (await AgainAsync<Lookup>(1)).Value);
         Assert.Equal(new Item("tea"), (await AgainAsync<Lookup>(new Item("tea"))).Value);
-        await RefusedAsync<Lookup>(new Gift("tea", "Hi"), "Gift");
+        await RefusedAsync<Lookup>(new Gift("tea", "Hi"), "Lookup");
         await AgainAsync(new Box<Ambiguous?>(null));
         await RefusedAsync(new Box<Ambiguous?>(new Item("tea")), "cannot be read back");
     }
