@@ -91,9 +91,23 @@ internal sealed class ProviderStore
 
     public async Task AddDeadLetterAsync(StoredDeadLetter letter, CancellationToken token)
     {
-        GridBatch batch = DrainingBatch.Start(DeadLetters);
-        batch.Add(DeadLetters, letters => letters.AppendAsync(letter.Encode()));
-        await batch.ExecuteAsync(default, token).ConfigureAwait(false);
+        // Another shard deletes the event next, and a power failure must not keep only that step.
+        try
+        {
+            await AddAsync(new CallOptions { Durability = Durability.Persisted }).ConfigureAwait(false);
+        }
+        catch (GridNotPersistedException)
+        {
+            // A cluster without disks, or with a failing one, must continue to deliver.
+            await AddAsync(default).ConfigureAwait(false);
+        }
+
+        async Task AddAsync(CallOptions options)
+        {
+            GridBatch batch = DrainingBatch.Start(DeadLetters);
+            batch.Add(DeadLetters, letters => letters.AppendAsync(letter.Encode()));
+            await batch.ExecuteAsync(options, token).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Reads the settings. A provider that was never used has no partitions.</summary>
