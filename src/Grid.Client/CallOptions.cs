@@ -4,7 +4,8 @@ namespace Grid.Client;
 public enum Durability
 {
     /// <summary>
-    /// Every copy in the shard's in-sync set has the write. If the set includes a replica, the write survives the loss of a silo.
+    /// Every copy in the shard's in-sync set has the write. If the set includes a replica, the write survives the loss of a silo. If the
+    /// silos have data directories, it also survives the end of all their processes, but not a power failure of all their machines.
     /// </summary>
     Replicated = 0,
 

@@ -78,8 +78,9 @@ public sealed class GridIndeterminateException(string message, Exception? innerE
 public sealed class GridNotEnoughReplicasException(string message, Exception? innerException = null) : GridException(message, innerException);
 
 /// <summary>
-/// The exception that is thrown when a <see cref="Durability.Persisted"/> write cannot be persisted, because an in-sync copy has no disk or
-/// its disk is far behind. The write was not applied. The message names the silo.
+/// The exception that is thrown when the disks that a write needs are missing, failing or far behind. The write was not applied.
+/// <see cref="Durability.Persisted"/> needs the disk of every in-sync copy. <see cref="Durability.Replicated"/> needs one of them if the
+/// silos have data directories.
 /// </summary>
 [GenerateSerializer]
 [Alias("Grid.GridNotPersistedException")]

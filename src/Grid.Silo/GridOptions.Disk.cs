@@ -18,8 +18,8 @@ public sealed partial class GridOptions
     public string DataDirectory { get; set; } = "";
 
     /// <summary>
-    /// With <see cref="DataDirectory"/>: the maximum time before a write reaches the disk, in milliseconds. Writes with
-    /// <c>Durability.Persisted</c> are flushed immediately.
+    /// With <see cref="DataDirectory"/>: the maximum time before a write is flushed, in milliseconds, which limits the loss in a power
+    /// failure. Writes with <c>Durability.Persisted</c> are flushed immediately.
     /// </summary>
     [Setting(Least = 10, Most = 60_000)]
     public int FlushMs { get; set; } = 1000;

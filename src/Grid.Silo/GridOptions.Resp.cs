@@ -68,7 +68,7 @@ public sealed partial class GridOptions : IRespSettings
 
     /// <summary>
     /// Whether the RESP port acknowledges a write only when every in-sync copy has it on disk, like appendfsync always. Writes and
-    /// transactions then survive a crash of all silos. Requires a data directory on every silo.
+    /// transactions then survive a power failure. Requires a data directory on every silo.
     /// </summary>
     [Setting(FixedBecause = ReadAtStart)]
     public bool RespPersistedWrites { get; set; }

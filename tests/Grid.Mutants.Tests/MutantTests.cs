@@ -42,7 +42,7 @@ public sealed class MutantTests(ITestOutputHelper output)
         Search search = FileOfMutant[mutant] switch
         {
             "registers.txt" => Registers(ShellMutant.None, ShellMutant.None),
-            "journal.txt" => new Search(300, typeof(Exception), (seed, _) => JournalRun.Run(seed, _pages)),
+            "journal.txt" => new Search(3000, typeof(Exception), (seed, _) => JournalRun.Run(seed, _pages)),
             "pairs.txt" => new Search(300, typeof(Exception), static (seed, _) => new PairNetwork((int)seed).Run()),
             "following.txt" => new Search(2000, typeof(Exception), static (seed, _) => RunFollower(seed)),
             "regions.txt" => new Search(40, typeof(FailException), static (seed, _) => RunRegions((int)seed)),

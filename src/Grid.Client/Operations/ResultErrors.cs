@@ -49,7 +49,8 @@ internal static class ResultErrors
             OperationStatus.NotEnoughReplicas => PipelineErrors.TooFewReplicas(operation, shard, isOvertaken: null),
             OperationStatus.NotOnDisk => new GridNotPersistedException(
                 $"{operation.Kind} on {where} cannot be persisted, and nothing was changed: {Encoding.UTF8.GetString(result.Value)}. " +
-                $"Run `grid status` to see the copies, or use {nameof(Durability)}.{nameof(Durability.Replicated)}, which needs no disk.")
+                $"Run `grid status` to see the copies. {nameof(Durability)}.{nameof(Durability.Replicated)} needs only one working disk, " +
+                "or none in a cluster without data directories.")
             { Shard = shard, Keyspace = operation.Keyspace },
             OperationStatus.FormatLevelTooLow => new GridUnavailableException(
                 $"{operation.Kind} on {where} was not executed, because the shard's silo does not have the format level for commands yet. " +

@@ -63,9 +63,17 @@ internal sealed class CopyHost(string silo, PagePool pages) : IDisposable
         set => Volatile.Write(ref _keepsOnDisk, value);
     }
 
+    /// <summary>Whether the silo has a data directory, even if its disk is failing.</summary>
+    public bool HasDataDirectory { get; init; }
+
     /// <summary>Creates a copy without installing it.</summary>
-    public ShardCopy MakeCopy(int shard, Guid copyId) =>
-        new(shard, new CopyName(Silo, copyId), pages) { Persisted = KeepsOnDisk ? 0 : -1, Changes = Changes, SessionBudget = Sessions };
+    public ShardCopy MakeCopy(int shard, Guid copyId) => new(shard, new CopyName(Silo, copyId), pages)
+    {
+        HasDataDirectory = HasDataDirectory,
+        Persisted = KeepsOnDisk ? 0 : -1,
+        Changes = Changes,
+        SessionBudget = Sessions,
+    };
 
     /// <summary>Adds a copy restored from disk. Call this before the silo has any other copies.</summary>
     public HostedCopy Restore(ShardCopy copy) => _copies.GetOrAdd(copy.Shard, () => new HostedCopy(copy));

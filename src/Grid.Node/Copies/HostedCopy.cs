@@ -1,3 +1,4 @@
+using Grid.Node.Disks;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;
@@ -14,7 +15,7 @@ internal sealed class HostedCopy(ShardCopy copy)
     private Stack<ShardCopy>? _installed;
     private bool _freed;
     private bool _pinned;
-    private bool _awaitsDisk;
+    private int _request;
 
     public int Shard { get; } = copy.Shard;
 
@@ -52,17 +53,12 @@ internal sealed class HostedCopy(ShardCopy copy)
     /// <summary>Notifies the owner, on its own turns, that the data it is waiting for is on disk. Called outside the lock.</summary>
     public Action? Persisted { get; set; }
 
-    /// <summary>
-    /// Records that the owner is waiting for the current log to reach the disk. Thread-safe. Acts as a full barrier, so that the writer
-    /// sees the request whether it is woken next or is already running.
-    /// </summary>
-    public void AwaitDisk() => Interlocked.Exchange(ref _awaitsDisk, true);
+    /// <summary>Records that the owner is waiting for the journal. Thread-safe.</summary>
+    /// <returns>Whether it was not waiting before, so that the caller must queue the copy.</returns>
+    public bool AddRequest(JournalRequest request) => Interlocked.Or(ref _request, (int)request) == 0;
 
-    /// <summary>Whether the owner is waiting for the disk. Thread-safe.</summary>
-    public bool IsAwaitingDisk => Volatile.Read(ref _awaitsDisk);
-
-    /// <summary>Returns and clears <see cref="IsAwaitingDisk"/>. Thread-safe.</summary>
-    public bool TakeAwaited() => IsAwaitingDisk && Interlocked.Exchange(ref _awaitsDisk, false);
+    /// <summary>Returns and clears the requests. Thread-safe.</summary>
+    public JournalRequest TakeRequest() => (JournalRequest)Interlocked.Exchange(ref _request, 0);
 
     /// <summary>Whether the slot has been released and must no longer be used. Thread-safe; set before the copy is freed.</summary>
     public bool IsFreed => Volatile.Read(ref _freed);

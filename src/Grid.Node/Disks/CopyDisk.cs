@@ -48,6 +48,9 @@ internal sealed class CopyDisk(string? folder, INodeSettings settings, IDiskEven
     /// <summary>The clocks at the last flush before this start, as the journal recorded them; null if it was empty.</summary>
     public ClockMoment? LastFlush { get; set; }
 
+    /// <summary>Whether the machine is known not to have restarted since <see cref="LastFlush"/>.</summary>
+    public bool IsSameBoot => LastFlush is { } last && last.MachineRun != Guid.Empty && last.MachineRun == SiloClock.Of(time).Moment.MachineRun;
+
     /// <summary>The wall-clock time since <see cref="LastFlush"/>. Unlike file times, it survives copying the directory.</summary>
     public TimeSpan Age => TimeSpan.FromMilliseconds(LastFlush is { } last ? SiloClock.Of(time).Wall.UnixMs - last.UnixMs - last.WallAheadMs : 0);
 

@@ -26,30 +26,35 @@ internal sealed class DiskFile(SafeFileHandle file, bool isLog) : IDiskFile
     private static readonly ReadOnlyMemory<byte>[] Zeros =
         [.. Enumerable.Repeat<ReadOnlyMemory<byte>>(new byte[ZeroBlockBytes], ReservedBytes / ZeroBlockBytes)];
 
+    private long _length;
     private long _flushed;
+    private volatile bool _hasLittleFlushes;
 
     /// <summary>The file length, including preallocated space.</summary>
     private long _end;
 
     /// <inheritdoc/>
-    public long Length { get; private set; }
+    public long Length => Volatile.Read(ref _length);
 
     /// <inheritdoc/>
     public void Append(ReadOnlySpan<byte> bytes)
     {
         RandomAccess.Write(file, bytes, Length);
-        Length += bytes.Length;
+        Volatile.Write(ref _length, Length + bytes.Length);
         _end = Math.Max(_end, Length);
+        if (!_hasLittleFlushes || _end - Length >= LittleBytes)
+            return;
+        _hasLittleFlushes = false;
+        MakeRoom();
     }
 
     /// <inheritdoc/>
     public void Flush()
     {
+        long length = Length;
         DiskFlush.Flush(file);
-        bool isLittle = Length - _flushed <= LittleBytes;
-        _flushed = Length;
-        if (isLog && isLittle && _end - Length < LittleBytes)
-            MakeRoom();
+        _hasLittleFlushes = isLog && length - _flushed <= LittleBytes;
+        _flushed = length;
     }
 
     /// <inheritdoc/>

@@ -85,6 +85,8 @@ internal sealed class ShardEffects(IShardOwner owner, Action requestTurn) : IPri
 
     public void Persist() => owner.Persist();
 
+    public void Append() => owner.Append();
+
     public void EndHandOver(CopyName receiver, bool surrendered, string details) => owner.EndHandOver(receiver, surrendered, details);
 
     public void Report(PrimaryEvent what, string silo, string details) => owner.Report(what, silo, details);

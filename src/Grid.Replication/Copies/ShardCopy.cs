@@ -40,6 +40,7 @@ public sealed class ShardCopy : IDisposable
     private long _applied;
     private long _committedSeen;
     private long _persisted = -1;
+    private long _written;
     private bool _ownsStore = true;
 
     /// <summary>Creates an empty copy.</summary>
@@ -141,8 +142,23 @@ public sealed class ShardCopy : IDisposable
             Volatile.Write(ref _persisted, value);
             if (value >= 0)
                 Log.Readers.NotePersisted(value);
+            else
+                _written = 0;
         }
     }
+
+    /// <summary>
+    /// The offset up to which the operating system has the copy's journal, so that it survives the process. It is at least
+    /// <see cref="Persisted"/>, and -1 whenever that is. Use it under <see cref="Gate"/>.
+    /// </summary>
+    internal long Written
+    {
+        get => _persisted < 0 ? -1 : Math.Max(_written, _persisted);
+        set => _written = value;
+    }
+
+    /// <summary>Whether the copy's silo has a data directory, even if its disk is failing.</summary>
+    internal bool HasDataDirectory { get; init; }
 
     /// <summary>Whether the journal is behind only because the process has run out of memory or file handles.</summary>
     internal bool IsJournalStarved { get; set; }
@@ -299,6 +315,7 @@ public sealed class ShardCopy : IDisposable
         if (offset < Changed)
             throw new InvalidOperationException($"Shard {Shard}: cannot truncate the log at {offset}, because {Changed} is applied.");
         Persisted = Math.Min(Persisted, offset);
+        _written = Math.Min(_written, offset);
         CommittedSeen = Math.Min(CommittedSeen, offset);
         Log.TruncateAfter(offset);
         History.TruncateAfter(offset);
@@ -362,6 +379,7 @@ public sealed class ShardCopy : IDisposable
         History = new ShardHistory(history);
         Applied = baseOffset;
         Persisted = Math.Min(Persisted, 0);
+        _written = 0;
     }
 
     /// <summary>

@@ -9,7 +9,7 @@ public sealed partial class CopyJournal
     private bool _isCompactionRequested;
 
     /// <summary>The total size of the segments and of the checkpoints in use, in bytes.</summary>
-    internal long StoredBytes => _segments.Sum(static segment => segment.Bytes) + CheckpointBytes;
+    internal long StoredBytes => _files.SegmentBytes + CheckpointBytes;
 
     private long CheckpointBytes => _places.Values.Sum(static place => place.Taken.Base?.Bytes ?? 0);
 
@@ -25,6 +25,6 @@ public sealed partial class CopyJournal
     {
         _isCompactionRequested = false;
         foreach (JournalPlace place in _places.Values)
-            place.AwaitsCompaction = place.Lacking.Length == 0 && place.FirstSegment < _sequence;
+            place.AwaitsCompaction = place.Lacking.Length == 0 && place.FirstSegment < Sequence;
     }
 }

@@ -5,19 +5,20 @@ public sealed partial class CopyJournal
 {
     /// <summary>
     /// Checks that all segments and checkpoints in use still exist. Copies that depend on a missing file are removed from the journal, so
-    /// that the next rounds write them again from memory. Call this between rounds.
+    /// that the next rounds write them again from memory. Call this only while no flush is in flight.
     /// </summary>
     /// <exception cref="IOException">A file is missing, or the directory cannot be listed. Treat this like a failed write.</exception>
     internal void CheckFiles()
     {
         HashSet<string> names = [.. _folder.List()];
-        long lastLost = _segments.Select(static segment => segment.Sequence).LastOrDefault(sequence => !names.Contains(NameOf(sequence)), -1);
+        IEnumerable<long> sequences = _files.Segments.Select(static segment => segment.Sequence);
+        long lastLost = sequences.LastOrDefault(sequence => !names.Contains(NameOf(sequence)), -1);
         string? missing = lastLost >= 0 ? NameOf(lastLost) : _places.Values.Select(LostBase).FirstOrDefault(static name => name is not null);
         if (missing is null)
             return;
 
         Abandon();
-        _segments.RemoveAll(segment => !names.Contains(NameOf(segment.Sequence)));
+        _files.Segments.RemoveAll(segment => !names.Contains(NameOf(segment.Sequence)));
         foreach (JournalPlace place in _places.Values.Where(place => place.FirstSegment <= lastLost || LostBase(place) is not null).ToArray())
             End(place.Shard, place.CopyId);
 

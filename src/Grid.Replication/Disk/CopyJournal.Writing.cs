@@ -1,240 +1,291 @@
 using System.Globalization;
-using Grid.Formats.Buffers;
 using Grid.Formats.Journal;
 
 namespace Grid.Replication.Disk;
 
-/// <content>Writes segments and deletes files.</content>
+/// <content>Appends batches, flushes them and starts segments.</content>
 public sealed partial class CopyJournal
 {
-    private readonly List<JournalSegment> _segments;
-    private readonly HashSet<string> _bases = [];
-    private readonly HashSet<string> _unneeded;
+    private readonly JournalFiles _files;
     private readonly ReservedDiskSpace _spare;
-    private IDiskFile? _file;
-    private long _sequence;
-    private long _previousBytes;
-    private long _flushed;
+
+    /// <summary>The places that have records in the batch.</summary>
+    private readonly List<JournalPlace> _changed = [];
+
+    /// <summary>The segment that takes the batches, or null before the first write and after a failure.</summary>
+    private OpenSegment? _open;
+    private JournalFlush? _flush;
+
+    /// <summary>The last named segment, and its flushed length.</summary>
+    private JournalSegment _named;
     private long _written;
     private long _flushes;
 
-    /// <summary>Whether a write was rolled back, so the next flush must run even if no copy has new data.</summary>
+    /// <summary>Whether the next flush must run even if no copy has new data, to repair a failure or to delete an ended segment.</summary>
     private bool _isBehind;
 
     /// <summary>Whether a segment, a checkpoint or a copy has begun or ended since the last flush, or a deletion has failed.</summary>
     private bool _mayHaveUnneeded;
     private JournalCounts _counts = new();
 
-    /// <summary>The journal's statistics. Thread-safe.</summary>
+    /// <summary>The journal's statistics as of the last flush. Thread-safe.</summary>
     public JournalCounts Counts => Volatile.Read(ref _counts);
+
+    /// <summary>Whether the journal itself needs a flush, because only a flush starts a segment or deletes files.</summary>
+    internal bool IsFlushDue => _isBehind || IsSegmentFull;
+
+    /// <summary>Whether the caller must wait for a flush before it appends more.</summary>
+    internal bool IsOverfull => IsSegmentFull && _open!.Appended > 2 * _options.SegmentBytes;
+
+    private bool IsSegmentFull => _open is { } open && open.Appended >= _options.SegmentBytes && open.Appended > open.BeginBytes;
+
+    /// <summary>The number of the segment that takes the batches, or of the last one if there is none.</summary>
+    private long Sequence => _open?.Sequence ?? _named.Sequence;
 
     /// <summary>
     /// Writes the batch. Call this outside all copy locks. With <paramref name="flush"/>, returns when everything written is on disk, and
     /// deletes the files that are no longer needed.
     /// </summary>
     /// <exception cref="IOException">
-    /// The write failed. Everything since the last flush is rolled back and will be taken again, and the next write starts a new segment.
+    /// The write failed. Everything that is not on disk is rolled back and will be taken again, and the next write starts a new segment.
     /// </exception>
     public void Write(bool flush)
     {
+        Append();
+        while ((flush || IsOverfull) && BeginFlush() is not null)
+            EndFlush();
         if (flush)
             _unfinished.Clear();
-        bool needsFlush = _isBehind || _isCompactionRequested || (_file is not null && _flushed != _file.Length);
-        if (_batch.Bytes == 0 && !(flush && needsFlush))
+        Count();
+    }
+
+    /// <summary>Hands the batch to the operating system, even during a flush. Call this outside all copy locks.</summary>
+    /// <inheritdoc cref="Write" path="/exception"/>
+    internal void Append()
+    {
+        if (_batch.Bytes == 0)
             return;
         try
         {
-            if (_file is null || ((_isCompactionRequested || _file.Length >= _options.SegmentBytes) && _flushed == _file.Length))
-                BeginSegment();
-            long before = _file!.Length;
-            if (_batch.Bytes > 0)
-                _batch.WriteTo(_file, _sequence, _flushed);
-            _written += _file.Length - before;
-
-            // A new segment can start only after a flush.
-            if (flush || _file.Length > 2 * _options.SegmentBytes)
-                Flush();
+            _written += (_open ?? OpenFirstSegment()).Append(_batch);
         }
         catch
         {
-            TakeBack();
+            Abandon();
             throw;
         }
-        finally
-        {
-            _batch.Clear();
-            Count();
-        }
+
+        foreach (JournalPlace place in _changed)
+            place.OnAppended();
+        _ended.Clear();
+        ClearBatch();
     }
 
     /// <summary>
-    /// Rolls back everything since the last flush after a failure while taking, such as running out of memory. The batch may hold part of a
-    /// copy's records, which the next start would treat as data loss.
+    /// Starts to flush everything that has been taken. The caller can run the result on any thread, and must call <see cref="EndFlush"/>
+    /// before it starts another.
+    /// </summary>
+    /// <returns>Null if there is nothing to flush.</returns>
+    /// <inheritdoc cref="Write" path="/exception"/>
+    internal JournalFlush? BeginFlush()
+    {
+        Append();
+        if (!IsFlushDue && !_isCompactionRequested && _open?.Flushed == _open?.Appended)
+            return null;
+        try
+        {
+            return _flush = CreateFlush(_open ?? OpenFirstSegment());
+        }
+        catch
+        {
+            Abandon();
+            throw;
+        }
+    }
+
+    /// <summary>Waits for the flush in flight, and records what it has brought to disk.</summary>
+    /// <inheritdoc cref="Write" path="/exception"/>
+    internal void EndFlush()
+    {
+        JournalFlush flush = _flush ?? throw new InvalidOperationException("No flush is in flight.");
+        if (TryEndFlush(flush))
+            return;
+        Abandon();
+        flush.Failure!.Throw();
+    }
+
+    /// <summary>
+    /// Closes the segment and drops the batch after any failure, including a lack of memory while taking. The batch may hold part of a
+    /// copy's records, which the next start would treat as data loss. The appended records may have been acknowledged, so they are kept
+    /// unless the disk has failed to flush them.
     /// </summary>
     internal void Abandon()
     {
-        TakeBack();
-        _batch.Clear();
-    }
+        ClearBatch();
+        if (_flush is { } flush)
+            TryEndFlush(flush);
+        if (_open is { } open)
+        {
+            KeepAppended(open);
+            _open = null;
+            open.Dispose();
+        }
 
-    private void Flush()
-    {
-        _file!.Flush();
-        _folder.CheckExists(NameOf(_sequence));
-        _flushes++;
-        _flushed = _file.Length;
-        _isBehind = false;
+        _isBehind = true;
         _ended.Clear();
         foreach (JournalPlace place in _places.Values)
-            place.Flushed();
-        _segments[^1] = new JournalSegment(_sequence, _flushed);
-        if (_mayHaveUnneeded)
-            RemoveUnneeded();
-        _mayHaveUnneeded = _unneeded.Count > 0;
-        _spare.Take();
+            place.TakeBack();
+        Count();
     }
 
-    /// <summary>
-    /// Starts a segment with the on-disk state of every copy. The file gets its final name only after that is flushed, so every named
-    /// segment has a complete beginning.
-    /// </summary>
-    private void BeginSegment()
+    /// <summary>Returns the file name of a segment.</summary>
+    internal static string NameOf(long sequence) => string.Create(CultureInfo.InvariantCulture, $"log-{sequence:D10}.gridlog");
+
+    /// <summary>If a segment must end, appends continue in the next one at once, and the flush names it.</summary>
+    private JournalFlush CreateFlush(OpenSegment open)
     {
-        // On a full disk, this may free the space for the segment.
-        _unneeded.RemoveWhere(TryDelete);
-        IDiskFile next;
+        (JournalPlace Place, JournalPoint Point)[] points = [.. _places.Values.Select(static place => (place, place.Taken))];
+        string[] unneeded = _mayHaveUnneeded ? _files.FindUnneeded(_places.Values) : [];
+        bool endsSegment = IsSegmentFull || _isCompactionRequested;
+        OpenSegment segment = endsSegment ? CreateSegment(open.Sequence + 1, open.Appended, points) : open;
+        JournalFlush flush = new(_folder, segment, _spare) { Previous = endsSegment ? open : null, Points = points, Unneeded = unneeded };
+        _open = segment;
+        _isBehind = false;
+        _mayHaveUnneeded = false;
+        return flush;
+    }
+
+    private bool TryEndFlush(JournalFlush flush)
+    {
+        flush.Run();
+        _flush = null;
+        if (flush.Previous is { } previous && flush.Segment.IsIntact)
+            OnSegmentEnded(flush, previous);
+        if (flush.Failure is not null)
+            return false;
+        _flushes++;
+        NoteFlushed(flush.Segment, flush.Bytes);
+        foreach ((JournalPlace place, JournalPoint point) in flush.Points)
+            place.OnFlushed(point);
+        _files.OnRemoved(flush.Unneeded, flush.NotRemoved);
+        _mayHaveUnneeded |= _files.LeftoverCount > 0;
+        Count();
+        return true;
+    }
+
+    private void OnSegmentEnded(JournalFlush flush, OpenSegment previous)
+    {
+        NoteFlushed(previous, previous.Appended);
+        foreach ((JournalPlace place, JournalPoint point) in flush.Points)
+            place.OnFlushed(point);
+        OnSegmentNamed(flush.Segment, flush.Points);
+        _isBehind = true;
+    }
+
+    private void KeepAppended(OpenSegment open)
+    {
+        if (!open.IsIntact || open.Flushed == open.Appended)
+            return;
         try
         {
-            next = CreateSegment();
+            open.Flush();
+            _folder.CheckExists(NameOf(open.Sequence));
         }
-        catch (IOException) when (_spare.IsThere && IsSettled && !_bases.IsSubsetOf(NeededBases()))
+        catch (IOException)
         {
-            _spare.Give();
-            next = CreateSegment();
+            // The caller reports the first failure.
+            return;
         }
 
-        _file?.Dispose();
-        _file = next;
-        _sequence++;
-        _mayHaveUnneeded = true;
-        _flushed = next.Length;
-        _written += next.Length;
-        _segments.Add(new JournalSegment(_sequence, _flushed));
+        NoteFlushed(open, open.Appended);
         foreach (JournalPlace place in _places.Values)
-            place.BeginSegment(_sequence, place.Safe.End);
-        if (_isCompactionRequested)
-            RequestCompactionBases();
+        {
+            if (place.Appended is { } point)
+                place.OnFlushed(point);
+        }
+    }
+
+    private void NoteFlushed(OpenSegment segment, long bytes)
+    {
+        segment.Flushed = bytes;
+        _named = new JournalSegment(segment.Sequence, bytes);
+        _files.Segments[^1] = _named;
+    }
+
+    /// <summary>Starts a segment with the on-disk state of every copy, after a start or a failure. This waits for the disk.</summary>
+    private OpenSegment OpenFirstSegment()
+    {
+        // On a full disk, this may free the space for the segment.
+        _files.RemoveLeftovers();
+        IEnumerable<JournalPlace> onDisk = _places.Values.Where(place => !_ended.ContainsKey(place.Shard)).Concat(_ended.Values);
+        (JournalPlace Place, JournalPoint Point)[] points = [.. onDisk.Select(static place => (place, place.Safe))];
+        try
+        {
+            _open = CreateNamedSegment(points);
+        }
+        catch (IOException) when (_spare.IsThere && IsSettled && _files.HasUnneededCheckpoint(_places.Values))
+        {
+            _spare.Give();
+            _open = CreateNamedSegment(points);
+        }
+
+        foreach ((JournalPlace place, JournalPoint point) in points)
+            place.Appended = point;
+        OnSegmentNamed(_open, _places.Values.Select(static place => (place, place.Safe)));
 
         // Free space for the batch: the disk may have been full since the last checkpoint completed.
         if (IsSettled)
-            RemoveUnneeded();
+            _files.RemoveUnneeded(_places.Values);
+        return _open;
     }
 
-    private IDiskFile CreateSegment()
+    private OpenSegment CreateNamedSegment((JournalPlace Place, JournalPoint Point)[] points)
     {
-        string name = NameOf(_sequence + 1);
-        string unfinished = name + BaseWriter.Unfinished;
-        PooledBuffer begin = PooledBuffer.Rent(64 << 10);
-        IDiskFile? next = null;
+        OpenSegment segment = CreateSegment(_named.Sequence + 1, _named.Bytes, points);
         try
         {
-            new SegmentHeader { Sequence = _sequence + 1, PreviousBytes = _file is null ? _previousBytes : _flushed, Cluster = _options.Cluster }.Write(begin);
-            int header = begin.Length;
-            foreach (JournalPlace place in _places.Values.Where(place => !_ended.ContainsKey(place.Shard)).Concat(_ended.Values))
-                place.StateAt(place.Safe).Write(begin, place.Shard);
-            _batch.WriteTime(begin);
-            SegmentHeader.Seal(begin.WritableSpan);
-            JournalFrame.Seal(begin.WritableSpan[header..], _sequence + 1, header);
-            _folder.Delete(unfinished);
-            next = _folder.CreateLog(unfinished);
-            next.Append(begin.Span);
-            next.Flush();
-            _folder.Rename(unfinished, name);
-            _folder.Flush();
-            return next;
+            segment.Name();
+            return segment;
         }
         catch
         {
-            next?.Dispose();
+            segment.Dispose();
             throw;
         }
-        finally
-        {
-            begin.Release();
-        }
     }
 
-    /// <summary>Abandons the segment at the last flush, because the state of later writes on disk is unknown.</summary>
-    private void TakeBack()
-    {
-        _isBehind = true;
-        _ended.Clear();
-        if (_file is not null)
-        {
-            _previousBytes = _flushed;
-            IDiskFile failed = _file;
-            _file = null;
-            try
-            {
-                failed.Dispose();
-            }
-            catch (IOException)
-            {
-                // The original failure is reported, and only the flushed part of this file is needed.
-            }
-        }
+    private OpenSegment CreateSegment(long sequence, long previousBytes, (JournalPlace Place, JournalPoint Point)[] points) => OpenSegment.Create(
+        _folder, new SegmentHeader { Sequence = sequence, PreviousBytes = previousBytes, Cluster = _options.Cluster }, points, _batch);
 
-        foreach (JournalPlace place in _places.Values)
-            place.TakeBack();
-    }
-
-    /// <summary>
-    /// Deletes the files that no copy needs. The disk must already name every copy's current checkpoint. Failed deletions are retried
-    /// later.
-    /// </summary>
-    private void RemoveUnneeded()
+    private void OnSegmentNamed(OpenSegment segment, IEnumerable<(JournalPlace Place, JournalPoint Point)> points)
     {
-        long first = _places.Count == 0 ? _sequence : Math.Min(_sequence, _places.Values.Min(static place => place.FirstSegment));
-        foreach (JournalSegment segment in _segments.TakeWhile(segment => segment.Sequence < first))
-            _unneeded.Add(NameOf(segment.Sequence));
-        _segments.RemoveAll(segment => segment.Sequence < first);
-        HashSet<string> needed = NeededBases();
-        _unneeded.UnionWith(_bases.Except(needed));
-        _bases.IntersectWith(needed);
-        _unneeded.ExceptWith(needed);
-        _unneeded.RemoveWhere(TryDelete);
+        _files.Segments.Add(default);
+        NoteFlushed(segment, segment.BeginBytes);
+        _written += segment.BeginBytes;
+        _mayHaveUnneeded = true;
+        foreach ((JournalPlace place, JournalPoint point) in points)
+            place.BeginSegment(segment.Sequence, point.End);
+        if (_isCompactionRequested)
+            RequestCompactionBases();
     }
 
     /// <summary>Whether the on-disk state names the same checkpoints as the state taken since.</summary>
     private bool IsSettled => _ended.Count == 0 && _places.Values.All(static place => place.Taken.Base == place.Safe.Base);
 
-    private HashSet<string> NeededBases() => [.. _places.Values.Select(static place => place.Taken.Base?.Name).OfType<string>()];
-
-    private bool TryDelete(string name)
+    private void ClearBatch()
     {
-        try
-        {
-            _folder.Delete(name);
-            return true;
-        }
-        catch (IOException)
-        {
-            // The file only wastes space. JournalCounts.NotRemoved reports it.
-            return false;
-        }
+        _batch.Clear();
+        _changed.Clear();
     }
 
     private void Count() => Volatile.Write(ref _counts, new JournalCounts
     {
         Written = _written,
         Flushes = _flushes,
-        Segments = _segments.Count,
-        SegmentBytes = _segments.Sum(static segment => segment.Bytes),
-        NotRemoved = _unneeded.Count,
+        Segments = _files.Segments.Count,
+        SegmentBytes = _files.SegmentBytes,
+        NotRemoved = _files.LeftoverCount,
     });
-
-    /// <summary>Returns the file name of a segment.</summary>
-    internal static string NameOf(long sequence) => string.Create(CultureInfo.InvariantCulture, $"log-{sequence:D10}.gridlog");
 }
 
 /// <summary>An existing segment.</summary>

@@ -7,8 +7,7 @@ namespace Grid.Replication.Disk;
 
 /// <summary>
 /// Persists a silo's copies as one shared, segmented log and one checkpoint for each copy. It trails the in-memory logs without blocking
-/// them: the writer collects new mutations under each copy's lock, writes and flushes them together, and then updates each copy's persisted
-/// offset.
+/// them: the writer collects new mutations under each copy's lock, appends them together, and then updates each copy's offsets.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -16,6 +15,7 @@ namespace Grid.Replication.Disk;
 /// <see cref="HasMore"/>. Then call <see cref="Confirm"/> for each copy under its lock. For each shard in <see cref="WantBase"/>, write a
 /// checkpoint with <see cref="BaseWriter"/> and pass it to <see cref="Begin"/>.
 /// </para>
+/// <para>A caller that must not wait for the disk uses <see cref="Append"/>, <see cref="BeginFlush"/> and <see cref="EndFlush"/>.</para>
 /// <para>Not thread-safe unless stated otherwise. The files are described in src/docs/internals/persistence.md.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -25,7 +25,7 @@ public sealed partial class CopyJournal : IDisposable
     private readonly JournalOptions _options;
     private readonly Dictionary<int, JournalPlace> _places = [];
 
-    /// <summary>The copies ended since the last flush. They remain on disk until the batch that ends them is flushed.</summary>
+    /// <summary>The copies that the batch ends. They remain on disk until it is appended.</summary>
     private readonly Dictionary<int, JournalPlace> _ended = [];
     private readonly HashSet<int> _wanting = [];
     private readonly HashSet<int> _unfinished = [];
@@ -38,20 +38,13 @@ public sealed partial class CopyJournal : IDisposable
         _options = options;
         _batch = new JournalBatch(options.Clock);
         _spare = new ReservedDiskSpace(folder, options.SpareBytes);
-        _segments = contents.Segments;
-        _unneeded = contents.Unneeded;
-        _sequence = contents.LastSequence;
-        _previousBytes = contents.LastBytes;
+        _files = new JournalFiles(folder, contents);
+        _named = contents.Segments.LastOrDefault();
         Found = contents.Copies;
         Damages = contents.Damages;
         LastMoment = contents.LastMoment;
         foreach (JournaledCopy found in Found)
-        {
             _places.Add(found.Shard, found.Place);
-            if (found.Base is not null)
-                _bases.Add(found.Base.Name);
-        }
-
         Count();
     }
 
@@ -70,14 +63,17 @@ public sealed partial class CopyJournal : IDisposable
     /// <summary>Whether the batch must be written before taking from the next copy.</summary>
     public bool IsFull => _batch.Bytes >= _options.BatchBytes;
 
-    /// <summary>Opens the journal in a folder without modifying it.</summary>
+    /// <summary>Opens the journal in a folder. Its only change is to name a segment that a killed process had just started.</summary>
     /// <exception cref="JournalRefusedException">The folder belongs to another cluster or was written by a later release.</exception>
     /// <exception cref="IOException">The folder cannot be read. An unreadable part of a file is treated as corrupt instead.</exception>
     public static CopyJournal Open(IDiskFolder folder, JournalOptions options)
     {
         ArgumentNullException.ThrowIfNull(folder);
         ArgumentNullException.ThrowIfNull(options);
-        return new CopyJournal(folder, options, JournalContents.Read(folder, options));
+        JournalContents contents = JournalContents.Read(folder, options);
+        if (contents.Segments is [.., JournalSegment last] && OpenSegment.TryRecover(folder, last, options.Cluster))
+            contents = JournalContents.Read(folder, options);
+        return new CopyJournal(folder, options, contents);
     }
 
     /// <summary>
@@ -124,6 +120,16 @@ public sealed partial class CopyJournal : IDisposable
             copy.Persisted = flushed.CommonEnd(copy);
     }
 
+    /// <summary>Like <see cref="Confirm"/>, for <see cref="ShardCopy.Written"/>.</summary>
+    internal void ConfirmWritten(ShardCopy copy)
+    {
+        if (_places.GetValueOrDefault(copy.Shard) is { Appended: { } appended } place && place.CopyId == copy.Name.CopyId)
+            copy.Written = appended.CommonEnd(copy);
+    }
+
+    /// <summary>Returns whether a copy had more mutations than its last <see cref="Take"/> collected, and forgets that.</summary>
+    internal bool TakeUnfinished(int shard) => _unfinished.Remove(shard);
+
     /// <summary>
     /// Starts journaling a copy in place of the shard's previous one, or gives a copy a new checkpoint. Call this under the copy's lock.
     /// </summary>
@@ -140,7 +146,7 @@ public sealed partial class CopyJournal : IDisposable
         JournalPlace? place = _places.GetValueOrDefault(copy.Shard);
         if (place is { Lacking: "" } && place.CopyId == copy.Name.CopyId)
         {
-            place.Rebase(JournalPoint.Of(copy, at, offset, 0), _sequence);
+            place.Rebase(JournalPoint.Of(copy, at, offset, 0), Sequence);
         }
         else
         {
@@ -148,13 +154,13 @@ public sealed partial class CopyJournal : IDisposable
             _highestNumber = Math.Max(_highestNumber, _places.Count == 0 ? 0 : _places.Values.Max(static other => other.Taken.Number)) + 1;
             JournalPoint begin = JournalPoint.Of(copy, at, offset, _highestNumber);
             JournalPlace next = new(copy.Shard, copy.Name.CopyId, copy.Lineage, begin) { IsNew = true };
-            next.BeginSegment(_sequence, offset);
+            next.BeginSegment(Sequence, offset);
             KeepEnded(place);
             _places[copy.Shard] = place = next;
         }
 
         if (at is not null)
-            _bases.Add(at.Name);
+            _files.AddCheckpoint(at.Name);
         _mayHaveUnneeded = true;
         place.LogBytes = 0;
         place.AwaitsCompaction = false;
@@ -223,8 +229,9 @@ public sealed partial class CopyJournal : IDisposable
     /// <summary>Closes the files and frees the memory. Unflushed data is lost, as in a crash.</summary>
     public void Dispose()
     {
-        _file?.Dispose();
-        _file = null;
+        _flush?.Previous?.Dispose();
+        _open?.Dispose();
+        _open = null;
         _batch.Dispose();
     }
 
@@ -232,12 +239,12 @@ public sealed partial class CopyJournal : IDisposable
     private long LastExcessive()
     {
         // Deleting a segment can take a checkpoint of every copy. With a fixed limit, their cost per write would grow with the data.
-        long excess = _segments.Sum(static segment => segment.Bytes) - Math.Max(_options.LogBytesMax, CheckpointBytes / 2);
+        long excess = _files.SegmentBytes - Math.Max(_options.LogBytesMax, CheckpointBytes / 2);
         long last = -1;
-        for (int i = 0; i < _segments.Count && excess > 0; i++)
+        for (int i = 0; i < _files.Segments.Count && excess > 0; i++)
         {
-            last = _segments[i].Sequence;
-            excess -= _segments[i].Bytes;
+            last = _files.Segments[i].Sequence;
+            excess -= _files.Segments[i].Bytes;
         }
 
         return last;
@@ -276,8 +283,10 @@ public sealed partial class CopyJournal : IDisposable
         CopySeen seen = JournalPoint.SeenBy(copy, end);
         if (seen != taken.Seen)
             _batch.Add(seen.Write(_batch.Reserve(CopySeen.RecordBytesMax), copy.Shard, ++number));
-        if (number != taken.Number)
-            place.Taken = taken with { End = end, History = JournalPoint.HistoryUpTo(copy, end, taken.History), Number = number, Seen = seen };
+        if (number == taken.Number)
+            return;
+        place.Taken = taken with { End = end, History = JournalPoint.HistoryUpTo(copy, end, taken.History), Number = number, Seen = seen };
+        _changed.Add(place);
     }
 
     /// <summary>Advances or releases the log hold of a checkpoint as the journal takes the held mutations.</summary>
@@ -293,6 +302,7 @@ public sealed partial class CopyJournal : IDisposable
     private void AddState(JournalPlace place)
     {
         place.Taken = place.Taken with { Number = place.Taken.Number + 1 };
+        _changed.Add(place);
         PooledBuffer record = PooledBuffer.Rent(4096);
         place.StateAt(place.Taken).Write(record, place.Shard);
         record.Span.CopyTo(_batch.Reserve(record.Length));

@@ -5,7 +5,7 @@ namespace Grid.Replication.Disk;
 /// the real implementation.
 /// </summary>
 /// <remarks>
-/// All failures are reported as <see cref="IOException"/>. Any thread can read files; the caller must order all other calls.
+/// All failures are reported as <see cref="IOException"/>. Calls for different files can run concurrently.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IDiskFolder
@@ -49,7 +49,7 @@ public interface IDiskFolder
     }
 }
 
-/// <summary>A file that is being written.</summary>
+/// <summary>A file that is being written. One thread can append while another flushes.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IDiskFile : IDisposable
 {

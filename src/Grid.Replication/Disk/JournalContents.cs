@@ -26,12 +26,6 @@ internal sealed class JournalContents
     /// <summary>The first problems (corrupt or missing data) found, whether or not a copy lost data.</summary>
     public IReadOnlyList<string> Damages => _corruptions;
 
-    /// <summary>The number of the newest segment, or 0 if there is none.</summary>
-    public long LastSequence => Segments.Count == 0 ? 0 : Segments[^1].Sequence;
-
-    /// <summary>The valid length of the newest segment.</summary>
-    public long LastBytes => Segments.Count == 0 ? 0 : Segments[^1].Bytes;
-
     /// <summary>Reads a folder.</summary>
     /// <exception cref="JournalRefusedException">The folder must not be used.</exception>
     public static JournalContents Read(IDiskFolder folder, JournalOptions options)
@@ -94,7 +88,9 @@ internal sealed class JournalContents
         }
 
         // Load an irregular segment fully into memory for closer analysis.
-        SegmentContents? SegmentAt(int i) => i < sequences.Length && whole[i] is null ? SegmentContents.Read(folder, sequences[i], options.Cluster) : null;
+        SegmentContents? SegmentAt(int i) => i < sequences.Length && whole[i] is null
+            ? SegmentContents.Read(folder, CopyJournal.NameOf(sequences[i]), sequences[i], options.Cluster)
+            : null;
     }
 
     /// <summary>Processes the records of an intact segment.</summary>

@@ -17,14 +17,17 @@ internal sealed class JournalPlace(int shard, Guid copyId, Guid lineage, Journal
     /// <summary>The reason why data may be missing, or empty if the copy is intact. A flawed copy is not journaled further.</summary>
     public string Lacking { get; init; } = "";
 
-    /// <summary>Whether the copy appears only in unflushed records.</summary>
+    /// <summary>Whether the copy appears only in the batch.</summary>
     public bool IsNew { get; set; }
 
     /// <summary>The position that has been added to the segment or the batch.</summary>
     public JournalPoint Taken { get; set; } = begin;
 
+    /// <summary>The position that the open segment describes, whether or not it is flushed, or null if there is none.</summary>
+    public JournalPoint? Appended { get; set; }
+
     /// <summary>
-    /// The position with which a new segment starts. Everything up to it is in flushed records or a completed checkpoint.
+    /// The position with which a segment starts after a failure. Everything up to it is in flushed records or a completed checkpoint.
     /// </summary>
     public JournalPoint Safe { get; private set; } = begin;
 
@@ -65,17 +68,20 @@ internal sealed class JournalPlace(int shard, Guid copyId, Guid lineage, Journal
         }
     }
 
-    /// <summary>Marks everything taken as flushed.</summary>
-    public void Flushed()
+    /// <summary>Marks everything taken as appended.</summary>
+    public void OnAppended()
     {
-        OnDisk = Safe = Taken;
+        Appended = Taken;
         IsNew = false;
     }
+
+    public void OnFlushed(JournalPoint point) => OnDisk = Safe = point;
 
     /// <summary>Rolls back everything taken since the last flush. The next segment starts from the remaining state.</summary>
     public void TakeBack()
     {
         IsNew = false;
+        Appended = null;
         if (Safe.Base != Taken.Base)
             Safe = Safe.CommonEnd(_begun.History, _begun.End) == _begun.End ? Safe with { Base = _begun.Base } : _begun with { Number = Safe.Number };
         Taken = Safe;

@@ -37,9 +37,8 @@ internal sealed class SegmentContents : IDisposable
 
     /// <summary>Reads a segment.</summary>
     /// <exception cref="JournalRefusedException">The segment was written by a later release or belongs to another cluster.</exception>
-    public static SegmentContents Read(IDiskFolder folder, long sequence, string cluster)
+    public static SegmentContents Read(IDiskFolder folder, string name, long sequence, string cluster)
     {
-        string name = CopyJournal.NameOf(sequence);
         using Stream stream = folder.OpenRead(name);
         if (stream.Length > Array.MaxLength)
             throw new JournalRefusedException($"{name} has {stream.Length:N0} bytes, which is too large for a journal segment. Move it out of the folder.");
@@ -82,6 +81,15 @@ internal sealed class SegmentContents : IDisposable
     public bool IsWhole(int at, in JournalFrame frame) => frame.Fits(BodyOf(at, frame), Sequence, at);
 
     public ReadOnlySpan<byte> BodyOf(int at, in JournalFrame frame) => Bytes.Slice(at + JournalFrame.HeadBytes, frame.BodyBytes);
+
+    /// <summary>Returns whether the header and the states of all copies are intact.</summary>
+    public bool HasIntactBeginning()
+    {
+        int at = Begin;
+        while (at < Header?.BeginBytes && at < Length && TryReadFrame(at, out JournalFrame frame) && IsWhole(at, frame))
+            at += JournalFrame.HeadBytes + frame.BodyBytes;
+        return at == Header?.BeginBytes;
+    }
 
     /// <summary>Returns whether the header or a later record shows that the segment was flushed beyond a position.</summary>
     public bool WasFlushedBeyond(int place)

@@ -112,6 +112,11 @@ public interface IPrimaryOutput
     {
     }
 
+    /// <summary>Like <see cref="Persist"/>, but only hands the log to the operating system, and does not wait for a flush.</summary>
+    void Append()
+    {
+    }
+
     /// <summary>Reports the end of the term. The host stops serving requests and releases the copy.</summary>
     void StepDown(string reason);
 

@@ -39,7 +39,9 @@ internal sealed partial class InSyncSet
     {
         _ownPersisted = own;
         _isOwnJournalStarved = OwnCopy is { IsJournalStarved: true };
-        _ownProgress = _isOwnJournalStarved ? default : _ownProgress.After(own, logEnd, now.MonotonicMs);
+
+        // Slow flushes don't count against the primary's disk, because every write would then wait for the flush of a replica.
+        _ownProgress = _isOwnJournalStarved ? default : _ownProgress.After(OwnCopy?.Written ?? own, logEnd, now.MonotonicMs);
         foreach (PrimaryLink link in _links)
             link.DiskProgress = link.DiskProgress.After(link.Persisted, link.Acknowledged, now.MonotonicMs);
     }
@@ -116,9 +118,6 @@ internal sealed partial class InSyncSet
     private bool IsRecordedOnDisk(CopyName copy) => IsOnDiskBy(Record, copy) && (Proposed is null || IsOnDiskBy(Proposed, copy));
 
     private static bool IsOnDiskBy(ShardRecord record, CopyName copy) => record.OnDisk.Contains(copy) || !record.Names(copy);
-
-    /// <summary>Sets the on-disk members of the next record.</summary>
-    private ShardRecord WithDisks(ShardRecord next, Instant now) => next with { OnDisk = [.. next.InSync.Where(copy => IsKeptOnDisk(copy, now))] };
 
     /// <summary>
     /// Returns whether the record may list a copy as on disk. A listed copy has taken part in every persisted write since it was listed.

@@ -70,6 +70,7 @@ internal sealed partial class InSyncSet
         Record = record;
         Proposed = proposed;
         IsAlone = !record.Members.Any();
+        IsOwnCopyListed = record.OnDisk.Contains(_own) && proposed?.OnDisk.Contains(_own) != false;
         Required = [.. proposed is null ? record.Members : record.Members.Union(proposed.Members)];
         RequiredCount = Required.Length;
         _sureMembers = proposed is null ? record.InSync.Length - 1 : record.Members.Intersect(proposed.Members).Count();
@@ -165,11 +166,17 @@ internal sealed partial class InSyncSet
     /// <param name="hasWrites">Whether the log has mutations after the term's barrier.</param>
     /// <param name="entropy">Generates the proposal's id.</param>
     /// <param name="now">The current time.</param>
-    /// <returns>The record to write, or null if no change is needed or one is already in flight.</returns>
+    /// <returns>The record to write, or null if no change is needed, one is in flight, or it waits for <see cref="NeededForRecord"/>.</returns>
     public ShardRecord? Propose(long mustHave, bool hasWrites, IEntropy entropy, Instant now)
     {
-        if (Proposed is not null || IsSettled(now))
+        if (Proposed is not null)
             return null;
+        if (IsSettled(now))
+        {
+            _postponedSinceMs = null;
+            return null;
+        }
+
         List<CopyName> desired = [_own, .. MembersToKeep(mustHave, now)];
         foreach (PrimaryLink link in _links)
         {
@@ -177,7 +184,8 @@ internal sealed partial class InSyncSet
                 desired.Add(link.Copy);
         }
 
-        ShardRecord next = WithDisks(Record.WithInSync(desired, entropy.NextGuid()), now);
+        if (WithDisks(Record.WithInSync(desired, entropy.NextGuid()), now) is not { } next)
+            return null;
         bool isSame = next.InSync.SequenceEqual(Record.InSync) && (Record.Unwritten || next.OnDisk.SequenceEqual(Record.OnDisk));
         if (isSame && !(Record.Unwritten && (_takesFirstWrite || hasWrites)))
             return null;

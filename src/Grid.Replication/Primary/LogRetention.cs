@@ -26,6 +26,9 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
 
     public required PrimaryOptions Options { get; set; }
 
+    /// <summary>The gates whose replies wait for the journal to take their mutations from the log.</summary>
+    public DiskGate[] Gates { get; init; } = [];
+
     /// <summary>The silos whose replicas exceeded the maximum budget.</summary>
     public IReadOnlyCollection<string> Laggards => _laggards;
 
@@ -153,6 +156,8 @@ internal sealed class LogRetention(MutationLog log, LinkTable links)
     private long OldestNeeded(long committed)
     {
         long needed = committed + 1;
+        foreach (DiskGate gate in Gates)
+            needed = Math.Min(needed, gate.OldestNeeded);
         foreach (PrimaryLink link in links)
         {
             if (link.Pins)

@@ -11,6 +11,15 @@ internal sealed record PersistenceObstacle(string Reason, bool IsDiskFault)
     public static PersistenceObstacle OfRecord { get; } =
         new("the shard's record in the cluster metadata does not list every in-sync copy as persisted yet", IsDiskFault: false);
 
+    /// <summary>No copy can write to a disk, so any crash of all silos would lose a write.</summary>
+    public static PersistenceObstacle OfAllDisks { get; } =
+        new("no in-sync copy of the shard can write to its disk; free space in Grid:DataDirectory, or repair the disks", IsDiskFault: true);
+
+    /// <summary>Describes a shard none of whose disks keeps up.</summary>
+    /// <param name="timeoutMs">The time that a write waits for a disk.</param>
+    public static PersistenceObstacle OfSlowDisks(int timeoutMs) =>
+        new($"every disk of the shard is behind by more than {timeoutMs} ms, or is still writing a checkpoint", IsDiskFault: true);
+
     /// <summary>Describes a copy whose disk is missing or behind.</summary>
     /// <param name="copy">The copy.</param>
     /// <param name="persisted">Its persisted offset, or -1 if it has no working disk.</param>

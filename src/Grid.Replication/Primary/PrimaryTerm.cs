@@ -34,6 +34,15 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
 
     public CacheLeases Caches => field ??= new CacheLeases(this, entropy);
 
+    /// <summary>Holds the replies to writes until they would survive the end of all processes.</summary>
+    public DiskGate WriteGate => field ??= new DiskGate(this, DiskLevel.Written);
+
+    /// <summary>Holds the messages of transactions until what they promise would survive a power failure.</summary>
+    public DiskGate FlushGate => field ??= new DiskGate(this, DiskLevel.Flushed);
+
+    /// <summary>Whether the shard is expected to recover from disk, so that the gates apply.</summary>
+    public bool NeedsDisk => Copy.HasDataDirectory || !InSync.Record.OnDisk.IsEmpty || InSync.Proposed is { OnDisk.IsEmpty: false };
+
     /// <summary>The backing stores, or null if no keyspace has one.</summary>
     public ShardStores? Stores { get; set; }
 
@@ -74,6 +83,13 @@ internal sealed class PrimaryTerm(ShardCopy copy, InSyncSet inSync, IPrimaryOutp
 
     /// <summary>Returns whether a keyspace follows another system, which alone removes its expired entries.</summary>
     public bool IsFollowed(string keyspace) => Routing().FindFollowed(keyspace) is not null;
+
+    /// <summary>Requests a flush if the primary has a working disk that lacks an offset.</summary>
+    public void PersistUpTo(long offset)
+    {
+        if (Copy.Persisted >= 0 && Copy.Persisted < offset)
+            Output.Persist();
+    }
 
     /// <summary>Reserves log space for one mutation.</summary>
     public bool TryReserve(int lengthMax, out Span<byte> log)

@@ -15,7 +15,11 @@ internal sealed class RecordWriter(PrimaryTerm term, PlannedHandOver handOver, L
     /// <summary>Writes a new record if the in-sync set no longer matches the state of the links.</summary>
     public void UpdateInSync(Instant now)
     {
-        if (term.IsOver || handOver.IsSealed || term.InSync.Propose(MustHave, HasWrites, entropy, now) is not { } next)
+        if (term.IsOver || handOver.IsSealed)
+            return;
+        ShardRecord? next = term.InSync.Propose(MustHave, HasWrites, entropy, now);
+        term.PersistUpTo(term.InSync.NeededForRecord);
+        if (next is null)
             return;
 
         // The required set changed, and with it the lease expiry.

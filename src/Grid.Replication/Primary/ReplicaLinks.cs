@@ -38,7 +38,7 @@ internal sealed class ReplicaLinks : IFullSyncLinks
         _sender = sender;
         _lease = lease;
         _records = records;
-        Retention = new LogRetention(term.Copy.Log, links) { Options = term.Options };
+        Retention = new LogRetention(term.Copy.Log, links) { Options = term.Options, Gates = [term.WriteGate, term.FlushGate] };
         FullSyncs = new FullSyncs(term.Copy, links, entropy, term.Output, this) { Options = term.Options };
     }
 

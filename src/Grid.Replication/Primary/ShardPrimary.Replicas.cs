@@ -31,6 +31,9 @@ public sealed partial class ShardPrimary
         set => _term.AreReplicasUnread = value;
     }
 
+    /// <summary>Whether a committed reply waits for the journal, so that its progress must be reported. Read this under the lock.</summary>
+    internal bool AwaitsJournal => _replies.AtGates > 0;
+
     internal ReplicaTargets Targets => _targets;
 
     internal Committer Committer => _committer;
@@ -206,13 +209,14 @@ public sealed partial class ShardPrimary
         return true;
     }
 
-    /// <summary>Handles an advance of <see cref="Copies.ShardCopy.Persisted"/> or a failure of the copy's disk.</summary>
+    /// <summary>Handles any progress of the copy's journal, or a failure of its disk.</summary>
     public void OnPersisted(Instant now)
     {
         if (!IsStillPrimary())
             return;
         _inSync.NoteDisks(_copy.Persisted, LogEnd, now);
         _replies.ReleasePersisted(now);
+        AdvanceHandOver(now);
     }
 
     /// <summary>Like <see cref="TryAcknowledge"/>, for disk progress that can only release replies.</summary>

@@ -178,11 +178,10 @@ public sealed partial class ShardPrimary
         _committer.Tick(now);
         _drain.Tick(now);
         _replicas.FullSyncs.MustFinish = _inSync.AreAllDraining;
-        AdvanceHandOver(now);
+        OnPersisted(now);
         if (_term.IsOver)
             return;
-        OnPersisted(now);
-        _replies.FailOverdue(now);
+        _replies.Tick(now);
         _records.UpdateInSync(now);
         if (!_pause.IsUnconfirmed(now))
         {

@@ -36,9 +36,7 @@ internal static class TermStart
     {
         MakeRoomForBarrier(term);
         term.EpochStart = term.Append(Mutation.WriteBarrier(term.Copy.Log.Reserve(term.Epoch, 1)));
-
-        // Everything that earlier terms acknowledged as persisted is in the adopted log.
-        term.InSync.Promised = term.EpochStart;
+        term.InSync.InheritPromises(term.EpochStart);
         term.Copy.History.Begin(term.Epoch, term.EpochStart);
     }
 

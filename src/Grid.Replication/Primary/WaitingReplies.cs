@@ -7,41 +7,50 @@ using Grid.Replication.Transactions;
 namespace Grid.Replication.Primary;
 
 /// <summary>
-/// Holds replies until they are safe to send. A reply waits for the disks if it is for a persisted write, then for the commit of everything
-/// that it observed, and then for the lease if its own commit does not prove that the term continues. A write that is
-/// not committed also waits for the replicas that may read its keyspace.
+/// Holds replies until they are safe to send. A reply waits for all disks if it is for a persisted write, then for the commit of everything
+/// that it observed, then at its <see cref="DiskGate"/>, and then for the lease if its own commit does not prove that the term continues.
+/// A write that is not committed also waits for the replicas that may read its keyspace.
 /// </summary>
-/// <remarks>The primary requests a disk flush only while a reply waits for one. Other writes never wait for a disk.</remarks>
 internal sealed class WaitingReplies(PrimaryTerm term)
 {
     private readonly Queue<AwaitedDisk> _awaitingDisks = new();
     private readonly PriorityQueue<PendingReply, (long Offset, long Order)> _waiting = new();
     private readonly Queue<PendingReply> _unleased = new();
+    private readonly DiskGate _writes = term.WriteGate;
+    private readonly DiskGate _flushes = term.FlushGate;
     private long _replyOrder;
+    private long _persistUpTo;
 
     /// <summary>The latest offset that was not persisted in time. Persisted writes are rejected until every disk reaches it.</summary>
     private long _overdue;
 
-    public int Count => _waiting.Count + _unleased.Count + _awaitingDisks.Count;
+    public int Count => _waiting.Count + _unleased.Count + _awaitingDisks.Count + AtGates;
 
-    /// <summary>Whether no reply waits for a disk or the lease.</summary>
-    public bool AwaitOnlyCommits => _unleased.Count + _awaitingDisks.Count == 0;
+    /// <summary>The number of committed replies that wait for one disk.</summary>
+    public int AtGates => _writes.Count + _flushes.Count;
+
+    /// <summary>Whether no reply waits for the lease, or for more of a disk than a prompt write to the primary's journal.</summary>
+    public bool AwaitOnlyCommits =>
+        _unleased.Count + _awaitingDisks.Count + _flushes.Count == 0 && (_writes.Count == 0 || !_writes.NeedsReplicas);
 
     /// <summary>Whether a reply waits for the lease, or may do so after its commit.</summary>
-    public bool MayAwaitLease => _waiting.Count + _unleased.Count > 0;
+    public bool MayAwaitLease => _waiting.Count + _unleased.Count + AtGates > 0;
 
     /// <summary>The tokens of the replies that wait for a commit, with its offset.</summary>
     public IEnumerable<(object Token, long Offset)> AwaitingCommit =>
         _waiting.UnorderedItems.Select(static item => (item.Element.Token, item.Priority.Offset));
 
     /// <summary>The tokens of the replies that wait for the disks, with the offset that those must reach.</summary>
-    public IEnumerable<(object Token, long Offset)> AwaitingDisks => _awaitingDisks.Select(static item => (item.Reply.Token, item.Offset));
+    public IEnumerable<(object Token, long Offset)> AwaitingDisks => _awaitingDisks
+        .Select(static item => (item.Reply.Token, item.Offset))
+        .Concat(_writes.Replies.Concat(_flushes.Replies).Select(static reply => (reply.Token, reply.DiskOffset)));
 
     /// <summary>The tokens of the replies that wait for the lease, or for the replicas that serve reads.</summary>
     public IEnumerable<object> AwaitingLease => _unleased.Select(static reply => reply.Token);
 
-    /// <summary>The highest offset that any reply has needed on disk.</summary>
-    public long PersistUpTo { get; private set; }
+    /// <summary>The highest offset that the replicas must flush.</summary>
+    public long PersistUpTo =>
+        Math.Max(Math.Max(_persistUpTo, term.InSync.NeededForRecord), Math.Max(_writes.AskedOfReplicas, _flushes.AskedOfReplicas));
 
     /// <summary>
     /// Releases a reply once the whole current log is on every disk. That covers its own writes and everything it observed.
@@ -49,7 +58,7 @@ internal sealed class WaitingReplies(PrimaryTerm term)
     public void ReplyWhenPersisted(in PendingReply pending, long observed, Instant now)
     {
         _awaitingDisks.Enqueue(new AwaitedDisk(pending, term.LogEnd, observed, now.MonotonicMs));
-        PersistUpTo = term.LogEnd;
+        _persistUpTo = term.LogEnd;
         term.InSync.AreDisksAwaited = true;
         if (term.Copy.Persisted < term.LogEnd)
             term.Output.Persist();
@@ -60,13 +69,16 @@ internal sealed class WaitingReplies(PrimaryTerm term)
     public void ReplyWhenCommitted(PendingReply pending, long observed, Instant now)
     {
         if (observed <= term.Committed)
-            Release(pending, term.InSync.IsEnough, now);
+            OnCommitted(pending, term.InSync.IsEnough, now);
         else
             _waiting.Enqueue(pending, (observed, _replyOrder++));
     }
 
+    /// <summary>Releases the replies whose disks have caught up.</summary>
     public void ReleasePersisted(Instant now)
     {
+        while (_writes.TryTakeReady(out PendingReply ready) || _flushes.TryTakeReady(out ready))
+            Release(ready, term.InSync.IsEnough, now);
         if (_awaitingDisks.Count == 0)
             return;
         long persisted = term.InSync.OnEveryDisk(term.Copy.Persisted);
@@ -87,7 +99,7 @@ internal sealed class WaitingReplies(PrimaryTerm term)
         while (_waiting.TryPeek(out PendingReply pending, out (long Offset, long Order) priority) && priority.Offset <= term.Committed)
         {
             _waiting.Dequeue();
-            Release(pending, enough, now);
+            OnCommitted(pending, enough, now);
         }
     }
 
@@ -101,18 +113,20 @@ internal sealed class WaitingReplies(PrimaryTerm term)
             Answer(_unleased.Dequeue(), enough);
     }
 
-    /// <summary>Fails, as indeterminate, the replies that have waited for a disk for the replica timeout.</summary>
-    public void FailOverdue(Instant now)
+    /// <summary>Fails, as indeterminate, the replies that have waited for a disk for the replica timeout, and hurries the others.</summary>
+    public void Tick(Instant now)
     {
         while (_awaitingDisks.TryPeek(out AwaitedDisk oldest) && now.MonotonicMs - oldest.SinceMs >= term.Options.ReplicaTimeoutMs)
         {
             _awaitingDisks.Dequeue();
             _overdue = oldest.Offset;
-            oldest.Reply.Reply.Release();
-            string reason = $"Shard {term.Copy.Shard}: the write was applied, but is not confirmed as persisted after " +
-                $"{term.Options.ReplicaTimeoutMs} ms: {WhyNotPersisted()?.Reason ?? "the confirmation came too late"}.";
-            Fail(oldest.Reply, ReplyHeader.Refusal(BatchStatus.Indeterminate, term.Epoch, reason));
+            FailOverdue(oldest.Reply, WhyNotPersisted());
         }
+
+        while (_writes.TryTakeOverdue(now, out PendingReply overdue) || _flushes.TryTakeOverdue(now, out overdue))
+            FailOverdue(overdue, overdue.Gate!.FindObstacle());
+        _writes.Tick(now);
+        _flushes.Tick(now);
     }
 
     /// <summary>Returns the reason to reject persisted writes before applying them, or null if they can be accepted.</summary>
@@ -127,6 +141,22 @@ internal sealed class WaitingReplies(PrimaryTerm term)
             Refuse(pending, reason);
         while (_awaitingDisks.TryDequeue(out AwaitedDisk awaited))
             Refuse(awaited.Reply, reason);
+        while (_writes.TryTakeAny(out PendingReply held) || _flushes.TryTakeAny(out held))
+            Refuse(held, reason);
+    }
+
+    private void OnCommitted(in PendingReply pending, bool enoughInSync, Instant now)
+    {
+        if (pending.Gate?.TryHold(pending, now) != true)
+            Release(pending, enoughInSync, now);
+    }
+
+    private void FailOverdue(in PendingReply pending, PersistenceObstacle? obstacle)
+    {
+        pending.Reply.Release();
+        string reason = $"Shard {term.Copy.Shard}: the write was applied, but is not confirmed as persisted after " +
+            $"{term.Options.ReplicaTimeoutMs} ms: {obstacle?.Reason ?? "the confirmation came too late"}.";
+        Fail(pending, ReplyHeader.Refusal(BatchStatus.Indeterminate, term.Epoch, reason));
     }
 
     /// <summary>
@@ -196,4 +226,10 @@ internal readonly record struct PendingReply(object Token, PooledBuffer Reply, b
 {
     /// <summary>The offset that every holder of a read lease must have, or 0.</summary>
     public long ReadersNeed { get; init; }
+
+    /// <summary>The gate that the reply must pass after its commit, or null.</summary>
+    public DiskGate? Gate { get; init; }
+
+    /// <summary>The offset that <see cref="Gate"/> waits for.</summary>
+    public long DiskOffset { get; init; }
 }

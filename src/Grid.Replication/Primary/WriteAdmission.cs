@@ -12,9 +12,13 @@ internal sealed class WriteAdmission(PrimaryTerm term, ReplicaLinks replicas, Re
     /// <inheritdoc/>
     public long MaxLogBytes => _retention.MaxBytes(term.Committed);
 
-    /// <summary>Whether a write is committed as soon as it is applied. Without the copy's lock, this is only a hint.</summary>
+    /// <summary>Whether a write can be acknowledged as soon as it is applied. Without the copy's lock, this is only a hint.</summary>
     public bool CommitsAlone =>
-        term.InSync.RequiredCount == 0 && !joins.AwaitsReplica && !term.ReadLeases.HasHolders && term.CommitsHeldUntilMs is null;
+        term.InSync.RequiredCount == 0
+        && !term.NeedsDisk
+        && !joins.AwaitsReplica
+        && !term.ReadLeases.HasHolders
+        && term.CommitsHeldUntilMs is null;
 
     /// <summary>Returns whether a replicated write can be accepted.</summary>
     public bool EnoughToWrite(Instant now)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Grid.Formats.Mutations;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
@@ -32,9 +33,6 @@ public readonly record struct PolledCopy(
 
     /// <summary>The copy's lineage.</summary>
     internal Guid Lineage { get; init; }
-
-    /// <summary>Whether the copy's whole log is on disk.</summary>
-    internal bool IsFlushed { get; init; }
 
     /// <summary>
     /// Returns whether a copy has seen a newer record than the one that was read, because the record changed or the store lost a write. No
@@ -124,15 +122,22 @@ public sealed record TakeoverPlan(
     /// <summary>Like the other overload, but a survivor waits for a whole lease, because the last lease did not need its grant.</summary>
     internal long WaitMs(ShardCopy copy, int leaseMs, long nowMs) => Math.Max(WaitMs(copy, nowMs), Survivor is null ? 0 : leaseMs);
 
+    /// <summary>
+    /// Returns whether the adopted copy must be flushed before the record changes, because a disk that leaves the record may be the only
+    /// one with an acknowledged write.
+    /// </summary>
+    internal bool NeedsFlush(ShardRecord record) => record.OnDisk.Any(listed => listed != Copy && !InSync.Contains(listed));
+
     /// <summary>Returns the record that makes the adopted copy the primary.</summary>
     /// <param name="record">The record that the plan is based on.</param>
     /// <param name="nonce">The ID of the write.</param>
     /// <param name="diskAge">The time since the silo's disk was last written before its start.</param>
-    internal ShardRecord Adopt(ShardRecord record, Guid nonce, TimeSpan diskAge)
+    /// <param name="isFlushed">Whether the adopted copy's whole log is on disk.</param>
+    internal ShardRecord Adopt(ShardRecord record, Guid nonce, TimeSpan diskAge, bool isFlushed)
     {
         ShardRecord next = record.WithPrimary(Copy, Epoch, InSync, nonce);
-        if (Survivor is { IsFlushed: true })
-            next = next with { OnDisk = [Copy] };
+        if (NeedsFlush(record))
+            next = next with { OnDisk = ListDisks(next, isFlushed) };
         return IsFromDisk ? DiskResumption.Resume(next, diskAge) : next;
     }
 
@@ -224,6 +229,13 @@ public sealed record TakeoverPlan(
             || (recorded.Surrendered is { } ended && ended.Epoch == record.Epoch && polled.Any(copy => copy.Name == ended.Receiver && copy.State == CopyState.Complete));
     }
 
+    private ImmutableArray<CopyName> ListDisks(ShardRecord next, bool isFlushed)
+    {
+        if (!isFlushed)
+            return [];
+        return [.. next.InSync.Where(copy => copy == Copy || next.OnDisk.Contains(copy))];
+    }
+
     /// <summary>Returns whether a member's silo responded without that complete copy.</summary>
     private static bool IsGone(CopyName member, IReadOnlyCollection<PolledCopy> polled) =>
         polled.Any(copy => copy.Name.Silo == member.Silo) && !polled.Any(copy => copy.Name == member && copy.State == CopyState.Complete);
@@ -246,7 +258,10 @@ public sealed record TakeoverPlan(
     {
         long epoch = Math.Max(record.Epoch, polled.Select(copy => copy.EpochSeen).DefaultIfEmpty().Max()) + 1;
         return ReplicaPlacement.Rank(record.Shard, active).FirstOrDefault() is { } silo
-            ? new TakeoverPlan(TakeoverVerdict.Create, silo, default, epoch, [], "its first primary is gone, and nothing was ever written") { BeginsAnew = true }
+            ? new TakeoverPlan(TakeoverVerdict.Create, silo, default, epoch, [], $"shard {record.Shard} was never written, and its first primary is gone")
+            {
+                BeginsAnew = true,
+            }
             : Unavailable(record.Epoch, "no silo is active");
     }
 

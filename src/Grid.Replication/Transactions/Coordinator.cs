@@ -296,6 +296,8 @@ internal sealed partial class Coordinator(
             run.AnswerOverloaded("the replies to the concurrent transactions of this client are too large: run fewer at a time");
         else if (hasChanges && !admission.EnoughToWrite(run.Now))
             run.Answer(OperationStatus.NotEnoughReplicas);
+        else if (changesOthers && term.FlushGate.FindObstacle() is { } obstacle)
+            run.AnswerNotOnDisk(obstacle);
         else if ((changesOthers && run.Now.MonotonicMs < PauseUntilMs) || (hasChanges && !admission.HasCapacity(run.Now)))
             run.MustWait = true;
         else if (!Commands.ObserveReads(ref run, evaluation.Transaction))

@@ -75,6 +75,7 @@ internal sealed class OpenBatch
             result.Reply.Release();
             Run.Observe(result.Observed);
             Run.Writes |= result.Writes;
+            Run.NeedsJournal |= result.Writes;
             Run.NeedsDisks |= result.NeedsDisks;
             Run.LacksReplicas |= result.LacksReplicas;
         }

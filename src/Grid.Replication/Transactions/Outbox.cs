@@ -24,8 +24,8 @@ internal sealed class Outbox(PrimaryTerm term, WaitingReplies replies)
     }
 
     /// <summary>
-    /// Sends a message once an offset is committed and the lease is held, so that every later primary knows what this one knew. For a
-    /// persisted transaction, the log must also be on disk, unless a disk is missing: waiting for it would keep keys locked indefinitely.
+    /// Sends a message once an offset is committed, one disk has flushed the log and the lease is held, so that every later primary knows
+    /// what this one knew, even after a power failure. For a persisted transaction, all disks must have the log, unless one is missing.
     /// </summary>
     /// <param name="shard">The receiver.</param>
     /// <param name="message">The message. It is dropped if the wait fails, and the protocol's timers repeat it.</param>
@@ -39,6 +39,13 @@ internal sealed class Outbox(PrimaryTerm term, WaitingReplies replies)
         if (message.IsPersisted && CanPersist)
             replies.ReplyWhenPersisted(pending, offset, now);
         else
+            replies.ReplyWhenCommitted(term.FlushGate.Request(pending, now), offset, now);
+    }
+
+    /// <summary>Like <see cref="SendWhenDurable"/> without the disks, for a message on which no change of another shard can depend.</summary>
+    public void SendWhenCommitted(int shard, in TransactionMessage message, long offset, Instant now)
+    {
+        if (Hold(shard, message, needsReplicas: false) is { } pending)
             replies.ReplyWhenCommitted(pending, offset, now);
     }
 
@@ -47,8 +54,8 @@ internal sealed class Outbox(PrimaryTerm term, WaitingReplies replies)
     {
         if (term.ReadLeases.TryRequire(offset, now))
             Send(shard, message);
-        else if (Hold(shard, message, needsReplicas: false) is { } pending)
-            replies.ReplyWhenCommitted(pending, offset, now);
+        else
+            SendWhenCommitted(shard, message, offset, now);
     }
 
     /// <summary>Encodes a message that must wait, or returns null if it is dropped.</summary>

@@ -93,7 +93,11 @@ internal sealed class PartExecutor(
                 return Reject(owner, run);
             NoteUses(owner, transaction);
             TransactionMessage validated = new(TransactionMessageKind.Validated, owner.Id) { Round = owner.Round, Flags = owner.Durability };
-            outbox.SendWhenDurable(owner.Id.Home, validated, run.Observed, now);
+            long observed = run.Observed;
+            if (owner.MayWrite)
+                outbox.SendWhenDurable(owner.Id.Home, validated, observed, now);
+            else
+                outbox.SendWhenCommitted(owner.Id.Home, validated, observed, now);
             return true;
         }
         finally
@@ -175,7 +179,7 @@ internal sealed class PartExecutor(
     {
         if (!admission.EnoughToWrite(run.Now))
             run.Answer(OperationStatus.NotEnoughReplicas);
-        else if (owner.Durability == TransactionFlags.Persisted && replies.WhyNotPersisted() is { } reason)
+        else if ((owner.Durability == TransactionFlags.Persisted ? replies.WhyNotPersisted() : term.FlushGate.FindObstacle()) is { } reason)
             run.AnswerNotOnDisk(reason);
         else
             return admission.HasCapacity(run.Now);

@@ -106,8 +106,9 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
             Remove(transaction);
         }
 
-        bool waitsForReplicas = !commit.IsPersisted && !term.InSync.IsAlone;
-        if (waitsForReplicas && _unanswered.Count < MaxUnanswered)
+        // A later answer shares its replication and its flush with other mutations.
+        bool answersLater = !commit.IsPersisted && (!term.InSync.IsAlone || term.NeedsDisk);
+        if (answersLater && _unanswered.Count < MaxUnanswered)
             _unanswered.Add(commit.Id);
         else
             SendResolved(commit.Id, commit.Flags, now);
@@ -211,13 +212,18 @@ internal sealed class Participant(PrimaryTerm term, PartExecutor parts, Transact
     /// <summary>A vote is also the request for the outcome, so it is sent even if it cannot support a commit (invariant T1).</summary>
     private void Vote(Participation transaction, Instant now)
     {
-        bool isDegraded = !term.InSync.IsEnough || (transaction.Durability == TransactionFlags.Persisted && !outbox.CanPersist);
+        bool lacksDisk = transaction.Durability == TransactionFlags.Persisted ? !outbox.CanPersist : term.FlushGate.FindObstacle() is not null;
+        bool isDegraded = !term.InSync.IsEnough || lacksDisk;
         TransactionMessage vote = new(TransactionMessageKind.Vote, transaction.Id)
         {
             Round = transaction.Round,
             Argument = transaction.Version,
             Flags = transaction.Durability | (isDegraded ? TransactionFlags.Degraded : TransactionFlags.None),
         };
-        outbox.SendWhenDurable(transaction.Id.Home, vote, EntryVersion.Offset(transaction.Version), now, needsReplicas: !isDegraded);
+        long prepared = EntryVersion.Offset(transaction.Version);
+        if (isDegraded)
+            outbox.SendWhenCommitted(transaction.Id.Home, vote, prepared, now);
+        else
+            outbox.SendWhenDurable(transaction.Id.Home, vote, prepared, now, needsReplicas: true);
     }
 }

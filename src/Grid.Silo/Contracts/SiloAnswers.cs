@@ -57,8 +57,7 @@ internal readonly record struct CopyPoll(
     /// <inheritdoc cref="PolledCopy.Lineage"/>
     [Id(16)] public Guid Lineage { get; init; }
 
-    /// <inheritdoc cref="PolledCopy.IsFlushed"/>
-    [Id(17)] public bool IsFlushed { get; init; }
+    // Version 0.8.0 sends field 17.
 
     /// <summary>Returns the response of a silo that has no copy.</summary>
     public static CopyPoll None(string silo) => new(false, silo, Guid.Empty, (int)CopyState.Empty, 0, 0, 0, false, 0, "", Guid.Empty, 0, 0, 0);
@@ -76,7 +75,6 @@ internal readonly record struct CopyPoll(
     {
         RestoredFrom = DiskCopyId == Guid.Empty ? null : new DiskOrigin(DiskCopyId, Flaw),
         Lineage = Lineage,
-        IsFlushed = IsFlushed,
     };
 }
 

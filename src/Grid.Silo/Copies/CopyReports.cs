@@ -32,7 +32,6 @@ internal static class CopyReports
             DiskCopyId = copy.RestoredFrom?.CopyId ?? Guid.Empty,
             Flaw = copy.RestoredFrom?.Flaw,
             Lineage = copy.Lineage,
-            IsFlushed = copy.Persisted >= copy.Log.EndOffset,
         }) ?? CopyPoll.None(host.Silo);
     }
 

@@ -12,8 +12,7 @@ namespace Grid.Silo.Disks;
 
 /// <summary>Records how this silo's process ends, and reports the writes that the previous process took with it.</summary>
 /// <remarks>
-/// The file is allocated while the disk works, and then overwritten in place. If even that fails, it still says that the process is
-/// running, so the next one reports a possible loss. Thread-safe.
+/// The file is allocated while the disk works, and then overwritten in place. Thread-safe.
 /// </remarks>
 internal sealed partial class LastRun(
     CopyDisk disk,
@@ -36,6 +35,7 @@ internal sealed partial class LastRun(
     private long[] _crashes = [];
     private (int Shards, long Changes) _lost;
     private volatile bool _followsCrash;
+    private volatile bool _followsDiskFailure;
     private volatile bool _isRunning;
 
     private string FilePath => Path.Combine(Path.GetDirectoryName(disk.Folder)!, "last-run");
@@ -47,6 +47,7 @@ internal sealed partial class LastRun(
             return;
         RunRecord previous = RunRecord.Decode(bytes);
         _followsCrash = previous.IsRunning;
+        _followsDiskFailure = previous.Unsaved.Length > 0;
         lock (_lock)
         {
             foreach (AcknowledgedMark mark in previous.Unsaved.Where(mark => mark.Shard >= 0 && mark.Shard < settings.Current.ShardCount))
@@ -68,13 +69,16 @@ internal sealed partial class LastRun(
     /// </summary>
     public void OnRoundEnded()
     {
-        if (!_isRunning || !disk.HasFailed)
+        if (!_isRunning)
             return;
-        MarkUnsaved();
+        if (disk.HasFailed)
+            MarkUnsaved();
+        else if (!TryClearMarks())
+            return;
         Save();
     }
 
-    /// <summary>Marks the copies that have acknowledged changes which are not on disk, and returns their shards.</summary>
+    /// <summary>Marks the copies that have changes which are not on disk, and returns their shards.</summary>
     public int[] MarkUnsaved()
     {
         List<AcknowledgedMark> marks = [];
@@ -121,14 +125,29 @@ internal sealed partial class LastRun(
     }
 
     /// <summary>
-    /// Reports a possible loss if a shard continues from this silo's disk, and the previous process did not stop in order.
+    /// Reports a possible loss if a shard continues from this silo's disk after a crash, unless the operating system has kept the
+    /// previous process's writes.
     /// </summary>
     public void OnRecoveredFromDisk()
     {
-        string problem = $"Shards have recovered from the disk of silo {conditions.SiloName}, which had crashed or could not write " +
-            $"to it. Writes that were not persisted are lost if they were acknowledged after {disk.LastHere:u}.";
-        if (_followsCrash && conditions.Raise(Condition.WritesUnconfirmed, subject: "", problem, ReportTime))
+        if (!_followsCrash || (disk.IsSameBoot && !_followsDiskFailure))
+            return;
+        string problem = $"Shards have recovered from the disk of silo {conditions.SiloName} after a failure of its machine or its " +
+            $"disk. Writes that were not persisted can be lost if they were acknowledged after {disk.LastHere:u}.";
+        if (conditions.Raise(Condition.WritesUnconfirmed, subject: "", problem, ReportTime))
             LogUnconfirmed(problem);
+    }
+
+    /// <summary>Removes this process's marks once the disk has every copy again, and returns whether there were any.</summary>
+    private bool TryClearMarks()
+    {
+        lock (_lock)
+        {
+            if (_own.Length == 0 || disk.CopiesMissing > 0)
+                return false;
+            _own = [];
+            return true;
+        }
     }
 
     /// <summary>An empty copy that awaits its first checkpoint has nothing to lose.</summary>
@@ -151,9 +170,9 @@ internal sealed partial class LastRun(
     {
         _lost = (_lost.Shards + 1, _lost.Changes + changes);
         LogLost(shard, changes);
-        events.Add(EventKind.Failure, EventSeverity.Error, shard, 0, $"{changes} acknowledged changes are lost, because no disk had them");
-        string problem = $"At least {_lost.Changes} acknowledged changes in {_lost.Shards} shards are lost, because no disk had them " +
-            "when the silos stopped.";
+        events.Add(EventKind.Failure, EventSeverity.Error, shard, 0, $"{changes} changes are lost, because no disk had them");
+        string problem = $"At least {_lost.Changes} changes in {_lost.Shards} shards are lost, because no disk had them " +
+            "when the silos stopped. The number includes writes that had failed as indeterminate.";
         conditions.Raise(Condition.WritesLost, subject: "", problem, ReportTime);
     }
 
@@ -179,7 +198,7 @@ internal sealed partial class LastRun(
     }
 
     [LoggerMessage(EventId = 1750, Level = LogLevel.Error,
-        Message = "Shard {Shard}: {Changes} acknowledged changes are lost, because no disk had them when the silos stopped")]
+        Message = "Shard {Shard}: {Changes} changes are lost, because no disk had them when the silos stopped")]
     private partial void LogLost(int shard, long changes);
 
     [LoggerMessage(EventId = 1751, Level = LogLevel.Warning, Message = "{Problem}")]

@@ -57,7 +57,10 @@ internal static class NodeServices
     }
 
     public static CopyHost CreateCopies(IServiceProvider services) =>
-        new(services.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString(), services.GetRequiredService<PagePool>());
+        new(services.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString(), services.GetRequiredService<PagePool>())
+        {
+            HasDataDirectory = services.GetRequiredService<GridSettings>().Current.UsesDataDirectory,
+        };
 
     public static CopyDisk CreateDisk(IServiceProvider services) => SiloDisk.Create(
         services.GetRequiredService<ILocalSiloDetails>(),

@@ -33,6 +33,7 @@ internal sealed class InProcessShard : IShardOwner, IFlushable
         copy.State = CopyState.Complete;
         copy.Lineage = Guid.NewGuid();
         ShardRecord record = ShardRecord.Fresh(shard, copy.Lineage, Guid.NewGuid()).WithPrimary(copy.Name, 1, [], Guid.NewGuid());
+        record = record with { OnDisk = [copy.Name] };
         lock (copy.Gate)
             Host = node.CreatePrimary(copy, copy.TakeOwnership(), record, this, commands, turns: work, workers: work);
     }
@@ -77,6 +78,8 @@ internal sealed class InProcessShard : IShardOwner, IFlushable
         Host.Post(static (primary, written, now) => primary.OnRecordWritten(RecordOutcome.Written, written, now), record);
 
     void IPrimaryOutput.Persist() => Host.Post(Persist, Host.Copy);
+
+    void IPrimaryOutput.Append() => Host.Copy.Written = Host.Primary.LogEnd;
 
     void IShardOwner.OnInternalError(Exception internalError, Instant now) => _internalError = internalError;
 

@@ -26,7 +26,7 @@ internal sealed partial class UnsavedWrites(
     ILogger<UnsavedWrites> logger) : SiloLoop, IJournalEnd
 {
     /// <summary>The start of <see cref="Loss"/>, which <c>grid cluster stop</c> looks for in the logs.</summary>
-    public const string LossText = "the silo has stopped with acknowledged writes that are on no disk";
+    public const string LossText = "the silo has stopped with writes that are on no disk";
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxWriteTime = TimeSpan.FromSeconds(5);

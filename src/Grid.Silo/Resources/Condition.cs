@@ -33,7 +33,7 @@ internal sealed record Condition(string Check, string Remedy)
     /// This is the documented limit of writes that are not persisted, so it does not change the exit code of <c>grid doctor</c>.
     /// </summary>
     public static Condition WritesUnconfirmed { get; } =
-        new("writes.unconfirmed", "Use persisted writes for data that must survive a failure of all silos.") { IsNote = true };
+        new("writes.unconfirmed", "Use persisted writes for data that must survive a power failure.") { IsNote = true };
 
     public static IReadOnlyList<Condition> All { get; } =
     [

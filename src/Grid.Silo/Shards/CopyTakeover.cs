@@ -22,11 +22,17 @@ internal sealed class CopyTakeover(
     ShardSupervisor supervisor,
     GridSettings settings,
     CopyDisk disk,
+    CopyWriter writer,
     TimeProvider time,
     PrimaryHints? hints = null,
     SiloRole? role = null)
 {
     private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>After this time, the takeover continues with a record that lists no disk, and writes wait until one is listed.</summary>
+    private static readonly TimeSpan MaxFlushTime = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan FlushPollPeriod = TimeSpan.FromMilliseconds(2);
 
     /// <summary>The address of this silo.</summary>
     public string Silo => host.Silo;
@@ -51,9 +57,10 @@ internal sealed class CopyTakeover(
         ShardCopy copy = hosted.Copy;
         bool isNewCache = plan.Verdict == TakeoverVerdict.Create && settings.Current.Profile == GridProfile.Cache && !disk.IsKept;
         LogPosition origin = isNewCache ? CacheOrigin.At(time.GetUtcNow()) : new LogPosition(plan.Epoch, 0);
+        bool isFlushed = plan.Verdict == TakeoverVerdict.Adopt && plan.NeedsFlush(stored.Record) && await TryFlushAsync(hosted, copy);
         ShardRecord next = plan.Verdict == TakeoverVerdict.Create
             ? stored.Record.WithFirstPrimary(copy.Name, origin.Epoch, stored.Record.Lineage, Guid.NewGuid())
-            : plan.Adopt(stored.Record, Guid.NewGuid(), plan.IsFromDisk ? disk.Age : TimeSpan.Zero);
+            : plan.Adopt(stored.Record, Guid.NewGuid(), plan.IsFromDisk ? disk.Age : TimeSpan.Zero, isFlushed);
 
         // The copy has not observed any skipped epochs: if the write fails, it must still be able to follow whichever primary won.
         RecordWrite write = await records.WriteAsync(next, stored.ETag);
@@ -75,6 +82,18 @@ internal sealed class CopyTakeover(
 
     /// <summary>Triggers the takeover of a shard on whichever silo it belongs.</summary>
     public void Wake(int shard) => supervisor.Wake(shard);
+
+    /// <summary>Returns whether a copy, whose log no longer grows, has reached the disk in time.</summary>
+    private async Task<bool> TryFlushAsync(HostedCopy hosted, ShardCopy copy)
+    {
+        long end = hosted.Use(_ => copy.Log.EndOffset);
+        long began = time.GetTimestamp();
+        if (copy.Persisted < end)
+            writer.Persist(hosted);
+        while (copy.Persisted >= 0 && copy.Persisted < end && time.GetElapsedTime(began) < MaxFlushTime)
+            await Task.Delay(FlushPollPeriod, time);
+        return copy.Persisted >= end;
+    }
 
     /// <summary>
     /// Recreates a shard that lost its first primary before any write, so no data is lost. The new, empty copy replaces this silo's

@@ -75,6 +75,8 @@ internal sealed partial class ShardGrain : IShardOwner
 
     void IPrimaryOutput.Persist() => disk.Persist(_hosted!);
 
+    void IPrimaryOutput.Append() => disk.Append(_hosted!);
+
     void IPrimaryOutput.StepDown(string reason) => node.Primaries.Remove(_host!);
 
     void IPrimaryOutput.Report(PrimaryEvent what, string silo, string details) => reports.Note(what, _shard, _primary, silo, details);

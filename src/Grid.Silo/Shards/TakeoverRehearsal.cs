@@ -45,7 +45,7 @@ internal sealed class TakeoverRehearsal(
         PolledCopy receiver = new(copy.Name, CopyState.Complete, copy.Position, EpochSeen: 1, Reigns: false);
         PolledCopy[] polled = [receiver with { Name = previous, Surrendered = new SurrenderedReign(1, copy.Name) }, receiver];
         string[] silos = [PreviousSilo, copy.Name.Silo];
-        return TakeoverPlan.Decide(record, polled, silos, silos).Adopt(record, Guid.NewGuid(), TimeSpan.Zero);
+        return TakeoverPlan.Decide(record, polled, silos, silos).Adopt(record, Guid.NewGuid(), TimeSpan.Zero, isFlushed: false);
     }
 
     private T RoundTrip<T>(T message) => messages.Deserialize<T>(messages.SerializeToArray(message))!;

@@ -157,7 +157,7 @@ internal sealed class DegradedCluster(Degradations state, ApplicationData applic
         {
             try
             {
-                await WriteAsync(state == Degradations.AllDisksFail ? Durability.Replicated : Durability.Persisted);
+                await WriteAsync(state == Degradations.AllDisksFail ? Durability.Primary : Durability.Persisted);
                 return true;
             }
             catch (GridException rejected)
@@ -197,10 +197,11 @@ internal sealed class DegradedCluster(Degradations state, ApplicationData applic
     private async Task FillAsync(int mebibytes)
     {
         IKeyspace<int, byte[]> ballast = _connection!.Grid.GetKeyspace<int, byte[]>("ballast");
+        CallOptions options = new() { Durability = state == Degradations.AllDisksFail ? Durability.Primary : Durability.Replicated };
         foreach (int[] keys in Enumerable.Range(0, (mebibytes << 20) / ValueBytes).Chunk(32))
         {
             await Until.AnswersAsync("the data fits", async () => await Record.ExceptionAsync(() =>
-                Task.WhenAll(keys.Select(key => ballast.SetAsync(key, new byte[ValueBytes], cancellationToken: Token).AsTask()))) is null);
+                Task.WhenAll(keys.Select(key => ballast.SetAsync(key, new byte[ValueBytes], default, options, Token).AsTask()))) is null);
         }
     }
 

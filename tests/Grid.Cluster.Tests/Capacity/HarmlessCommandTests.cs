@@ -32,10 +32,10 @@ public sealed class HarmlessCommandTests
     /// <summary>The upgrade installs the plain server, which registers no backing store.</summary>
     private static readonly Step[] Steps =
     [
-        new("set", "k v"),
-        new("incr", "n"),
-        new("del", "k"),
-        new("import", "tagged.jsonl --key id -k tagged"),
+        new("set", "k v") { FailsIn = AllDisksFail },
+        new("incr", "n") { FailsIn = AllDisksFail },
+        new("del", "k") { FailsIn = AllDisksFail },
+        new("import", "tagged.jsonl --key id -k tagged") { FailsIn = AllDisksFail },
         new("import", "large.csv --key id -k imported") { RefusedIn = Always },
         new("restore", "backups -k ledger --map ledger=restored") { FailsIn = AllDisksFail },
         new("index create", "id:text -k tagged") { FailsIn = AllDisksFail },
@@ -44,20 +44,23 @@ public sealed class HarmlessCommandTests
         new("keyspace set", "limited --entries-max 5") { FailsIn = AllDisksFail },
         new("keyspace reset", "limited") { FailsIn = AllDisksFail },
         new("keyspace route", "routed --add jobs:{}:") { FailsIn = AllDisksFail },
-        new("queue replay", "post --all") { Prints = "Replayed 1" },
-        new("queue discard", "mail --all") { Prints = "Discarded 1" },
-        new("queue skip", Subscription),
-        new("queue rewind", $"{Subscription} --to 2020-01-01"),
-        new("queue unsubscribe", Subscription),
-        new("queue retire", $"scans {StuckSubscription.DeletedType}"),
-        new("queue pause", "post"),
-        new("queue cancel", "post order-1"),
-        new("queue trigger", "post report") { Prints = "Added a job" },
-        new("queue unschedule", "post report"),
-        new("queue resume", "post"),
-        new("store discard", $"{Store} 1") { Prints = "1 discarded" },
-        new("store retry", Store) { Prepare = static application => application.AcceptRowsAsync(), Prints = "is flushed" },
-        new("store evict", $"{Store} 2") { Prints = "1 evicted" },
+        new("queue replay", "post --all") { FailsIn = AllDisksFail, Prints = "Replayed 1" },
+        new("queue discard", "mail --all") { FailsIn = AllDisksFail, Prints = "Discarded 1" },
+        new("queue skip", Subscription) { FailsIn = AllDisksFail },
+        new("queue rewind", $"{Subscription} --to 2020-01-01") { FailsIn = AllDisksFail },
+        new("queue unsubscribe", Subscription) { FailsIn = AllDisksFail },
+        new("queue retire", $"scans {StuckSubscription.DeletedType}") { FailsIn = AllDisksFail },
+        new("queue pause", "post") { FailsIn = AllDisksFail },
+        new("queue cancel", "post order-1") { FailsIn = AllDisksFail },
+        new("queue trigger", "post report") { FailsIn = AllDisksFail, Prints = "Added a job" },
+        new("queue unschedule", "post report") { FailsIn = AllDisksFail },
+        new("queue resume", "post") { FailsIn = AllDisksFail },
+        new("store discard", $"{Store} 1") { FailsIn = AllDisksFail, Prints = "1 discarded" },
+        new("store retry", Store)
+        {
+            FailsIn = AllDisksFail, Prepare = static application => application.AcceptRowsAsync(), Prints = "is flushed",
+        },
+        new("store evict", $"{Store} 2") { FailsIn = AllDisksFail, Prints = "1 evicted" },
         new("user add", "app ledger=read --certificate") { FailsIn = AllDisksFail },
         new("user grant", "app tagged=read --add") { FailsIn = AllDisksFail },
         new("user revoke", "app ledger=read") { FailsIn = AllDisksFail },
@@ -122,7 +125,8 @@ public sealed class HarmlessCommandTests
         }
 
         Assert.True(surprises.Count == 0, string.Join('\n', surprises));
-        Assert.Equal(["retried"], await application.ReadRowsAsync());
+        if (state != AllDisksFail)
+            Assert.Equal(["retried"], await application.ReadRowsAsync());
 
         // Both remedies that the refused stop names work.
         if (state == AllDisksFail)

@@ -31,10 +31,9 @@ internal static class DiskCluster
         status => status.Silos.Count(static silo => silo.State == "Active") == silos && GridProcesses.IsWhole(status, copies) && status.Silos.Where(static silo => silo.State == "Active").All(static silo => silo.Disk is { CopiesMissing: 0, Trouble: null }));
 
     /// <summary>Waits until all silos have flushed everything that has been acknowledged so far, without forcing a flush.</summary>
-    /// <returns>The time of the call, as <see cref="Environment.TickCount64"/>.</returns>
-    public static async Task<long> UntilOnDiskAsync(GridProcesses cluster)
+    public static async Task UntilOnDiskAsync(GridProcesses cluster)
     {
-        long momentMs = Environment.TickCount64, moment = Stopwatch.GetTimestamp(), askedAt = moment;
+        long moment = Stopwatch.GetTimestamp(), askedAt = moment;
         await cluster.UntilAsync("what has been acknowledged is on disk", WaitLimit, status =>
         {
             // Data that was on disk when a silo was polled is still there. The reported value is rounded down.
@@ -42,7 +41,6 @@ internal static class DiskCluster
             askedAt = Stopwatch.GetTimestamp();
             return status.Silos.All(silo => silo.Disk is { CopiesMissing: 0 } disk && disk.LagMs + 1 <= passedMs);
         });
-        return momentMs;
     }
 
     /// <summary>Asserts that there were no full syncs other than the given earlier ones.</summary>
@@ -73,7 +71,7 @@ internal sealed class NumberWriter : IAsyncDisposable
 
     private readonly byte[][] _keys;
     private readonly long[] _acknowledged = new long[Keys];
-    private readonly List<(long AtMs, int Key, long Number)> _log = [];
+    private readonly List<(int Key, long Number)> _log = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
 
@@ -109,16 +107,12 @@ internal sealed class NumberWriter : IAsyncDisposable
         _stop.Dispose();
     }
 
-    /// <summary>Asserts that every key has at least the last number acknowledged before the given time.</summary>
-    public async Task ExpectAsync(IGrid grid, long beforeMs = long.MaxValue)
+    /// <summary>Asserts that every key has at least the last number that was acknowledged.</summary>
+    public async Task ExpectAsync(IGrid grid)
     {
         IKeyspace keyspace = grid.GetKeyspace("default");
-        foreach ((long atMs, int key, long number) in _log)
-        {
-            if (atMs < beforeMs)
-                _acknowledged[key] = number;
-        }
-
+        foreach ((int key, long number) in _log)
+            _acknowledged[key] = number;
         for (int key = 0; key < Keys; key++)
         {
             byte[]? value = await keyspace.GetAsync(_keys[key], cancellationToken: TestContext.Current.CancellationToken);
@@ -137,7 +131,7 @@ internal sealed class NumberWriter : IAsyncDisposable
             {
                 await keyspace.SetAsync(_keys[key], Encoding.UTF8.GetBytes(number.ToString(CultureInfo.InvariantCulture)), options: new CallOptions { Durability = durability }, cancellationToken: _stop.Token);
                 lock (_log)
-                    _log.Add((Environment.TickCount64, key, number));
+                    _log.Add((key, number));
             }
             catch (Exception failure) when (failure is GridException or OrleansException or OperationCanceledException)
             {

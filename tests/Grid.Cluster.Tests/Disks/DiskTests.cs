@@ -26,7 +26,6 @@ public sealed class DiskTests
         await using NumberWriter persisted = new(cluster.Grid, "persisted", Durability.Persisted), replicated = new(cluster.Grid, "replicated", Durability.Replicated);
         await Until.TrueAsync(() => persisted.Count > 100 && replicated.Count > 100, () => $"{persisted.Count} and {replicated.Count} writes were acknowledged; {persisted.Failure}; {replicated.Failure}");
 
-        long onDiskMs = await DiskCluster.UntilOnDiskAsync(cluster);
         for (int silo = 0; silo < Silos; silo++)
             cluster.Silo(silo).Kill();
         await Task.WhenAll(persisted.StopAsync(), replicated.StopAsync());
@@ -41,7 +40,7 @@ public sealed class DiskTests
         await DiskCluster.UntilHealthyAsync(cluster, Silos);
 
         await persisted.ExpectAsync(cluster.Grid);
-        await replicated.ExpectAsync(cluster.Grid, beforeMs: onDiskMs);
+        await replicated.ExpectAsync(cluster.Grid);
         DiskCluster.ExpectNoFullSync(cluster, 2 * Silos, before);
         Assert.True((await cluster.RunAsync("digest", "--json", "--wait", "30")).Expect(0).Json.GetProperty("equal").GetBoolean());
         await RestartOneByOneAsync(cluster, [.. Enumerable.Range(Silos, Silos)]);
@@ -150,7 +149,7 @@ public sealed class DiskTests
     /// </summary>
     [Fact]
     [Trait(Suite.Name, Suite.Extended)]
-    public async Task A_full_disk_rejects_only_persisted_writes_until_there_is_space()
+    public async Task A_full_disk_rejects_the_writes_that_must_survive_until_there_is_space()
     {
         using TemporaryDirectory home = new();
         using SmallDisk disk = new(home.Sub("small"), megabytes: 16);
@@ -164,12 +163,13 @@ public sealed class DiskTests
         disk.Fill();
         await cluster.UntilAsync("the silo says that its disk takes nothing", DiskCluster.WaitLimit, status =>
         {
-            SetAsync(Durability.Replicated).Wait(TestContext.Current.CancellationToken);
+            SetAsync(Durability.Primary).Wait(TestContext.Current.CancellationToken);
             return status.Silos[0].Disk?.Trouble is not null;
         });
         GridNotPersistedException refused = await Assert.ThrowsAsync<GridNotPersistedException>(() => SetAsync(Durability.Persisted));
         Assert.Contains("disk", refused.Message);
-        await SetAsync(Durability.Replicated);
+        await Assert.ThrowsAsync<GridNotPersistedException>(() => SetAsync(Durability.Replicated));
+        await SetAsync(Durability.Primary);
 
         disk.Empty();
         await cluster.UntilAsync("the silo's data are on its disk again", DiskCluster.WaitLimit, static status => status.Silos[0].Disk is { Trouble: null, CopiesMissing: 0 });

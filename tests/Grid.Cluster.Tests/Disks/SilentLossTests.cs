@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Grid.Cluster.Tests.Disks;
 
-/// <summary>Tests that a silo reports the acknowledged writes that its full disk has cost.</summary>
+/// <summary>Tests that a silo reports the writes that it has acknowledged from memory and lost with its full disk.</summary>
 [Collection(FewProcesses.Name)]
 public sealed class SilentLossTests
 {
@@ -23,13 +23,13 @@ public sealed class SilentLossTests
         disk.Fill();
         await Until.AnswersAsync("the disk fails", async () =>
         {
-            await WriteAsync(Durability.Replicated);
+            await WriteAsync(Durability.Primary);
             return (await cluster.StatusAsync()).Silos[0].Disk?.Trouble is not null;
         });
 
         cluster.Silo(0).Terminate();
         Assert.Equal(ExitCode.Failed, await cluster.Silo(0).ExitAsync(Until.Limit));
-        Assert.Contains("acknowledged writes that are on no disk", cluster.Silo(0).Errors);
+        Assert.Contains("writes that are on no disk", cluster.Silo(0).Errors);
 
         disk.Empty();
         ChildProcess next = cluster.Silo(cluster.StartSilo(sameAs: 0));
@@ -42,7 +42,7 @@ public sealed class SilentLossTests
             Assert.Contains("best surviving copy", (await cluster.RunAsync("shard", "accept-loss", "all", "--yes")).Expect(0).Output);
         status = await cluster.UntilAsync("the loss is reported", Until.Limit, static now => now.Warnings.Any(IsLoss));
         long lost = written - status.Shards[0].Copies[0].Entries;
-        Assert.Contains($"At least {lost} acknowledged changes in 1 shards", status.Warnings.Single(IsLoss));
+        Assert.Contains($"At least {lost} changes in 1 shards", status.Warnings.Single(IsLoss));
         Assert.Contains("[writes.lost]", (await cluster.RunAsync("doctor")).Output);
         next.Terminate();
         Assert.Equal(ExitCode.Done, await next.ExitAsync(Until.Limit));
@@ -56,5 +56,5 @@ public sealed class SilentLossTests
 
     private static bool NeedsConsent(string warning) => warning.Contains("accept-loss all", StringComparison.Ordinal);
 
-    private static bool IsLoss(string warning) => warning.Contains("acknowledged changes", StringComparison.Ordinal);
+    private static bool IsLoss(string warning) => warning.Contains("no disk had them", StringComparison.Ordinal);
 }

@@ -54,11 +54,15 @@ internal sealed class GridProcesses : IAsyncDisposable
     /// <summary>Starts silos named silo-0, silo-1 and so on. The first one bootstraps the development cluster.</summary>
     public static Task<GridProcesses> StartAsync(string directory, int silos, params string[] overrides) => StartAsync(directory, silos, overrides, static _ => Task.CompletedTask);
 
+    /// <summary>Reserves the ports of a cluster without starting a silo.</summary>
+    public static GridProcesses Prepare(string directory, int silos, string[] overrides, string? binary = null) =>
+        new(directory, Math.Max(silos + 1, MinCapacity), overrides) { Binary = binary ?? GridBinary.Path };
+
     /// <summary>Starts silos and runs further setup. If the setup fails, all processes are stopped.</summary>
     public static async Task<GridProcesses> StartAsync(
         string directory, int silos, string[] overrides, Func<GridProcesses, Task> then, string? binary = null)
     {
-        GridProcesses cluster = new(directory, Math.Max(silos + 1, MinCapacity), overrides) { Binary = binary ?? GridBinary.Path };
+        GridProcesses cluster = Prepare(directory, silos, overrides, binary);
         try
         {
             for (int i = 0; i < silos; i++)

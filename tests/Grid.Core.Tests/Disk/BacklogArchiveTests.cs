@@ -244,6 +244,7 @@ public sealed class BacklogArchiveTests : IDisposable
             string value = new((char)('a' + _random.Below(26)), _random.Chance(0.02) ? Chunk + 1000 : _random.Below(Chunk / 4));
             Op set = Op.Set($"key{Log.EndOffset}", value);
             _rig.Do(set);
+            _rig.Written();
             _twin.Do(set);
         }
 
@@ -254,6 +255,8 @@ public sealed class BacklogArchiveTests : IDisposable
     private void Archive()
     {
         _rig.Persisted();
+        if (_rig.Writing is not null)
+            _rig.RecordLands();
         _archiver.Trim(_rig.Ms);
         while (_archiver.StoreNext())
         {

@@ -121,9 +121,9 @@ public sealed class DiskRecoveryTests
     [InlineData(false)]
     public void A_survivor_waits_for_a_whole_lease_and_is_listed_as_on_disk_only_if_it_is_flushed(bool isFlushed)
     {
-        PolledCopy survivor = Survivor(4, 13) with { IsFlushed = isFlushed };
+        PolledCopy survivor = Survivor(4, 13);
         TakeoverPlan plan = Decide(Record, Back(A, 4, 10), Back(B, 4, 12), Back(C, 4, 10), survivor);
-        ShardRecord next = plan.Adopt(Record, Guid.NewGuid(), TimeSpan.Zero);
+        ShardRecord next = plan.Adopt(Record, Guid.NewGuid(), TimeSpan.Zero, isFlushed);
         Assert.Equal([survivor.Name], next.InSync);
         Assert.Equal(isFlushed, next.OnDisk.Contains(survivor.Name));
         Assert.NotEqual(Record.Mark, next.Mark);

@@ -13,7 +13,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void A_persisted_write_waits_for_every_disk_the_primarys_own_too()
     {
-        PrimaryRig rig = WithDisks("b", "c");
+        PrimaryRig rig = PrimaryRig.WithDisks("b", "c");
         Ticket write = rig.Do(WriteDurability.Persisted, Op.Set("k"));
         long end = rig.Core.LogEnd;
         rig.Acknowledge("b", persisted: end);
@@ -33,12 +33,13 @@ public sealed class PrimaryPersistedTests
     }
 
     [Fact]
-    public void Other_writes_neither_wait_for_a_disk_nor_cause_a_flush()
+    public void Other_writes_neither_wait_for_a_flush_nor_cause_one()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         int asked = rig.PersistsAsked;
         Ticket replicated = rig.Do(Op.Set("k")), primary = rig.Do(WriteDurability.Primary, Op.Set("other")), read = rig.Do(WriteDurability.Persisted, Op.Get("none"));
         rig.Acknowledge("b");
+        rig.Written();
         Assert.All([replicated, primary, read], ticket => Assert.Equal(BatchStatus.Ok, ticket.Done.Status));
         Assert.Equal(asked, rig.PersistsAsked);
         Assert.DoesNotContain(rig.To("b"), item => item.Head.ShouldPersist);
@@ -47,7 +48,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void The_item_with_the_write_asks_the_replica_to_flush_and_those_behind_it_do_not()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         rig.Do(Op.Set("before"));
         rig.Do(WriteDurability.Persisted, Op.Set("k"));
         rig.Do(Op.Set("behind"));
@@ -58,7 +59,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void A_no_op_write_waits_until_the_data_it_read_is_on_disk()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         rig.Do(Op.Set("k"));
         rig.Acknowledge("b", persisted: rig.Core.LogEnd - 1);
         Ticket vain = rig.Do(WriteDurability.Persisted, Op.Set("k") with { Condition = WriteCondition.IfAbsent });
@@ -75,7 +76,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void Outside_a_turn_the_disk_releases_replies_unless_the_primary_is_about_to_leave()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         Ticket write = rig.Do(WriteDurability.Persisted, Op.Set("k"));
         rig.Acknowledge("b", persisted: rig.Core.LogEnd);
         Assert.True(write.IsWaiting);
@@ -89,7 +90,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void A_repeated_write_that_took_effect_keeps_the_promise()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         rig.Execute(Requests.Build([Op.Set("k")], number: 1, firstOperation: 1));
         rig.Acknowledge("b", persisted: rig.Core.LogEnd - 1);
         Ticket again = rig.Execute(Requests.Build([Op.Set("k")], WriteDurability.Persisted, number: 2, firstOperation: 1, repeats: true));
@@ -103,7 +104,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void A_persisted_write_is_rejected_before_it_is_applied_if_an_in_sync_copy_has_no_disk()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         long end = rig.Core.LogEnd;
         rig.Acknowledge("b", persisted: -1);
         Result refused = rig.Do(WriteDurability.Persisted, Op.Set("k")).Done.Only;
@@ -122,7 +123,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void One_that_exceeds_the_replica_timeout_is_indeterminate_and_the_next_is_rejected_until_the_disk_catches_up()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         Ticket write = rig.Do(WriteDurability.Persisted, Op.Set("k"));
         long late = rig.Core.LogEnd;
         rig.Persisted();
@@ -145,7 +146,7 @@ public sealed class PrimaryPersistedTests
     [InlineData(true, "the shard's record")]
     public void A_delay_that_no_disk_has_caused_is_not_blamed_on_a_disk(bool isRecordStuck, string cause)
     {
-        PrimaryRig rig = WithDisks("b", "c");
+        PrimaryRig rig = PrimaryRig.WithDisks("b", "c");
         string[] responsive = isRecordStuck ? ["b", "c", "d"] : ["b"];
         if (isRecordStuck)
         {
@@ -182,7 +183,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void The_record_lists_a_copy_as_on_disk_once_it_has_all_persisted_writes()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         Ticket write = rig.Do(WriteDurability.Persisted, Op.Set("k"));
         rig.Persisted();
         rig.Acknowledge("b", persisted: rig.Core.LogEnd);
@@ -206,19 +207,17 @@ public sealed class PrimaryPersistedTests
     }
 
     [Fact]
-    public void A_disk_that_fails_or_falls_far_behind_is_taken_out_of_the_record()
+    public void A_disk_that_fails_is_taken_out_of_the_record_unless_it_is_the_last_one()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         rig.Acknowledge("b", persisted: -1);
         rig.Wait(50);
         Assert.Equal(["a"], rig.Writing!.OnDisk.Select(copy => copy.Silo));
         rig.RecordLands();
 
-        rig.Do(Op.Set("k"));
-        rig.Acknowledge("b", persisted: -1);
-        for (int i = 0; i < 12 && rig.Writing is null; i++)
-            rig.Wait(1000, "b");
-        Assert.Empty(rig.Writing!.OnDisk);
+        rig.Persisted(-1);
+        rig.Wait(12_000, "b");
+        Assert.Null(rig.Writing);
     }
 
     [Fact]
@@ -234,7 +233,7 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void The_end_of_the_term_leaves_a_waiting_write_unknown()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         Ticket write = rig.Do(WriteDurability.Persisted, Op.Set("k"));
         rig.Core.StepDown("over");
         Assert.Equal(BatchStatus.Indeterminate, write.Done.Status);
@@ -243,30 +242,12 @@ public sealed class PrimaryPersistedTests
     [Fact]
     public void A_copy_that_came_back_from_disk_keeps_its_data_until_the_record_has_forgotten_it()
     {
-        PrimaryRig rig = WithDisks("b");
+        PrimaryRig rig = PrimaryRig.WithDisks("b");
         CopyName former = rig.CopyOn("b"), back = new("b2", former.CopyId);
         rig.SilosAre("a", "b2", "c");
         rig.Attach("b2", change: request => request with { Copy = back, LogEnd = 0, Applied = 0, History = [], Complete = false });
         Assert.Equal(LinkPhase.Leaving, rig.Core.Links.Single().Phase);
         rig.RecordLands();
         Assert.Equal(LinkPhase.Waiting, rig.Core.Links.Single().Phase);
-    }
-
-    /// <summary>Returns a rig whose members all have everything on disk and are recorded as such.</summary>
-    private static PrimaryRig WithDisks(params string[] silos)
-    {
-        PrimaryRig rig = new(new PrimaryOptions { Replicas = 3 });
-        rig.Persisted();
-        foreach (string silo in silos)
-        {
-            rig.Attach(silo);
-            rig.Acknowledge(silo, persisted: rig.Core.LogEnd);
-            while (rig.Writing is not null)
-                rig.RecordLands();
-        }
-
-        Assert.Equal(rig.Core.Record.InSync, rig.Core.Record.OnDisk);
-        Assert.Null(rig.Writing);
-        return rig;
     }
 }

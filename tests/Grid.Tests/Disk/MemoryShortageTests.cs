@@ -81,7 +81,7 @@ public sealed class MemoryShortageTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void The_last_copy_stays_recoverable_and_holds_back_writes_only_if_its_journal_fails_for_lack_of_memory(bool isStarved)
+    public void The_last_copy_stays_recoverable_and_accepts_deletes_only_if_its_journal_fails_for_lack_of_memory(bool isStarved)
     {
         PrimaryRig primary = _rig.Primary;
         primary.Do(Op.Set("k"), Op.Set("spare"));
@@ -93,14 +93,17 @@ public sealed class MemoryShortageTests
         primary.Persisted(-1);
         Ticket write = primary.Do(Op.Set("k", "w"));
         Wait(3 * primary.Options.DiskLagMsMax);
-        Assert.Equal(isStarved ? 1 : 0, primary.Core.Record.OnDisk.Length);
-        Assert.Equal(isStarved ? OperationStatus.Overloaded : OperationStatus.Ok, write.Done.Only.Status);
-        Assert.Equal(OperationStatus.Ok, primary.Do(Op.Delete("spare")).Done.Only.Status);
+        Assert.Single(primary.Core.Record.OnDisk);
+        Assert.Equal(isStarved ? OperationStatus.Overloaded : OperationStatus.NotOnDisk, write.Done.Only.Status);
+        Ticket delete = primary.Do(Op.Delete("spare"));
+        Assert.Equal(isStarved ? 1 : 2, primary.Copy.Store.Entries);
 
-        write = primary.Do(Op.Set("k", "x"));
         primary.Copy.IsJournalStarved = false;
         primary.Persisted();
         Wait(100);
+        Assert.Equal(isStarved ? OperationStatus.Ok : OperationStatus.NotOnDisk, delete.Done.Only.Status);
+        write = primary.Do(Op.Set("k", "x"));
+        primary.Written();
         Assert.Equal(OperationStatus.Ok, write.Done.Only.Status);
         Assert.Single(primary.Core.Record.OnDisk);
 

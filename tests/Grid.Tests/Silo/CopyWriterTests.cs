@@ -118,7 +118,7 @@ public sealed class CopyWriterTests : IDisposable
         Assert.True(SpinWait.SpinUntil(() => copy.Persisted == 1, TimeSpan.FromMinutes(2)));
         AppendSet(1000);
         _writer.KeepUp(hosted);
-        Assert.False(hosted.IsAwaitingDisk);
+        Assert.Equal(JournalRequest.None, hosted.TakeRequest());
         AppendSet(40_000);
         _writer.KeepUp(hosted);
         Assert.True(SpinWait.SpinUntil(() => copy.Persisted == 3, TimeSpan.FromMinutes(2)));
@@ -151,6 +151,37 @@ public sealed class CopyWriterTests : IDisposable
         _writer.End();
 
         void AwaitDisk(long offset) => Assert.True(SpinWait.SpinUntil(() => all.All(hosted => hosted.Copy.Persisted == offset), TimeSpan.FromMinutes(2)));
+    }
+
+    [Fact]
+    public void Appends_continue_while_a_flush_is_stalled()
+    {
+        HostedCopy hosted = _host.GetOrCreate(Shard);
+        ShardCopy copy = hosted.Use(Fill);
+        using CopyJournal journal = Open();
+        _writer.Start(journal);
+        Assert.True(SpinWait.SpinUntil(() => copy.Persisted == 1, TimeSpan.FromMinutes(2)));
+        using ManualResetEventSlim stalled = new(), works = new();
+        _folder.Before = call =>
+        {
+            if (!call.StartsWith("flush", StringComparison.Ordinal))
+                return;
+            stalled.Set();
+            works.Wait();
+        };
+
+        AppendBarrier();
+        _writer.Persist(hosted);
+        Assert.True(stalled.Wait(TimeSpan.FromMinutes(2), TestContext.Current.CancellationToken));
+        AppendBarrier();
+        _writer.Append(hosted);
+        bool isWritten = SpinWait.SpinUntil(() => hosted.Use(static copy => copy.Written) == 3, TimeSpan.FromMinutes(2));
+        long persisted = copy.Persisted;
+        works.Set();
+        _writer.End();
+        Assert.Equal((true, 1, 3), (isWritten, persisted, copy.Persisted));
+
+        void AppendBarrier() => hosted.Use(static copy => copy.Log.Commit(Mutation.WriteBarrier(copy.Log.Reserve(3, Mutation.LengthMax(0, 0)))));
     }
 
     [Fact]

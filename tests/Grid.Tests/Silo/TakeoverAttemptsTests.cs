@@ -36,7 +36,8 @@ public sealed class TakeoverAttemptsTests : IDisposable
 
         // Only this silo is alive, and it polls itself without a call.
         ShardPolls polls = new(_services.Records, bootstrap, null!, membership, _host, _services.Options, NullLogger<ShardPolls>.Instance);
-        CopyTakeover takeover = new(_host, _services.Records, polls, membership, null!, new GridSettings(_services.Options), null!, TimeProvider.System);
+        GridSettings settings = new(_services.Options);
+        CopyTakeover takeover = new(_host, _services.Records, polls, membership, null!, settings, null!, null!, TimeProvider.System);
         _attempts = new TakeoverAttempts(
             Shard, takeover, _services.Reports, Begin, () => Task.FromResult(_moves++), TimeProvider.System, _siloEnds.Token)
         {

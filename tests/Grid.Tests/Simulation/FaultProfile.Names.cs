@@ -20,6 +20,12 @@ internal static partial class FaultProfile
     /// <summary>Silos lose power, and their disks are slow, have outages and corrupt data.</summary>
     public const string BadDisks = "BadDisks";
 
+    /// <summary>Transactions cross shards while processes are killed, often all at once, and disks are slow or full.</summary>
+    public const string Kills = "Kills";
+
+    /// <summary>As <see cref="Kills"/>, but silos also lose power and flushes fail.</summary>
+    public const string Crashes = "Crashes";
+
     /// <inheritdoc cref="Congestion.CongestionScenario"/>
     public const string LimitedBandwidth = "LimitedBandwidth";
 

@@ -169,6 +169,9 @@ internal static partial class FaultProfile
         NemesisMs = plan.NemesisMs == 0 ? 0 : plan.NemesisMs + 200,
     };
 
+    private static SimPlan FullCrashes(SimPlan plan) =>
+        AcrossShards(PowerLosses(plan)) with { DiskSlow = 0.02, DiskBreaks = 0.005, HandOverMs = 700, PlacementChangeMs = 900 };
+
     private static SimPlan Impairments(SimPlan plan) => plan with
     {
         Faults = [Fault.Delay, Fault.PacketLoss, Fault.Stutter, Fault.Demotion, Fault.Demotion, Fault.HandOver, Fault.Crash, Fault.Cut],

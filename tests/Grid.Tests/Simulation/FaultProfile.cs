@@ -20,7 +20,7 @@ internal static partial class FaultProfile
         Placements, Losses, Founding, Power, BadDisks, Quiet, Pauses, Callers, Busy, Deltas, Transactions, TransactionFailovers,
         PersistedTransactions, TransactionLosses, RedisPort, FrameTakeovers, MixedLanes, MixedVersions, SlowShard, WriteBehind, WriteThrough,
         PersistedWriteBehind, PersistedWriteThrough, SlowSilos, PersistedSlowSilos, DemotedReplica, RedisChains,
-        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth, ReplicaReads, LeasedCaches,
+        BusyJoin, LargeKey, BusyDrain, Survivor, LimitedBandwidth, ReplicaReads, LeasedCaches, Kills, Crashes,
     ];
 
     /// <summary>Limits so small that most entries are evicted soon.</summary>
@@ -234,6 +234,9 @@ internal static partial class FaultProfile
         ([TransactionFailovers, "ValidatesUncommitted", "PromisesWithoutLease", "ForgetsWriteLocks", "TimesOutLocks", "ForgetsReadLocks"],
             plan => AcrossShards(Failovers(plan)) with { HandOverMs = 500 }),
         ([PersistedTransactions, "PromisesWithoutDisks"], plan => AcrossShards(PowerLosses(plan))),
+        ([Kills, "AnswersUnwritten", "SkipsJournalForDecisions", "TrustsUnlistedDisk", "DropsOnlyWriter", "TakesOverUnflushed",
+            "ListsUnflushedCopy", "IgnoresProposedDisks", "ForgetsEarlierWrites"], plan => FullCrashes(plan) with { KillShare = 1 }),
+        ([Crashes, "PromisesUnflushed", "ValidatesUnflushed", "DropsOnlyFlusher"], plan => FullCrashes(plan) with { KillShare = 0.3 }),
         ([TransactionLosses], plan => AcrossShards(AfterLosses(plan))),
         ([
             RedisPort, "PortIgnoresSharedKeys", "PushOvertakesWrites", "ExecIgnoresWatch", "DropsUnwantedPop", "InvitesRetryOfUnknownWrite",

@@ -121,8 +121,11 @@ internal sealed class ListWorkload(World world, SimClient client)
             isWrite ? OperationKind.WriteCommand : OperationKind.ReadCommand,
             ListHistory.Keyspace,
             steps[0].Key,
-            isWrite ? options with { Durability = world.Plan.FlushMs > 0 ? Durability.Persisted : Durability.Replicated } : options);
+            isWrite ? options with { Durability = WriteDurability } : options);
         world.Lists.Add(call, steps);
         return call;
     }
+
+    /// <summary>The weakest durability that the plan's faults cannot undo.</summary>
+    private Durability WriteDurability => world.Plan is { FlushMs: > 0, KillShare: < 1 } ? Durability.Persisted : Durability.Replicated;
 }

@@ -74,7 +74,7 @@ internal sealed partial class Nemesis
         world.After(3500L * timeoutMs, null, world.Heal);
     }
 
-    /// <summary>Cuts the power of some silos, often all. No copy is spared, because data on disk is recovered.</summary>
+    /// <summary>Kills some silos, often all, or cuts their power. No copy is spared, because data on disk is recovered.</summary>
     private void LosePower()
     {
         if (world.Doomed.Count > 0)
@@ -82,11 +82,12 @@ internal sealed partial class Nemesis
         SimSilo[] running = [.. world.Silos.Where(silo => silo.Up)];
         int count = _random.Chance(0.5) ? running.Length : _random.Between(1, Math.Max(1, running.Length));
         int from = _random.Below(Math.Max(1, running.Length)), withinUs = _random.Chance(0.5) ? 1 : 300_000;
-        world.Count(count == running.Length ? "PowerLostByAll" : "PowerLostBySome");
+        bool losesPower = !_random.Chance(world.Plan.KillShare);
+        world.Count($"{(losesPower ? "PowerLostBy" : "Killed")}{(count == running.Length ? "All" : "Some")}");
         for (int i = 0; i < count; i++)
         {
             SimSilo victim = running[(from + i) % running.Length];
-            world.After(_random.Below(withinUs), null, () => world.LosePower(victim));
+            world.After(_random.Below(withinUs), null, () => world.Reset(victim, losesPower));
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed partial class Oracle
             return;
         world.Count("Persisted");
         LogPosition at = new(term.EpochAt(newest), newest);
-        foreach (ShardRecord record in world.Store.MayLand(shard).Append(world.Store.Current(shard)).Where(record => record.Epoch == term.Epoch))
+        foreach (ShardRecord record in RecordsOf(term))
         {
             Require(record.OnDisk.Length > 0 || world.Plan.DiskBreaks > 0, $"14: {call} is acknowledged as persisted at {at}, and by {record} nobody will look for it on any disk");
             foreach (CopyName member in record.OnDisk)
@@ -114,6 +114,7 @@ internal sealed partial class Oracle
         }
 
         CheckAge(before, copy);
+        CheckPromises(copy, after);
         world.Count("Restored");
         if (copy.Holds(_committed))
             return;
@@ -124,6 +125,7 @@ internal sealed partial class Oracle
             _acknowledged = _committed;
         _rollbacks.Add((after.Epoch, common));
         _acknowledgements.RemoveAll(one => !copy.Holds(one.Acknowledged));
+        _commits.RemoveAll(one => one.Committed.Offset > common);
         world.Count("Setback");
         NoteCommit();
     }

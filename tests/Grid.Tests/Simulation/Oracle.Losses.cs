@@ -34,6 +34,8 @@ internal sealed partial class Oracle
         _committed = known == 0 ? default : new LogPosition(copy!.History.EpochAt(known), known);
         _acknowledged = _committed;
         _persisted = default;
+        _written = default;
+        _flushed = default;
         NoteCommit();
     }
 

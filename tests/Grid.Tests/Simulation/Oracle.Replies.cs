@@ -60,8 +60,8 @@ internal sealed partial class Oracle
             world.Count("Deferred");
         Require(results.Count == call.Operations.Count, $"10: {results.Count} results for {call}");
 
-        // An operation behind an overdue lock is also rejected at once, and so is a persisted write that an in-sync copy would hold up.
-        bool awaitsCopy = call.Header.Durability == WriteDurability.Persisted
+        // An operation behind an overdue lock is also rejected at once, and so is a write that the disk of an in-sync copy would hold up.
+        bool awaitsCopy = world.Plan.FlushMs > 0
             && results is [{ Value: { } reason }] && reason.Contains("in-sync copy", StringComparison.Ordinal);
 
         // So is a transaction that needs a shard which has not responded to earlier ones.
@@ -148,6 +148,9 @@ internal sealed partial class Oracle
     public List<KeyWrite> CommittedWrites() =>
         _committed.Epoch == 0 ? [] : _terms[_committed.Epoch].Model.Writes.FindAll(write => write.Offset <= _committed.Offset);
 
+    private bool IsDecision(Term term, LogPosition at) =>
+        world.Plan.FlushMs > 0 && term.Model.Transactions.Decisions.Values.Any(decision => decision.At == at);
+
     private void CheckResult(Term term, WireBatch call, WireOperation operation, WireResult result, long committed)
     {
         if (result.Version == 0)
@@ -156,8 +159,10 @@ internal sealed partial class Oracle
         Require(term.Holds(at), $"9: the reply to {call} shows version {at}, which is no part of epoch {term.Epoch}");
         bool isWrite = operation.Kind is OperationKind.Set or OperationKind.Increment or OperationKind.Expire or OperationKind.WriteCommand
             && result.Status == OperationStatus.Ok;
-        if (isWrite && call.Header.Durability == WriteDurability.Primary)
+        if (isWrite && call.Header.Durability == WriteDurability.Primary && !IsDecision(term, at))
             return;
+        if (isWrite && (operation.Kind != OperationKind.WriteCommand || result.Number != 0))
+            NoteWritten(term, at);
         Require(at.Offset <= committed, $"9: the reply to {call} shows version {at}, only {committed} is committed");
         TrueMutation written = _truth[at];
         if (operation.Kind == OperationKind.Get)

@@ -23,12 +23,14 @@ internal sealed partial class Oracle
         Term term = _terms[primary.Core.Epoch];
         TransactionModel log = term.Model.Transactions;
         (TransactionMessageKind kind, TransactionId id, ulong version) = (message.Kind, message.Id, message.Argument);
+        if (kind == TransactionMessageKind.Validate && message.Flags.HasFlag(TransactionFlags.Exclusive))
+            world.Oracles[receiver]._validating.TryAdd(id, world.Oracles[receiver]._committed);
         switch (kind)
         {
             case TransactionMessageKind.Vote:
                 ModelPrepare? prepare = log.Prepares.GetValueOrDefault(version);
                 Require(prepare?.Id == id, $"T1: it votes for {id} without a prepare record");
-                RequireDurable(prepare!.At.Offset, prepare.IsPersisted && !message.Flags.HasFlag(TransactionFlags.Degraded));
+                RequireDurable(prepare!.At.Offset, prepare.IsPersisted, needsDisk: !message.Flags.HasFlag(TransactionFlags.Degraded));
                 break;
             case TransactionMessageKind.Commit:
                 Require(log.Decisions.TryGetValue(id, out (LogPosition At, DecisionRecord Record) decision), $"T4: it commits {id} without a decision");
@@ -44,13 +46,18 @@ internal sealed partial class Oracle
                 break;
             case TransactionMessageKind.Validated:
                 Require(primary.Core.HoldsLease(primary.Now), $"T3: it validates {id} without a lease");
+                if (_validating.Remove(id, out LogPosition read) && read.Offset > 0 && term.Holds(read))
+                    NoteFlushed(term, read, $"{kind} of {id}");
                 break;
         }
 
-        void RequireDurable(long offset, bool isPersisted)
+        void RequireDurable(long offset, bool isPersisted, bool needsDisk = true)
         {
             Require(offset <= term.Committed, $"T3: {kind} of {id} depends on {offset}, only {term.Committed} is committed");
+            if (!needsDisk)
+                return;
             LogPosition at = new(term.EpochAt(offset), offset);
+            NoteFlushed(term, at, $"{kind} of {id}");
             if (isPersisted && world.Plan.DiskBreaks == 0 && world.Store.Current(shard) is var record && record.Epoch == term.Epoch)
                 Require(record.OnDisk.All(copy => IsOnDisk(copy, at)), $"T3: {kind} of {id} depends on {at}, which is not on every disk of {record}");
         }
@@ -66,19 +73,19 @@ internal sealed partial class Oracle
             bool isCommitted = home.CommittedModel.Transactions.Decisions.GetValueOrDefault(prepare.Id).Record.Parts?.Contains(new PreparedPart(shard, version)) == true;
             world.Count(prepare.IsApplied ? "PartApplied" : "PartAborted");
             Require(
-                prepare.IsApplied == isCommitted || MayHaveLost(prepare.IsPersisted) || home.MayHaveLost(prepare.IsPersisted),
+                prepare.IsApplied == isCommitted || MayHaveTorn(prepare.IsPersisted) || home.MayHaveTorn(prepare.IsPersisted),
                 $"T4: its part of {prepare.Id} at {prepare.At} is {(prepare.IsApplied ? "applied without a decision" : "aborted despite the decision")}");
         }
 
         foreach ((TransactionId id, (_, DecisionRecord decision)) in log.Decisions)
         {
-            foreach (PreparedPart part in decision.Parts.Where(part => !world.Oracles[part.Shard].MayHaveLost(decision.IsPersisted)))
+            foreach (PreparedPart part in decision.Parts.Where(part => !world.Oracles[part.Shard].MayHaveTorn(decision.IsPersisted)))
                 Require(world.Oracles[part.Shard].CommittedModel.Transactions.Prepares.ContainsKey(part.Version), $"T4: shard {part.Shard} has lost its part of {id}");
         }
     }
 
-    /// <summary>Returns whether the shard may have lost a write that it had acknowledged with the given durability.</summary>
-    public bool MayHaveLost(bool isPersisted) => isPersisted ? Losses > 0 : HasHoles;
+    /// <summary>Only an accepted loss can tear a transaction, or the corruption of the one disk that had a part of it.</summary>
+    private bool MayHaveTorn(bool isPersisted) => Losses > 0 || (!isPersisted && Rollbacks > 0 && world.Plan.DiskCorruption > 0);
 
     /// <summary>Returns whether a refusal names an unavailable shard from which the primary has really heard nothing.</summary>
     private static bool BlamesSilentShard(SimPrimary primary, string reason) =>

@@ -92,6 +92,7 @@ internal sealed partial class Oracle(World world, int shard)
     private void CheckRecord(ShardRecord record, string what)
     {
         CheckDisks(record, what);
+        CheckPromises(record, what);
         foreach (CopyName name in record.InSync)
         {
             if (Named(name) is not { } copy)

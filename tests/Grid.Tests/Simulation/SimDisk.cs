@@ -11,6 +11,9 @@ internal sealed class SimDisk
 {
     private readonly SortedDictionary<int, KeptCopy> _kept = [];
 
+    /// <summary>The copies that the operating system has, as far as they differ from those on disk.</summary>
+    public SortedDictionary<int, KeptCopy> Unflushed { get; } = [];
+
     /// <summary>When each incarnation of the silo ended.</summary>
     public Dictionary<string, long> EndedAtMs { get; } = [];
 
@@ -19,6 +22,10 @@ internal sealed class SimDisk
     public KeptCopy? Find(int shard) => _kept.GetValueOrDefault(shard);
 
     public KeptCopy? Find(int shard, Guid copyId) => Find(shard) is { } kept && kept.CopyId == copyId ? kept : null;
+
+    /// <summary>Returns the copy that the next process finds if the operating system survives.</summary>
+    public KeptCopy? FindWritten(int shard, Guid copyId) =>
+        (Unflushed.GetValueOrDefault(shard) ?? Find(shard)) is { } written && written.CopyId == copyId ? written : null;
 
     public void Put(KeptCopy copy) => _kept[copy.Shard] = copy;
 
@@ -31,7 +38,11 @@ internal sealed class SimDisk
         Put(left);
     }
 
-    public void Remove(int shard) => _kept.Remove(shard);
+    public void Remove(int shard)
+    {
+        _kept.Remove(shard);
+        Unflushed.Remove(shard);
+    }
 }
 
 /// <summary>The state of a copy on disk.</summary>

@@ -114,6 +114,11 @@ internal sealed record SimPlan
     /// <summary>The interval between power losses of some or all silos, in milliseconds; 0 for none.</summary>
     public int PowerMs { get; init; }
 
+    /// <summary>
+    /// The fraction of those losses that only kill the processes, and of disk outages that are full disks. Both keep unflushed writes.
+    /// </summary>
+    public double KillShare { get; init; }
+
     /// <summary>The fraction of disk writes that are slow.</summary>
     public double DiskSlow { get; init; }
 

@@ -110,7 +110,9 @@ internal sealed partial class SimPrimary
         }
     }
 
-    void IPrimaryOutput.Persist() => Silo.Disk?.Persist();
+    void IPrimaryOutput.Persist() => Silo.Disk?.Persist(_slot.Shard);
+
+    void IPrimaryOutput.Append() => Silo.Disk?.Append(_slot.Shard);
 
     void IPrimaryOutput.RequestSync(long request) => Silo.Places.Request(this, request);
 

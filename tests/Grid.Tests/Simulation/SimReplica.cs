@@ -189,7 +189,7 @@ internal sealed partial class SimReplica : IReplicaOutput
 
     bool IReplicaOutput.AreReadsWanted(Instant now) => true;
 
-    void IReplicaOutput.Persist() => Silo.Disk?.Persist();
+    void IReplicaOutput.Persist() => Silo.Disk?.Persist(_slot.Shard);
 
     ShardCopy IReplicaOutput.MakeCopy(Guid copyId)
     {

@@ -234,20 +234,24 @@ internal sealed class SimSilo
         }
     }
 
-    public void Stop()
+    public void Stop(bool losesPower = false)
     {
         World.Count("ReplicaRead", Front.Replicas.Answered);
         World.Count("ReplicaReadDeclined", Front.Replicas.Declined);
         Up = false;
-        Disk?.Stop();
+        Disk?.Stop(losesPower);
         Pairs?.Sender.Dispose();
         foreach (Slot slot in _slots)
             slot.Drop();
     }
 
     /// <summary>Creates an empty copy, which is persistent if the silo has a disk.</summary>
-    public ShardCopy MakeCopy(int shard, Guid id) =>
-        new(shard, new CopyName(Name, id), World.Pages) { Persisted = Disk is null ? -1 : 0, SessionBudget = _sessions };
+    public ShardCopy MakeCopy(int shard, Guid id) => new(shard, new CopyName(Name, id), World.Pages)
+    {
+        HasDataDirectory = Disk is not null,
+        Persisted = Disk is null ? -1 : 0,
+        SessionBudget = _sessions,
+    };
 
     private Slot AddSlot(int shard)
     {

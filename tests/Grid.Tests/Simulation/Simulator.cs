@@ -141,7 +141,7 @@ internal static class Simulator
         Expect(world, "T8: not all transactions finish", () => IsSettled(world));
         foreach (Oracle oracle in world.Oracles)
             oracle.CheckOutcomes();
-        if (!world.Oracles.Any(static oracle => oracle.MayHaveLost(isPersisted: true)))
+        if (!world.Oracles.Any(static oracle => oracle.Losses > 0))
             world.Lists.Check();
     }
 

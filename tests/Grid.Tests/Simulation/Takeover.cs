@@ -11,6 +11,8 @@ namespace Grid.Tests.Simulation;
 /// </summary>
 internal sealed class Takeover(Slot slot, Action over)
 {
+    private const int MaxFlushMs = 1000;
+
     private readonly World _world = slot.Silo.World;
     private readonly List<PolledCopy> _polled = [];
     private bool _decided;
@@ -57,7 +59,6 @@ internal sealed class Takeover(Slot slot, Action over)
             {
                 RestoredFrom = copy.RestoredFrom,
                 Lineage = copy.Lineage,
-                IsFlushed = copy.Persisted >= copy.Log.EndOffset,
             };
     }
 
@@ -169,10 +170,26 @@ internal sealed class Takeover(Slot slot, Action over)
             copy.Observe(plan.Epoch, 0);
         slot.Retire();
         long epoch = _world.Plan.Broken.HasFlag(RuntimeBug.ReusesEpoch) ? Math.Max(record.Epoch, copy.History.LastEpoch + 1) : plan.Epoch;
-        ShardRecord next = (plan with { Epoch = epoch }).Adopt(record, _world.Random.NextGuid(), TimeSpan.FromMilliseconds(_world.NowMs));
         if (plan.Survivor is not null)
             _world.Count("SurvivorAdopted");
-        Write(record, next, copy, token, plan);
+        long end = copy.Log.EndOffset;
+        long flushesUntilMs = _world.NowMs + MaxFlushMs;
+        if (plan.NeedsFlush(record))
+            slot.Silo.Disk?.Persist(slot.Shard);
+        WriteWhenFlushed();
+
+        void WriteWhenFlushed()
+        {
+            if (plan.NeedsFlush(record) && copy.Persisted >= 0 && copy.Persisted < end && _world.NowMs < flushesUntilMs)
+            {
+                _world.After(2000, slot.Silo, WriteWhenFlushed);
+                return;
+            }
+
+            TimeSpan age = TimeSpan.FromMilliseconds(_world.NowMs);
+            ShardRecord next = (plan with { Epoch = epoch }).Adopt(record, _world.Random.NextGuid(), age, isFlushed: copy.Persisted >= end);
+            Write(record, next, copy, token, plan);
+        }
     }
 
     private void Write(ShardRecord before, ShardRecord proposed, ShardCopy copy, long token, TakeoverPlan plan)

@@ -25,6 +25,9 @@ public enum CrashedParty
 
     /// <summary>All silos lose power during a persisted transaction.</summary>
     AllSilos,
+
+    /// <summary>All processes are killed during a transaction with the default durability.</summary>
+    AllProcesses,
 }
 
 /// <summary>
@@ -53,7 +56,8 @@ internal sealed class TransactionCrash(CrashedParty party, int step)
         TightClient = 0,
         DiskFails = 0,
         SendingFails = 0,
-        FlushMs = party == CrashedParty.AllSilos ? 200 : 0,
+        FlushMs = party is CrashedParty.AllSilos or CrashedParty.AllProcesses ? 200 : 0,
+        KillShare = party == CrashedParty.AllProcesses ? 1 : 0,
         Primary = plan.Primary with
         {
             Replicas = 1,
@@ -130,8 +134,8 @@ internal sealed class TransactionCrash(CrashedParty party, int step)
         world.Note($"failure of {party} after {step} steps");
         switch (party)
         {
-            case CrashedParty.AllSilos:
-                world.Silos.ToList().ForEach(world.LosePower);
+            case CrashedParty.AllSilos or CrashedParty.AllProcesses:
+                world.Silos.ToList().ForEach(silo => world.Reset(silo, losesPower: party == CrashedParty.AllSilos));
                 break;
             case CrashedParty.DeposedHome or CrashedParty.DeposedParticipant:
                 SimSilo deposed = world.Silos[party - CrashedParty.DeposedHome];

@@ -8,6 +8,7 @@ namespace Grid.Tests.Simulation;
 public sealed class TransactionSimulationTests(ITestOutputHelper output)
 {
     private const int RandomSeeds = 5;
+    private const int CrashSeeds = 20;
 
     /// <summary>Fewer steps would mean that the test no longer sees the protocol's progress.</summary>
     private const int MinSteps = 15;
@@ -45,5 +46,14 @@ public sealed class TransactionSimulationTests(ITestOutputHelper output)
     {
         SeedRun run = SeedRun.Pass(output, RandomSeeds, plan => FaultProfile.For(profile, plan));
         run.Expect(timesPerSeed: 0.5, [.. events, "PartApplied"]);
+    }
+
+    [Theory]
+    [InlineData(FaultProfile.Kills, "KilledAll")]
+    [InlineData(FaultProfile.Crashes, "PowerLostByAll")]
+    public void A_crash_of_all_silos_tears_no_transaction_and_a_kill_loses_no_write(string profile, string crash)
+    {
+        SeedRun run = SeedRun.Pass(output, CrashSeeds, plan => FaultProfile.For(profile, plan));
+        run.Expect(timesPerSeed: 0.5, crash, "Restored", "PartApplied", "Written", "Flushed");
     }
 }

@@ -69,12 +69,14 @@ internal sealed partial class World
     }
 
     /// <summary>Ends a silo's process immediately. The other silos detect it later.</summary>
-    public void Crash(SimSilo silo, bool restart = true)
+    public void Crash(SimSilo silo, bool restart = true, bool losesPower = false)
     {
         if (!silo.Up)
             return;
-        Note($"{silo.Name} crashes");
-        silo.Stop();
+        Note($"{silo.Name} {(losesPower ? "loses power" : "crashes")}");
+        for (int shard = 0; losesPower && shard < Plan.Shards; shard++)
+            Oracles[shard].OnPowerLost();
+        silo.Stop(losesPower);
         Zombies.Remove(silo);
         Running.Remove(silo);
         foreach (Slot slot in silo.Slots)
@@ -90,11 +92,11 @@ internal sealed partial class World
             After(Faults.Between(300, 2500) * 1000L, null, () => Rejoin(silo));
     }
 
-    /// <summary>Cuts a machine's power, regardless of its silo's membership state, and restarts it.</summary>
-    public void LosePower(SimSilo silo)
+    /// <summary>Kills a silo or cuts its machine's power, regardless of its membership state, and restarts it.</summary>
+    public void Reset(SimSilo silo, bool losesPower)
     {
         bool isAbandoned = silo.Up && silo.DeclaredDead;
-        Crash(silo);
+        Crash(silo, losesPower: losesPower);
         if (isAbandoned)
             After(Faults.Between(300, 2500) * 1000L, null, () => Rejoin(silo));
     }

@@ -110,6 +110,9 @@ internal sealed partial class World
     /// <summary>Returns a silo's disk, which outlives its process.</summary>
     public SimDisk DiskOf(int silo) => _disks[silo];
 
+    /// <summary>Whether a disk has dropped data that it had accepted, which voids the promise for killed processes.</summary>
+    public bool HasFailedFlush { get; set; }
+
     /// <summary>Returns the disk of the silo that held a copy.</summary>
     public SimDisk DiskOf(CopyName copy) => _disks[int.Parse(copy.Silo.AsSpan(1, copy.Silo.IndexOf('#') - 1), CultureInfo.InvariantCulture)];
 

@@ -33,6 +33,9 @@ internal sealed class SimFolder : IDiskFolder
     /// <summary>The probability that a call fails.</summary>
     public double FailureChance { get; set; }
 
+    /// <summary>The number of flushes and renames that have failed by chance.</summary>
+    public int FailedFlushes { get; private set; }
+
     /// <summary>The capacity in bytes.</summary>
     public long BytesMax { get; set; } = long.MaxValue;
 
@@ -163,8 +166,11 @@ internal sealed class SimFolder : IDiskFolder
             throw new PowerLostException();
         }
 
-        if (_random.Chance(FailureChance))
-            throw new IOException($"The disk fails to {what}.");
+        if (!_random.Chance(FailureChance))
+            return;
+        if (what.StartsWith("flush", StringComparison.Ordinal) || what.StartsWith("rename", StringComparison.Ordinal))
+            FailedFlushes++;
+        throw new IOException($"The disk fails to {what}.");
     }
 
     private sealed class SimFile

@@ -30,17 +30,14 @@ internal sealed partial class BatchExecutor
             return;
         }
 
-        if (run.Durability == WriteDurability.Persisted)
+        if (run.DiskProblem is { } reason)
         {
-            if (run.DiskProblem is { } reason)
-            {
-                run.AnswerNotOnDisk(reason);
-                return;
-            }
-
-            run.NeedsDisks = true;
+            run.AnswerNotOnDisk(reason);
+            return;
         }
 
+        run.NeedsDisks |= run.Durability == WriteDurability.Persisted;
+        run.NeedsJournal |= run.Durability != WriteDurability.Primary;
         if (operation.Kind == OperationKind.WriteCommand)
         {
             Commands.Execute(ref run, keyspace, operation);

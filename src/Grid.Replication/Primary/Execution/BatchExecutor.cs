@@ -155,8 +155,8 @@ internal sealed partial class BatchExecutor
         (PooledBuffer reply, Instant now) = (run.Reply, run.Now);
         if (header.FirstOperation != 0)
             run.Session = _term.Copy.Sessions.Find(header.Client);
-        if (header.Durability == WriteDurability.Persisted)
-            run.DiskProblem = _replies.WhyNotPersisted();
+        if (header.Durability != WriteDurability.Primary)
+            run.DiskProblem = header.Durability == WriteDurability.Persisted ? _replies.WhyNotPersisted() : _term.WriteGate.FindObstacle();
         FixRouting(ref run);
         OperationRun alike = default;
         try
@@ -225,6 +225,8 @@ internal sealed partial class BatchExecutor
         PendingReply pending = new(token, reply, run.MayBeApplied, needsReplicas, needsLease) { ReadersNeed = mayBeMissed ? _term.LogEnd : 0 };
         if (run.NeedsDisks)
             _replies.ReplyWhenPersisted(pending, run.Observed, now);
+        else if (needsReplicas || run.NeedsJournal)
+            _replies.ReplyWhenCommitted(_term.WriteGate.Request(pending, now), run.Observed, now);
         else
             _replies.ReplyWhenCommitted(pending, run.Observed, now);
     }

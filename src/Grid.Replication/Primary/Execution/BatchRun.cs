@@ -56,7 +56,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
     /// <summary>Whether the current operation found an expired entry and had no memory to delete it.</summary>
     public bool HidesExpired;
 
-    /// <summary>The reason why a persisted batch cannot be accepted, if any.</summary>
+    /// <summary>The reason why the disks cannot take the batch's writes, if any.</summary>
     public PersistenceObstacle? DiskProblem;
 
     /// <summary>Whether the batch performed or attempted a write with <see cref="WriteDurability.Persisted"/>.</summary>
@@ -64,6 +64,12 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
 
     /// <summary>Whether an operation took effect, in this execution or an earlier one.</summary>
     public bool Writes;
+
+    /// <summary>
+    /// Whether the reply must wait for the journal although the batch may have no replicated write. A write without effect confirms the
+    /// one that it found, and a call across shards is replicated whatever the batch's durability.
+    /// </summary>
+    public bool NeedsJournal;
 
     /// <summary>Whether an operation took effect in this execution, since its last wait.</summary>
     public bool Appended;
@@ -172,7 +178,7 @@ internal struct BatchRun(PooledBuffer reply, RequestHeader header, string silo, 
                 : 0;
     }
 
-    /// <summary>Rejects a persisted write. Only the fault of a disk is reported as one; the caller can retry after any other.</summary>
+    /// <summary>Rejects a write that the disks cannot take. Only the fault of a disk is reported as one; the caller can retry after any other.</summary>
     public readonly void AnswerNotOnDisk(PersistenceObstacle obstacle)
     {
         if (!obstacle.IsDiskFault)

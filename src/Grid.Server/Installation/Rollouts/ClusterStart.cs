@@ -49,7 +49,7 @@ internal sealed class ClusterStart(Rollout rollout)
         if (lossy.Length > 0)
         {
             throw new CommandException(ExitCode.No,
-                $"{string.Join(", ", lossy)} stopped with acknowledged writes that are on no disk. After the next start, 'grid doctor' " +
+                $"{string.Join(", ", lossy)} stopped with writes that are on no disk. After the next start, 'grid doctor' " +
                 "reports the loss.");
         }
     }

@@ -140,6 +140,30 @@ internal sealed class PrimaryRig : IPrimaryOutput, IWaitObserver
     public static ShardCopy NewCopy(string silo, CopyState state = CopyState.Complete) =>
         new(0, new CopyName(silo, Guid.NewGuid()), new PagePool()) { State = state, Lineage = Lineage };
 
+    /// <summary>Returns a rig whose members all have everything on disk and are recorded as such.</summary>
+    public static PrimaryRig WithDisks(params string[] silos)
+    {
+        PrimaryRig rig = new(new PrimaryOptions { Replicas = 3 });
+        rig.Persisted();
+        foreach (string silo in silos)
+        {
+            rig.Attach(silo);
+            rig.Acknowledge(silo, persisted: rig.Core.LogEnd);
+            while (rig.Writing is not null)
+                rig.RecordLands();
+        }
+
+        if (silos.Length == 0)
+        {
+            rig.Wait(50);
+            rig.RecordLands();
+        }
+
+        Assert.Equal(rig.Core.Record.InSync, rig.Core.Record.OnDisk);
+        Assert.Null(rig.Writing);
+        return rig;
+    }
+
     public Ticket Do(params Op[] operations) => Do(WriteDurability.Replicated, operations);
 
     public Ticket Do(WriteDurability durability, params Op[] operations)
@@ -206,6 +230,17 @@ internal sealed class PrimaryRig : IPrimaryOutput, IWaitObserver
 
     /// <summary>The number of flushes that the primary requested from its own disk.</summary>
     public int PersistsAsked { get; private set; }
+
+    /// <summary>The number of times that the primary asked for its log to be handed to the operating system.</summary>
+    public int AppendsAsked { get; private set; }
+
+    /// <summary>Reports that the operating system has the primary's whole log.</summary>
+    public void Written()
+    {
+        Copy.Written = Copy.Log.EndOffset;
+        Core.OnPersisted(Now);
+        Pump();
+    }
 
     /// <summary>Reports the primary's copy as persisted up to an offset, by default the end of the log.</summary>
     public void Persisted(long? offset = null)
@@ -315,6 +350,8 @@ internal sealed class PrimaryRig : IPrimaryOutput, IWaitObserver
     void IWaitObserver.InspectWaits(RequestWaits waits, Instant now) => WhenInspected?.Invoke(waits);
 
     void IPrimaryOutput.Persist() => PersistsAsked++;
+
+    void IPrimaryOutput.Append() => AppendsAsked++;
 
     void IPrimaryOutput.RequestSync(long request)
     {

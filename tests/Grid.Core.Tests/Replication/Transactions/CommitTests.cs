@@ -252,7 +252,8 @@ public sealed class CommitTests
             _shards[shard].RecordLands();
         }
 
-        _shards.Do(Op.Set("2c"));
+        _shards.Begin(Op.Set("2c"));
+        _shards[2].Written();
         Ticket ticket = _shards.Begin(Batch("DECRBY 0a 1", "INCRBY 1b 1", "GET 2c"), durability: WriteDurability.Persisted);
         foreach ((TransactionMessageKind last, int shard) in ((TransactionMessageKind, int)[])[(Prepare, 1), (Validate, 2), (Validated, 0), (Commit, 1)])
         {

@@ -11,7 +11,7 @@ namespace Grid.Tests.Disk.Simulated;
 /// <summary>
 /// Simulates one silo's copies and journal across many restarts. Copies randomly grow and are truncated, loaded, replaced and removed,
 /// while the disk fails, fills up, loses power or flips bits. Each recovered copy must be a state that the copy really had, and must
-/// include everything reported as persisted.
+/// include everything reported as persisted. If the operating system survives, it must also include everything reported as written.
 /// </summary>
 internal sealed class JournalRun
 {
@@ -26,6 +26,7 @@ internal sealed class JournalRun
     private readonly ShardPast[] _pasts;
     private readonly ShardCopy?[] _copies = new ShardCopy?[Shards];
     private readonly Promise[] _promises = [.. Enumerable.Range(0, Shards).Select(static _ => new Promise())];
+    private readonly Promise[] _written = [.. Enumerable.Range(0, Shards).Select(static _ => new Promise())];
 
     /// <summary>Complete checkpoints that the journal has not been notified of yet.</summary>
     private readonly List<BaseFile> _late = [];
@@ -34,12 +35,17 @@ internal sealed class JournalRun
     private bool _wasCorrupt;
     private bool _compacts;
 
+    /// <summary>Whether appends continue during flushes. A reader then knows less about what was flushed, so no bits flip.</summary>
+    private readonly bool _overlaps;
+    private JournalFlush? _flush;
+
     private JournalRun(ulong seed, PagePool pages)
     {
         _random = new SimRandom(seed);
         _pages = pages;
         _pasts = [.. Enumerable.Range(0, Shards).Select(_ => new ShardPast(_random))];
         _folder = new SimFolder(_random);
+        _overlaps = seed % 2 == 0;
         _journal = CopyJournal.Open(_folder, Options);
     }
 
@@ -103,6 +109,7 @@ internal sealed class JournalRun
                 copy.CutTail(_random.Between((int)copy.Applied, (int)copy.Log.EndOffset));
                 _pasts[shard].NextEpoch();
                 _promises[shard].Cut(copy);
+                _written[shard].Cut(copy);
                 break;
             case 11:
                 _pasts[shard].NextEpoch();
@@ -119,69 +126,136 @@ internal sealed class JournalRun
                 break;
             case 13 when _random.Chance(0.2):
                 _journal.End(shard, copy.Name.CopyId);
-                _promises[shard].MayBeGone = true;
+                _promises[shard].MayBeGone = _written[shard].MayBeGone = true;
                 _copies[shard] = null;
                 copy.Dispose();
                 break;
             default:
-                WriteRound();
+                Write();
                 break;
         }
     }
 
-    /// <summary>Performs one round of the silo's disk writer.</summary>
-    private void WriteRound()
+    private void Write()
     {
+        int failedFlushes = _folder.FailedFlushes;
         try
         {
-            List<ShardCopy> taken = [];
-            bool flush = _random.Chance(0.8), more;
-            do
-            {
-                foreach (ShardCopy copy in _copies.OfType<ShardCopy>())
-                {
-                    if (!_journal.Take(copy))
-                        continue;
-                    _promises[copy.Shard].Take(copy);
-                    taken.Add(copy);
-                    if (_journal.IsFull)
-                        _journal.Write(flush: false);
-                }
-
-                more = _journal.HasMore;
-                _journal.Write(flush && !more);
-            }
-            while (more);
-
-            foreach (ShardCopy copy in taken)
-            {
-                _journal.Confirm(copy);
-                _promises[copy.Shard].Confirm(copy, flush);
-                if (flush && copy.Persisted != copy.Log.EndOffset)
-                    throw new SimulationException($"Shard {copy.Shard}: all was written, and the copy is on disk up to {copy.Persisted} of {copy.Log.EndOffset}.");
-            }
-
-            foreach (int shard in _journal.WantBase())
-            {
-                if (_copies[shard] is not { State: CopyState.Complete } copy || _random.Chance(0.3))
-                    continue;
-                BaseFile made = Bases.Write(_folder, copy, _random.NextId(), _random.Chance(0.5));
-                if (_random.Chance(0.2))
-                    _late.Add(made);
-                else
-                    Begin(copy, made);
-            }
+            if (_overlaps)
+                WriteDuringFlush();
+            else
+                WriteRound();
+            WriteCheckpoints();
         }
         catch (IOException)
         {
             // The next round retries.
+            _journal.Abandon();
+            _flush = null;
+            foreach (ShardCopy copy in _copies.OfType<ShardCopy>())
+                copy.Persisted = -1;
+        }
+        finally
+        {
+            if (_folder.FailedFlushes != failedFlushes || _flush?.Failure?.SourceException is IOException)
+                Array.ForEach(_written, static promise => promise.Void());
+        }
+    }
+
+    /// <summary>Appends some copies, and takes the next step of a flush.</summary>
+    private void WriteDuringFlush()
+    {
+        foreach (ShardCopy copy in _copies.OfType<ShardCopy>().Where(copy => _random.Chance(0.7) && _journal.Take(copy)))
+        {
+            NoteBegun(copy);
+            ConfirmWritten(copy);
+        }
+
+        _journal.Append();
+        foreach (ShardCopy copy in _copies.OfType<ShardCopy>())
+            ConfirmWritten(copy);
+        if (_flush is null)
+        {
+            _flush = _journal.BeginFlush();
+        }
+        else if (!_flush.HasEnded)
+        {
+            if (_random.Chance(0.5))
+                _flush.Run();
+        }
+        else
+        {
+            _flush = null;
+            _journal.EndFlush();
+            foreach (ShardCopy copy in _copies.OfType<ShardCopy>())
+            {
+                _journal.Confirm(copy);
+                _promises[copy.Shard].Confirm(copy, copy.Persisted, flushed: false);
+            }
+        }
+    }
+
+    private void ConfirmWritten(ShardCopy copy)
+    {
+        _journal.ConfirmWritten(copy);
+        if (_flush?.Failure is null)
+            _written[copy.Shard].Confirm(copy, copy.Written, flushed: false);
+    }
+
+    private void WriteRound()
+    {
+        List<ShardCopy> taken = [];
+        bool flush = _random.Chance(0.8), more;
+        do
+        {
+            foreach (ShardCopy copy in _copies.OfType<ShardCopy>())
+            {
+                if (!_journal.Take(copy))
+                    continue;
+                _promises[copy.Shard].Take(copy);
+                taken.Add(copy);
+                if (_journal.IsFull)
+                    _journal.Write(flush: false);
+            }
+
+            more = _journal.HasMore;
+            _journal.Write(flush && !more);
+        }
+        while (more);
+
+        foreach (ShardCopy copy in taken)
+        {
+            _journal.Confirm(copy);
+            _promises[copy.Shard].Confirm(copy, copy.Persisted, flush);
+            if (flush && copy.Persisted != copy.Log.EndOffset)
+                throw new SimulationException($"Shard {copy.Shard}: all was written, and the copy is on disk up to {copy.Persisted} of {copy.Log.EndOffset}.");
+        }
+    }
+
+    private void WriteCheckpoints()
+    {
+        foreach (int shard in _journal.WantBase())
+        {
+            if (_copies[shard] is not { State: CopyState.Complete } copy || _random.Chance(0.3))
+                continue;
+            BaseFile made = Bases.Write(_folder, copy, _random.NextId(), _random.Chance(0.5));
+            if (_random.Chance(0.2))
+                _late.Add(made);
+            else
+                Begin(copy, made);
         }
     }
 
     private void Begin(ShardCopy copy, BaseFile made)
     {
         _journal.Begin(copy, made);
+        NoteBegun(copy);
+    }
+
+    private void NoteBegun(ShardCopy copy)
+    {
         _promises[copy.Shard].Begin(copy);
+        _written[copy.Shard].Begin(copy);
     }
 
     /// <summary>Simulates a full sync, which replaces the copy with a new one that has its applied state.</summary>
@@ -207,9 +281,10 @@ internal sealed class JournalRun
     private void Restart()
     {
         _journal.Dispose();
-        bool powerWasLost = _folder.IsDark || _random.Chance(0.5);
+        _flush = null;
+        bool powerWasLost = _random.Chance(0.5);
         _folder = _folder.Next(powerWasLost);
-        _wasCorrupt |= _random.Chance(0.2) && _folder.List().Count > 0 && _folder.Flip() is not null;
+        _wasCorrupt |= !_overlaps && _random.Chance(0.2) && _folder.List().Count > 0 && _folder.Flip() is not null;
         _journal = CopyJournal.Open(_folder, Options);
         _late.Clear();
         for (int shard = 0; shard < Shards; shard++)
@@ -228,10 +303,13 @@ internal sealed class JournalRun
             // If the only record with a copy's name is corrupt, the journal reports corruption and the copy is missing.
             if (found is null ? _journal.Damages.Count == 0 : found.Flaw is null)
                 _promises[shard].Check(_pasts[shard], shard, restored);
+            if (!powerWasLost)
+                _written[shard].Check(_pasts[shard], shard, restored);
             before?.Dispose();
             _copies[shard] = restored;
             _pasts[shard].NextEpoch();
             _promises[shard] = new Promise();
+            _written[shard] = new Promise();
             if (restored is not null && found!.Flaw is null)
                 _promises[shard].Restore(restored);
         }

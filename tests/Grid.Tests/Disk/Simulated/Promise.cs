@@ -3,7 +3,7 @@ using Grid.Replication.Copies;
 
 namespace Grid.Tests.Disk.Simulated;
 
-/// <summary>Tracks the part of a shard's copy that was reported as persisted.</summary>
+/// <summary>Tracks the part of a shard's copy that was reported as persisted, or as written.</summary>
 internal sealed class Promise
 {
     private readonly List<Guid> _begun = [];
@@ -29,14 +29,14 @@ internal sealed class Promise
         _taken = Sight.Of(copy);
     }
 
-    /// <summary>Records the persisted offset that the journal reported, with or without a flush.</summary>
-    public void Confirm(ShardCopy copy, bool flushed)
+    /// <summary>Records the offset that the journal reported, with or without a flush.</summary>
+    public void Confirm(ShardCopy copy, long offset, bool flushed)
     {
-        if (copy.Persisted < 0)
+        if (offset < 0)
             return;
         if (_copy != copy.Name.CopyId)
             _confirmed = default;
-        (_copy, _position, MayBeGone) = (copy.Name.CopyId, new LogPosition(copy.History.EpochAt(copy.Persisted), copy.Persisted), false);
+        (_copy, _position, MayBeGone) = (copy.Name.CopyId, new LogPosition(copy.History.EpochAt(offset), offset), false);
         if (flushed)
             _confirmed = _taken;
     }
@@ -45,8 +45,11 @@ internal sealed class Promise
     public void Restore(ShardCopy copy)
     {
         Take(copy);
-        Confirm(copy, flushed: true);
+        Confirm(copy, copy.Persisted, flushed: true);
     }
+
+    /// <summary>Withdraws the promise.</summary>
+    public void Void() => _copy = null;
 
     /// <summary>Records that the copy's tail was truncated.</summary>
     public void Cut(ShardCopy copy)
