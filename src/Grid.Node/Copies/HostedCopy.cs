@@ -1,4 +1,3 @@
-using Grid.Node.Disks;
 using Grid.Replication.Copies;
 using Grid.Replication.Primary;
 using Grid.Replication.Replica;

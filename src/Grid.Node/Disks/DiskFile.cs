@@ -45,7 +45,8 @@ internal sealed class DiskFile(SafeFileHandle file, bool isLog) : IDiskFile
         if (!_hasLittleFlushes || _end - Length >= LittleBytes)
             return;
         _hasLittleFlushes = false;
-        MakeRoom();
+        if (bytes.Length <= LittleBytes)
+            MakeRoom();
     }
 
     /// <inheritdoc/>

@@ -4,19 +4,6 @@ using Grid.Transport;
 
 namespace Grid.Node.Disks;
 
-/// <summary>What a copy's owner needs from the journal.</summary>
-[Flags]
-internal enum JournalRequest
-{
-    None = 0,
-
-    /// <summary>The operating system must have the copy's current log.</summary>
-    Append = 1,
-
-    /// <summary>The disk must have it.</summary>
-    Flush = 2,
-}
-
 /// <summary>The copies whose owners wait for the journal. Each is queued at most once.</summary>
 /// <remarks>Any thread can add a request, also under the copy's lock. Only the journal's writer takes them.</remarks>
 /// <param name="wake">Wakes the writer.</param>

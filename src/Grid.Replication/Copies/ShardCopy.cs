@@ -7,20 +7,6 @@ using Grid.Storage;
 
 namespace Grid.Replication.Copies;
 
-/// <summary>The completeness of a copy.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CopyState
-{
-    /// <summary>The copy holds no data. It cannot be adopted or be in the in-sync set.</summary>
-    Empty = 0,
-
-    /// <summary>The copy is loading a snapshot. It cannot be adopted or be in the in-sync set.</summary>
-    Loading = 1,
-
-    /// <summary>The copy holds all data up to its position.</summary>
-    Complete = 2,
-}
-
 /// <summary>
 /// One silo's data for one shard, with the state that must outlive a grain activation: the log, the history and the highest epoch seen. It
 /// lives in the silo's copy host, and a grain uses it only while it holds the owner token.

@@ -133,6 +133,7 @@ public sealed partial class CopyJournal
 
         _isBehind = true;
         _ended.Clear();
+        _unfinished.Clear();
         foreach (JournalPlace place in _places.Values)
             place.TakeBack();
         Count();

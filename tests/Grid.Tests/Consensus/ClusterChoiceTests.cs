@@ -65,7 +65,10 @@ public sealed class ClusterChoiceTests : IDisposable
     public async Task A_new_silo_joins_its_seeds_although_other_clusters_contact_it_or_have_the_address_of_a_seed()
     {
         await using ListeningNode silo = new(), seed = new(), caller = new(), renamed = new();
-        await seed.Start(null).JoinAsync(Ending);
+
+        // Two empty clusters that start in the same millisecond would decide by their IDs which of them yields.
+        seed.Start(null).Rivals.HoldsData = static () => true;
+        await seed.Node.JoinAsync(Ending);
         await caller.Start(null).JoinAsync(Ending);
         await renamed.Start(null, clusterId: "other").JoinAsync(Ending);
         silo.Start(null, [renamed.Address, seed.Address]);

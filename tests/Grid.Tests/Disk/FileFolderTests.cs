@@ -61,7 +61,7 @@ public sealed class FileFolderTests : IDisposable
             file.Flush();
             Assert.Equal(3, file.Length);
             byte[] all = File.ReadAllBytes(Path.Combine(Place, "log"));
-            Assert.Equal(2 + DiskFile.ReservedBytes, all.Length);
+            Assert.Equal(3 + DiskFile.ReservedBytes, all.Length);
             Assert.Equal([1, 2, 3, 0], all[..4]);
 
             // A large write extends beyond the preallocated space.

@@ -116,7 +116,8 @@ public sealed class ConversionTests
         Assert.False(await rig.TryRunAsync(steps: 25));
         Assert.Equal(OperationStatus.RoutingChanged, rig.Send(Home, new Op(kind, key)).Done.Only.Status);
         Assert.Equal(OperationStatus.Overloaded, rig.Send(Home, new Op(kind, key), version: 0).Done.Only.Status);
-        Assert.Equal(OperationStatus.Ok, rig.Send(Home, Op.Set("mail") with { Keyspace = "other" }).Done.Only.Status);
+        Op set = Op.Set("mail") with { Keyspace = "other" };
+        Assert.Equal(OperationStatus.Ok, rig.Send(Home, set, durability: WriteDurability.Primary).Done.Only.Status);
     }
 
     [Fact]

@@ -37,7 +37,9 @@ internal sealed partial class BatchExecutor
         }
 
         run.NeedsDisks |= run.Durability == WriteDurability.Persisted;
-        run.NeedsJournal |= run.Durability != WriteDurability.Primary;
+
+        // A journal that lacks memory makes the limits reject writes, and that reply must not wait for it.
+        run.NeedsJournal |= run.Durability != WriteDurability.Primary && !_term.Copy.IsJournalStarved;
         if (operation.Kind == OperationKind.WriteCommand)
         {
             Commands.Execute(ref run, keyspace, operation);

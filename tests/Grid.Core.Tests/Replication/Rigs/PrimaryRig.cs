@@ -14,19 +14,6 @@ namespace Grid.Core.Tests.Replication.Rigs;
 /// <summary>An item that a primary sent.</summary>
 internal sealed record SentItem(string Silo, LinkItem Head, byte[] Body);
 
-/// <summary>A pending request, which receives its reply when the primary releases it.</summary>
-internal sealed class Ticket
-{
-    public Answer? Answer { get; set; }
-
-    /// <summary>Completes with the encoded reply, for callers that await it.</summary>
-    public TaskCompletionSource<byte[]>? Bytes { get; init; }
-
-    public bool IsWaiting => Answer is null;
-
-    public Answer Done => Answer ?? throw new InvalidOperationException("No reply yet.");
-}
-
 /// <summary>A single primary on silo "a". The test simulates all its peers.</summary>
 internal sealed class PrimaryRig : IPrimaryOutput, IWaitObserver
 {
@@ -139,30 +126,6 @@ internal sealed class PrimaryRig : IPrimaryOutput, IWaitObserver
 
     public static ShardCopy NewCopy(string silo, CopyState state = CopyState.Complete) =>
         new(0, new CopyName(silo, Guid.NewGuid()), new PagePool()) { State = state, Lineage = Lineage };
-
-    /// <summary>Returns a rig whose members all have everything on disk and are recorded as such.</summary>
-    public static PrimaryRig WithDisks(params string[] silos)
-    {
-        PrimaryRig rig = new(new PrimaryOptions { Replicas = 3 });
-        rig.Persisted();
-        foreach (string silo in silos)
-        {
-            rig.Attach(silo);
-            rig.Acknowledge(silo, persisted: rig.Core.LogEnd);
-            while (rig.Writing is not null)
-                rig.RecordLands();
-        }
-
-        if (silos.Length == 0)
-        {
-            rig.Wait(50);
-            rig.RecordLands();
-        }
-
-        Assert.Equal(rig.Core.Record.InSync, rig.Core.Record.OnDisk);
-        Assert.Null(rig.Writing);
-        return rig;
-    }
 
     public Ticket Do(params Op[] operations) => Do(WriteDurability.Replicated, operations);
 

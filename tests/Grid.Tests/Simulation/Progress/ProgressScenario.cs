@@ -78,7 +78,7 @@ internal sealed class ProgressScenario
         return plan with { Primary = plan.Primary with { ItemBytesMax = 8 << 10, SyncPinBytes = pinBytes, SyncPinBytesMax = pinBytes } };
     }
 
-    /// <summary>Both in-sync silos crash, and the demoted third one survives.</summary>
+    /// <summary>Both in-sync silos lose power, and the demoted third one survives.</summary>
     public static SimPlan Survivor(SimPlan _) =>
         Create(silos: 3, static world => new ProgressScenario(world, keys: 20).RunSurvivor()) with { FlushMs = 2000 };
 
@@ -157,7 +157,7 @@ internal sealed class ProgressScenario
         Expect("27: the demoted replica stays in the set", () => !IsDistantInSync);
         _world.RunFor(_world.Faults.Between(20, 100) + (2 * _roundTripUs / 1000));
         foreach (SimSilo silo in _world.Silos.Where(silo => silo != Distant).ToArray())
-            _world.Crash(silo);
+            _world.Crash(silo, losesPower: true);
         LogPosition longest = Distant.Slot(0).Copy!.Position;
         Expect("12: the shard does not recover", () =>
         {
