@@ -144,7 +144,8 @@ public sealed class GridClientOptions
     /// <summary>
     /// Whether to refuse work that would lose data: a value that would not be read back as it is, or a stored member that this process's
     /// types don't know and Grid cannot keep. A write then throws <see cref="GridSerializationException"/>, a procedure that runs in this
-    /// process fails, and a job waits for another worker. The default is false, which logs a warning and counts the loss.
+    /// process fails, a job waits for another worker, and a cache returns the value without storing it. The default is true. If it is
+    /// false, Grid logs a warning, counts the loss and continues.
     /// </summary>
-    public bool StrictTypes { get; set; }
+    public bool StrictTypes { get; set; } = true;
 }

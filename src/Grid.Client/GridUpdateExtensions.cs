@@ -25,6 +25,9 @@ public static class GridUpdateExtensions
     /// <exception cref="GridConflictException">
     /// Other writers changed the entry during every attempt. The update was not applied.
     /// </exception>
+    /// <exception cref="GridSerializationException">
+    /// The value would not be read back as it is, or the update would drop an unknown member. The update was not applied.
+    /// </exception>
     /// <exception cref="GridIndeterminateException">The update may or may not have been applied.</exception>
     public static async ValueTask<TValue> UpdateAsync<TKey, TValue>(
         this IKeyspace<TKey, TValue> keyspace,

@@ -40,12 +40,9 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
         || (contract.DefaultCreatorNonPublic && serializer.ConstructorHandling != ConstructorHandling.AllowNonPublicDefaultConstructor);
 
     /// <summary>Returns whether a converter handles a type.</summary>
-    public static bool IsConverted(JsonContract contract, JsonSerializer serializer) =>
+    private static bool IsConverted(JsonContract contract, JsonSerializer serializer) =>
         (contract.Converter ?? contract.InternalConverter) is not null
         || serializer.Converters.Any(converter => converter.CanConvert(contract.UnderlyingType));
-
-    /// <summary>Returns whether the type of a member's initial value decides, at run time, if that value is replaced or refilled.</summary>
-    public static bool ChoosesByInstance(JsonProperty property) => property.ShouldDeserialize?.Target is InitialValue;
 
     protected override JsonDictionaryContract CreateDictionaryContract(Type objectType)
     {
@@ -79,6 +76,7 @@ internal sealed class StateContracts(JsonSerializerSettings original) : DefaultC
                 ReplaceInitialValue(contract, property);
         }
 
+        UnknownStateMembers.Observe(contract, UsesArguments(contract, _original));
         return contract;
     }
 

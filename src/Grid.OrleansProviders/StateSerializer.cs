@@ -10,13 +10,13 @@ using Orleans.Storage;
 
 namespace Grid.OrleansProviders;
 
-/// <summary>Serializes grain states, and reports those that would not be read back as they are. Thread-safe.</summary>
+/// <summary>Serializes grain states, and refuses those that would not be read back as they are. Thread-safe.</summary>
 internal sealed class StateSerializer : IGrainStorageSerializer
 {
     private readonly IGrainStorageSerializer _configured;
     private readonly TypeGuard _guard;
     private readonly string _subject;
-    private readonly LossCheck? _losses;
+    private readonly RoundTripCheck? _check;
 
     /// <param name="configured">The storage's serializer. A custom one is used as it is.</param>
     /// <param name="services">The silo's services.</param>
@@ -39,14 +39,14 @@ internal sealed class StateSerializer : IGrainStorageSerializer
             Inner = new JsonGrainStorageSerializer(new OrleansJsonSerializer(Options.Create(completed)));
         }
 
-        _losses = configured switch
+        StoredFormat? format = configured switch
         {
-            _ when Settings is not null => new NewtonsoftLossCheck(Settings),
-            OrleansGrainStorageSerializer => new OrleansLossCheck(),
-            SystemTextJsonGrainStorageSerializer => JsonLossCheck.For(
-                services.GetRequiredService<IOptions<SystemTextJsonGrainStorageSerializerOptions>>().Value.JsonSerializerOptions),
+            _ when Settings is not null => NewtonsoftFormat.Of(Settings),
+            OrleansGrainStorageSerializer => StoredFormat.Binary,
+            SystemTextJsonGrainStorageSerializer => StoredFormat.Json with { StoresAsIs = null },
             _ => null,
         };
+        _check = format is null ? null : new RoundTripCheck(format);
     }
 
     /// <summary>The serializer that does the work.</summary>
@@ -59,7 +59,7 @@ internal sealed class StateSerializer : IGrainStorageSerializer
     {
         using WrittenObjects objects = WrittenObjects.Record();
         BinaryData written = Inner.Serialize(input);
-        if (_losses?.Find(input, written, bytes => Inner.Deserialize<T>(new BinaryData(bytes.ToArray())), objects.All) is { } loss)
+        if (_check?.IsPlain(input, written) is false && FindLoss(input, written, objects.All.ToArray()) is { } loss)
             _guard.OnLoss(_subject, typeof(T), loss);
         return written;
     }
@@ -68,7 +68,7 @@ internal sealed class StateSerializer : IGrainStorageSerializer
     {
         try
         {
-            return Inner.Deserialize<T>(input);
+            return UnknownStateMembers.Read<T>(Inner, input);
         }
         catch (JsonSerializationException) when (Inner != _configured)
         {
@@ -76,6 +76,9 @@ internal sealed class StateSerializer : IGrainStorageSerializer
             return _configured.Deserialize<T>(input);
         }
     }
+
+    private string? FindLoss<T>(T? state, BinaryData written, WrittenObject[] objects) =>
+        _check!.FindLoss(state, written, objects, _ => Deserialize<T>(written), Inner.Serialize);
 
     /// <summary>Orleans' serializers don't expose their settings, and the application may have created one with its own.</summary>
     private static T? FieldOf<T>(object? owner)

@@ -16,7 +16,9 @@ namespace Grid.Caching.Hybrid;
 
 /// <summary>The serialization of one type.</summary>
 /// <param name="Serializer">The serializer.</param>
-internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer)
+/// <param name="Check">The check of its format, or null if that has no losses or is the application's own.</param>
+/// <param name="Guard">Receives the losses.</param>
+internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, RoundTripCheck? Check, TypeGuard Guard)
 {
     /// <summary>Whether values are immutable, so that callers can share one instance.</summary>
     private static bool IsShared => Immutability<T>.IsImmutable;
@@ -28,18 +30,30 @@ internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer)
             return default!;
         if (entry.Shared is T shared)
             return shared;
-        if (entry.CompleteAs != typeof(T))
-            (Serializer as CacheJson<T>)?.RequireMembers(bytes.Span);
-        entry.CompleteAs = typeof(T);
         T value = Serializer.Deserialize(new ReadOnlySequence<byte>(bytes));
+        if (entry.CompleteAs != typeof(T))
+            (Serializer as CacheJson<T>)?.RequireMembers(bytes.Span, value);
+        entry.CompleteAs = typeof(T);
         if (IsShared)
             entry.Shared = value;
         return value;
     }
 
-    /// <summary>Returns a new entry with a value.</summary>
-    public CachedEntry CreateEntry(TagMark[] tags, T value) =>
-        new(tags, Write(value)) { Shared = IsShared ? value : null, CompleteAs = typeof(T) };
+    /// <summary>Returns a new entry with a value. It must not be stored if it has a <see cref="CachedEntry.Refusal"/>.</summary>
+    public CachedEntry CreateEntry(TagMark[] tags, T value)
+    {
+        using WrittenObjects objects = WrittenObjects.Record();
+        ReadOnlyMemory<byte>? written = Write(value);
+        string? loss = written is { } bytes && Check?.IsPlain(value, bytes.Span) is false
+            ? FindLoss(value, bytes, objects.All.ToArray())
+            : null;
+        return new(tags, written)
+        {
+            Shared = IsShared ? value : null,
+            CompleteAs = typeof(T),
+            Refusal = loss is null ? null : Guard.Report("a write to HybridCache", typeof(T), loss),
+        };
+    }
 
     /// <summary>Serializes a value. Returns null for null.</summary>
     public ReadOnlyMemory<byte>? Write(T value)
@@ -50,6 +64,9 @@ internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer)
         Serializer.Serialize(value, bytes);
         return bytes.WrittenMemory;
     }
+
+    private string? FindLoss(T value, ReadOnlyMemory<byte> written, WrittenObject[] objects) =>
+        Check!.FindLoss(value, written.Span, objects, _ => Serializer.Deserialize(new(written)), copy => Write(copy)!);
 }
 
 /// <summary>
@@ -66,31 +83,40 @@ internal sealed class CacheSerializers(IServiceProvider services, TypeGuard? gua
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { OmitFieldsOfTypesWithProperties } },
     };
 
+    private static readonly RoundTripCheck DefaultCheck = new(StoredFormat.Json with
+    {
+        StoresAsIs = static member => member is PropertyInfo,
+        MemberRemedy = "Make it a property with a public setter, add [JsonInclude], or exclude it with [JsonIgnore]",
+    });
+
+    private static readonly RoundTripCheck CustomCheck = new(StoredFormat.Json with { StoresAsIs = null });
+
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Hooked = [];
 
     private readonly ConcurrentDictionary<Type, object> _forms = new();
+    private readonly TypeGuard _guard = guard ?? TypeGuard.Default;
 
-    public ValueForm<T> Of<T>() => (ValueForm<T>)_forms.GetOrAdd(typeof(T), static (_, all) => new ValueForm<T>(all.Find<T>()), this);
+    public ValueForm<T> Of<T>() => (ValueForm<T>)_forms.GetOrAdd(typeof(T), static (_, all) => all.Find<T>(), this);
 
-    private IHybridCacheSerializer<T> Find<T>()
+    private ValueForm<T> Find<T>()
     {
         if (services.GetService<IHybridCacheSerializer<T>>() is { } own)
-            return own;
+            return new(own, null, _guard);
         if (new PlainForm() is IHybridCacheSerializer<T> plain)
-            return plain;
+            return new(plain, typeof(T) == typeof(string) ? DefaultCheck : null, _guard);
 
         // As with other services, the last registration wins.
         foreach (IHybridCacheSerializerFactory factory in services.GetServices<IHybridCacheSerializerFactory>().Reverse())
         {
             if (factory.TryCreateSerializer(out IHybridCacheSerializer<T>? made))
-                return made;
+                return new(made, null, _guard);
         }
 
         IKeyedServiceProvider? keyed = services as IKeyedServiceProvider;
         JsonSerializerOptions options = keyed?.GetKeyedService<JsonSerializerOptions>(typeof(IHybridCacheSerializer<T>))
             ?? keyed?.GetKeyedService<JsonSerializerOptions>(typeof(IHybridCacheSerializer<>))
             ?? DefaultJson;
-        return new CacheJson<T>(Hooked.GetValue(options, AddHooks), guard ?? TypeGuard.Off);
+        return new(new CacheJson<T>(Hooked.GetValue(options, AddHooks)), options == DefaultJson ? DefaultCheck : CustomCheck, _guard);
     }
 
     private static JsonSerializerOptions AddHooks(JsonSerializerOptions options)

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Grid.Client;
 
 namespace Grid.Caching.Hybrid;
 
@@ -29,6 +30,9 @@ internal sealed record CachedEntry(TagMark[] Tags, ReadOnlyMemory<byte>? Value)
 
     /// <summary>The last type for which the value is known to have all members, or null.</summary>
     public Type? CompleteAs { get; set; }
+
+    /// <summary>Why the value would not be read back as it is, or null if the entry can be stored.</summary>
+    public GridSerializationException? Refusal { get; init; }
 
     /// <summary>Parses an entry. Returns null for a tombstone or an unknown kind.</summary>
     public static CachedEntry? Read(byte[] bytes)

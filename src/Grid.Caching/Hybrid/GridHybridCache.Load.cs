@@ -28,6 +28,7 @@ internal sealed partial class GridHybridCache
         }
 
         CachedEntry? created = null;
+        T refused = default!;
         LoadKind kind = new(policy.Flags, policy.IsReadable is null ? null : typeof(T));
 
         // A load that does not run the factory is not shared.
@@ -37,6 +38,10 @@ internal sealed partial class GridHybridCache
         CachedEntry? entry = await load.ConfigureAwait(false);
         if (entry is null)
             return default!;
+
+        // A value that cannot be copied belongs to the caller whose factory created it.
+        if (entry.Refusal is not null)
+            return ReferenceEquals(entry, created) ? refused : await factory(state, cancellationToken).ConfigureAwait(false);
 
         // Another load cannot help if the factory's own result is unreadable.
         if (ReferenceEquals(entry, created) || policy.IsReadable is not null)
@@ -49,7 +54,9 @@ internal sealed partial class GridHybridCache
         async ValueTask<CachedEntry> CreateAsync(TagMark[] marks, CancellationToken token)
         {
             T value = await factory(state, token).ConfigureAwait(false);
-            return created = form.CreateEntry(marks, value);
+            created = form.CreateEntry(marks, value);
+            refused = created.Refusal is null ? default! : value;
+            return created;
         }
     }
 
@@ -122,11 +129,19 @@ internal sealed partial class GridHybridCache
 
             CachedEntry local = await create(_unknownTags, token).ConfigureAwait(false);
             TimeSpan lifetime = policy.LocalLifetime(policy.Expiration < MaxSilence ? policy.Expiration : MaxSilence);
-            _entries.PutUnwatched(key, before, local, 0, SizeOf(local), lifetime);
+            if (local.Refusal is null)
+                _entries.PutUnwatched(key, before, local, 0, SizeOf(local), lifetime);
             return local;
         }
 
         CachedEntry created = await create(marks, token).ConfigureAwait(false);
+        if (created.Refusal is not null)
+        {
+            if (!reads)
+                await RemovePreviousAsync(key, policy, token).ConfigureAwait(false);
+            return created;
+        }
+
         SetOptions condition = !reads ? default : stored.Found ? SetOptions.IfVersion(stored.Version) : SetOptions.IfAbsent;
         if (!policy.WritesToGrid)
             _entries.Put(key, before, created, 0, SizeOf(created), policy.LocalLifetime(policy.Expiration));

@@ -94,11 +94,7 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
             LogNoKey(key.Length);
         if (!isCacheable || policy.Expiration <= TimeSpan.Zero)
         {
-            // The value is not cached, but it still replaces the previous one.
-            if (policy.Has(HybridCacheEntryFlags.DisableDistributedCacheWrite))
-                InvalidateLocal(key, ulong.MaxValue);
-            else
-                await RemoveAsync(key, cancellationToken).ConfigureAwait(false);
+            await RemovePreviousAsync(key, policy, cancellationToken).ConfigureAwait(false);
             return;
         }
 
@@ -107,6 +103,11 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         _loads.Forget(key);
         TagMark[] marks = await MarksAsync(tags, cancellationToken).ConfigureAwait(false);
         CachedEntry entry = form.CreateEntry(marks, value);
+        if (entry.Refusal is { } refusal)
+        {
+            await RemovePreviousAsync(key, policy, cancellationToken).ConfigureAwait(false);
+            throw refusal;
+        }
 
         // The local entry is obsolete even if the outcome of the write is unknown.
         _entries.OnChanged(key, ulong.MaxValue);
@@ -153,6 +154,15 @@ internal sealed partial class GridHybridCache : HybridCache, IAsyncDisposable, I
         await _grid.RemoveTagAsync(tag, cancellationToken).ConfigureAwait(false);
         InvalidateTag(tag, ulong.MaxValue);
         _loads.Clear();
+    }
+
+    /// <summary>A value that isn't cached still replaces the previous one.</summary>
+    private async ValueTask RemovePreviousAsync(string key, EntryPolicy policy, CancellationToken token)
+    {
+        if (policy.Has(HybridCacheEntryFlags.DisableDistributedCacheWrite))
+            InvalidateLocal(key, ulong.MaxValue);
+        else
+            await RemoveAsync(key, token).ConfigureAwait(false);
     }
 
     /// <summary>Returns an entry from memory if none of its tags has been removed.</summary>

@@ -28,7 +28,7 @@ internal abstract class CommandChannel(string keyspace, IGridSerializer serializ
     public virtual UpdateScope? Scope => null;
 
     /// <summary>Receives the losses of the values that are written.</summary>
-    public virtual TypeGuard Guard => TypeGuard.Off;
+    public virtual TypeGuard Guard => TypeGuard.Default;
 
     /// <inheritdoc cref="KeyspaceOptions.DropUnknownMembers"/>
     public virtual bool DropsUnknownMembers => false;

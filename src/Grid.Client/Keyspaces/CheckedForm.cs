@@ -4,7 +4,7 @@ using Grid.Client.TypeChanges;
 
 namespace Grid.Client.Keyspaces;
 
-/// <summary>Reports the values that would not be read back as they are written. Thread-safe.</summary>
+/// <summary>Refuses the values that would not be read back as they are written. Thread-safe.</summary>
 internal static class CheckedForm
 {
     /// <summary>Returns a form that checks each value, unless its type has no parts to lose.</summary>
@@ -13,7 +13,7 @@ internal static class CheckedForm
     /// <param name="kind">The kind of their place, such as "keyspace".</param>
     /// <param name="name">The name of that place.</param>
     public static Form<T> Check<T>(this TypeGuard guard, Form<T> form, string kind, string name) =>
-        guard != TypeGuard.Off && ValueTraits<T>.HasMembers ? new Checked<T>(guard, form, kind, name) : form;
+        ValueTraits<T>.HasMembers ? new Checked<T>(guard, form, kind, name) : form;
 
     private sealed class Checked<T>(TypeGuard guard, Form<T> form, string kind, string name) : Form<T>
     {

@@ -76,7 +76,7 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     public static OutageTracker? OutagesOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.Outages;
 
     /// <summary>Returns the guard of a keyspace's client. It reports nothing if the keyspace is not backed by one of Grid's own.</summary>
-    public static TypeGuard GuardOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.TypeGuard ?? TypeGuard.Off;
+    public static TypeGuard GuardOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.TypeGuard ?? TypeGuard.Default;
 
     /// <summary>Completes when a call can no longer start this process's silo prematurely. Await it before background work.</summary>
     public static Task WhenHousekeepingIsAllowed(IKeyspace keyspace) =>

@@ -317,7 +317,8 @@ internal sealed class TypedKeyspace<TKey, TValue> : IKeyspace<TKey, TValue>
         }
         catch (Exception e) when (e is not ArgumentNullException)
         {
-            throw new GridSerializationException($"Failed to serialize {typeof(T).Name} for keyspace '{Name}': {e.Message}", e) { Keyspace = Name };
+            string context = e is GridSerializationException ? "" : $"Failed to serialize {typeof(T).Name} for keyspace '{Name}': ";
+            throw new GridSerializationException($"{context}{e.Message}", e) { Keyspace = Name };
         }
     }
 

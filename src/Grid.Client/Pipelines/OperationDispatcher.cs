@@ -101,7 +101,7 @@ internal sealed class OperationDispatcher : IAsyncDisposable
     /// <summary>Receives the keyspace and the reason when elements that were popped without a caller may be lost.</summary>
     public Action<string, string>? OnElementsLost { get; init; }
 
-    public TypeGuard TypeGuard { get; init; } = TypeGuard.Off;
+    public TypeGuard TypeGuard { get; init; } = TypeGuard.Default;
 
     /// <summary>Whether disposal has begun. Check this after enqueuing an operation, and fail the operation if disposal missed it.</summary>
     public bool IsClosed => _isClosed;

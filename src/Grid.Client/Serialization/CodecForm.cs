@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections;
 using System.Collections.Concurrent;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -16,7 +17,7 @@ namespace Grid.Client.Serialization;
 internal sealed class CodecForm<T>(Serializer<T> serializer, SerializerSessionPool sessions) : Form<T>
 {
     private readonly Lazy<JsonForm<T>> _json = new();
-    private readonly OrleansLossCheck _losses = new();
+    private readonly RoundTripCheck _check = new(StoredFormat.Binary);
     private readonly ConcurrentDictionary<Type, bool> _plainTypes = new();
     private readonly bool _mayBeJson = IsOpen(typeof(T)) || IsPlain(typeof(T), sessions);
 
@@ -29,8 +30,8 @@ internal sealed class CodecForm<T>(Serializer<T> serializer, SerializerSessionPo
     public override Form<T> Values =>
         field ??= IsPlain(typeof(T), sessions) ? new CodecForm<T>(serializer, sessions) { IsJson = true } : this;
 
-    public override LossCheck? LossesOf(ReadOnlySpan<byte> written) =>
-        OrleansGridSerializer.IsOrleans(written) ? _losses : _json.Value.LossesOf(written);
+    public override RoundTripCheck? CheckOf(ReadOnlySpan<byte> written) =>
+        OrleansGridSerializer.IsOrleans(written) ? _check : _json.Value.CheckOf(written);
 
     public override void Write(T value, IBufferWriter<byte> destination)
     {
@@ -57,8 +58,11 @@ internal sealed class CodecForm<T>(Serializer<T> serializer, SerializerSessionPo
     private static bool IsCounter(ReadOnlySpan<byte> source) => source[0] is (byte)'0' or (byte)'8' && NumberType<T>.Instance is not null;
 
     /// <summary>Returns the types that a collection or a tuple of .NET contains.</summary>
-    private static Type[] PartsOf(Type type) =>
-        type.IsArray ? [type.GetElementType()!] : TypeFacts.IsLibrary(type) ? type.GenericTypeArguments : [];
+    /// <remarks>It selects stored bytes, so it must keep judging by the namespace.</remarks>
+    private static Type[] PartsOf(Type type) => type.IsArray ? [type.GetElementType()!]
+        : type.Namespace?.Split('.')[0] is "System" or "Microsoft" or "Orleans" or "OrleansCodeGen" or "Newtonsoft"
+            || (type.Name.StartsWith('<') && type.IsAssignableTo(typeof(IEnumerable))) ? type.GenericTypeArguments
+        : [];
 
     private static bool IsOpen(Type type) => type.IsAbstract || Array.Exists(PartsOf(type), IsOpen);
 

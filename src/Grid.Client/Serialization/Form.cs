@@ -13,8 +13,6 @@ namespace Grid.Client.Serialization;
 /// <typeparam name="T">The type.</typeparam>
 internal abstract class Form<T>
 {
-    private Func<ReadOnlySpan<byte>, T>? _read;
-
     /// <summary>The form that does the work, if this one only selects it.</summary>
     public virtual Form<T> Effective => this;
 
@@ -22,17 +20,28 @@ internal abstract class Form<T>
     public virtual Form<T> Values => this;
 
     /// <summary>Returns the check for the format of some bytes, or null if it has no losses or is the application's own.</summary>
-    public virtual LossCheck? LossesOf(ReadOnlySpan<byte> written) => Effective == this ? null : Effective.LossesOf(written);
+    public virtual RoundTripCheck? CheckOf(ReadOnlySpan<byte> written) => null;
 
     /// <summary>Appends the bytes of a value. Returns a description of a part that would not be read back as it is, or null.</summary>
     public string? WriteChecked(T value, IBufferWriter<byte> destination)
     {
+        Form<T> form = Effective;
         using StagedWrite staged = new(destination);
         using WrittenObjects objects = WrittenObjects.Record();
-        Write(value, staged.Writer);
-        string? loss = LossesOf(staged.Bytes)?.Find(value, staged.Bytes, _read ??= Read, objects.All);
+        form.Write(value, staged.Writer);
+        string? loss = form.CheckOf(staged.Bytes) is { } check && !check.IsPlain(value, staged.Bytes)
+            ? check.FindLoss(value, staged.Bytes, objects.All.ToArray(), form.Read, form.Encode)
+            : null;
         staged.Commit();
         return loss;
+    }
+
+    /// <summary>Appends the bytes of a value for a caller that never accepts a loss.</summary>
+    /// <exception cref="NotSupportedException">The value would not be read back as it is.</exception>
+    public void WriteExact(T value, IBufferWriter<byte> destination)
+    {
+        if (WriteChecked(value, destination) is { } loss)
+            throw new NotSupportedException($"{loss}.");
     }
 
     /// <summary>Appends the bytes of <paramref name="value"/>.</summary>
@@ -108,7 +117,7 @@ internal abstract class Form<T>
 /// <summary>Delegates to a serializer.</summary>
 internal sealed class SerializedForm<T>(IGridSerializer serializer) : Form<T>
 {
-    public override Form<T> Effective => serializer is GridJsonSerializer ? JsonForm<T>.Shared : this;
+    public override Form<T> Effective => serializer is GridJsonSerializer ? BuiltIn ?? JsonForm<T>.Shared : this;
 
     public override void Write(T value, IBufferWriter<byte> destination) => serializer.Serialize(value, destination);
 

@@ -12,13 +12,16 @@ namespace Grid.Client.Serialization;
 /// <param name="contract">A contract that is known to round-trip, or null for the default one.</param>
 internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
 {
+    /// <summary>An exception costs as much as many scans, and one value with an unknown member suggests that more will follow.</summary>
+    private const int ScansAfterUnknownMember = 1000;
+
     private static ReadOnlySpan<byte> ByteOrderMark => [0xEF, 0xBB, 0xBF];
 
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
 
     private JsonTypeInfo<T>? _type = contract;
-    private bool _isDoubtful;
+    private int _scans;
 
     public JsonForm()
         : this(contract: null) => HotReload.Track(this, static form => form._type = null);
@@ -36,18 +39,12 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
 
     public bool HasDefaultContract { get; } = contract is null;
 
-    public JsonSerializerOptions Options => _type?.Options ?? JsonSettings.Options;
+    public JsonSerializerOptions Options => HasDefaultContract ? JsonSettings.Options : Contract.Options;
+
+    private JsonTypeInfo<T> Contract => _type ??= JsonSettings.Guarded.GetTypeInfo<T>();
 
     /// <summary>The model of an entity has its own checks.</summary>
-    public override LossCheck? LossesOf(ReadOnlySpan<byte> written) => HasDefaultContract ? JsonSettings.Losses : null;
-
-    public override void Write(T value, IBufferWriter<byte> destination)
-    {
-        if (_type is { } verified)
-            Write(value, verified, destination);
-        else
-            WriteAndVerify(value, destination);
-    }
+    public override RoundTripCheck? CheckOf(ReadOnlySpan<byte> written) => HasDefaultContract ? JsonSettings.Check : null;
 
     public override T Read(ReadOnlySpan<byte> source)
     {
@@ -57,7 +54,7 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
             source = source[ByteOrderMark.Length..];
         try
         {
-            return JsonSerializer.Deserialize(source, _type ?? ExamineForReading(source))!;
+            return HasDefaultContract ? ReadGuarded(source) : JsonSerializer.Deserialize(source, Contract)!;
         }
         catch (JsonException) when (OrleansGridSerializer.IsOrleans(source))
         {
@@ -76,40 +73,9 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
         return type;
     }
 
-    /// <summary>Verifies that the first value is readable, or each value in full if the names of the type's fields leave a doubt.</summary>
-    private void WriteAndVerify(T value, IBufferWriter<byte> destination)
+    public override void Write(T value, IBufferWriter<byte> destination)
     {
-        JsonTypeInfo<T> type = JsonSettings.Options.GetTypeInfo<T>();
-        if (!_isDoubtful && JsonLosses.FindCertain(type) is { } certain)
-            throw new NotSupportedException(certain);
-        _isDoubtful = _isDoubtful || JsonLosses.Find(type) is not null;
-        using StagedWrite staged = new(destination);
-        Write(value, type, staged.Writer);
-        if (!_isDoubtful)
-        {
-            JsonSerializer.Deserialize(staged.Bytes, type);
-            _type = type;
-        }
-        else if (JsonSettings.Losses.Find(value, staged.Bytes, Read) is { } loss)
-        {
-            throw new NotSupportedException($"{loss}.");
-        }
-
-        staged.Commit();
-    }
-
-    private void Write(T value, JsonTypeInfo<T> type, IBufferWriter<byte> destination)
-    {
-        if (value is not null && value.GetType() != typeof(T) && type.PolymorphismOptions is null
-            && !typeof(T).IsValueType && type.Kind == JsonTypeInfoKind.Object)
-        {
-            throw new NotSupportedException(
-                $"a {value.GetType().Name} would be read back as {typeof(T).Name} and lose its other members. " +
-                $"Use a keyspace of {value.GetType().Name}, " +
-                $"add [JsonDerivedType(typeof({value.GetType().Name}), \"name\")] to {typeof(T).Name}, " +
-                "or add [GenerateSerializer] to both types and [Id(n)] to their members.");
-        }
-
+        JsonTypeInfo<T> type = Contract;
         if (type.Kind == JsonTypeInfoKind.None)
             destination.Write("\n"u8);
         else if (NeedsContract)
@@ -134,16 +100,42 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
             JsonHooks.Writer = outer;
         }
     }
+
+    /// <summary>Only a value that the guarded contract rejects can have a renamed member, so no other value is scanned.</summary>
+    private T ReadGuarded(ReadOnlySpan<byte> source)
+    {
+        int scans = _scans - 1;
+        if (scans < 0 && !source.StartsWith(JsonSettings.EntityPrefix))
+        {
+            try
+            {
+                return JsonSerializer.Deserialize(source, Contract)!;
+            }
+            catch (JsonException) when (MemberPaths.IsComposite(source))
+            {
+                scans = ScansAfterUnknownMember;
+            }
+        }
+
+        _scans = Math.Max(scans, 0);
+        JsonTypeInfo<T> lenient = ExamineForReading(source);
+        if (MemberPaths.IsComposite(source))
+            ValueTree.Scan(source, lenient, probesConverters: false).RequireArguments();
+        return JsonSerializer.Deserialize(source, lenient)!;
+    }
 }
 
 /// <summary>The JSON serializer settings.</summary>
 internal static class JsonSettings
 {
     /// <summary>Includes fields, and writes NaN and infinity as strings.</summary>
-    public static JsonSerializerOptions Options { get; } = Make();
+    public static JsonSerializerOptions Options { get; } = Make(JsonHooks.Install);
+
+    /// <summary>Like <see cref="Options"/>, but rejects every object that may have an unknown member in place of an argument.</summary>
+    public static JsonSerializerOptions Guarded { get; } = Make((Action<JsonTypeInfo>)JsonHooks.Install + KnownMembers.GuardArguments);
 
     /// <summary>Detects the losses of <see cref="Options"/>.</summary>
-    public static JsonLossCheck Losses { get; } = JsonLossCheck.For(Options);
+    public static RoundTripCheck Check { get; } = new(StoredFormat.Json);
 
     /// <summary>Begins an object that the default contract of its type cannot restore. Other JSON readers see only white space.</summary>
     public static ReadOnlySpan<byte> EntityPrefix => "\t{"u8;
@@ -156,14 +148,14 @@ internal static class JsonSettings
 
     public static JsonWriterOptions Writer { get; } = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
-    private static JsonSerializerOptions Make()
+    private static JsonSerializerOptions Make(Action<JsonTypeInfo> modifier)
     {
         JsonSerializerOptions options = new(JsonSerializerDefaults.Web)
         {
             IncludeFields = true,
             NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { JsonHooks.Install } },
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { modifier } },
         };
         options.MakeReadOnly();
         return options;

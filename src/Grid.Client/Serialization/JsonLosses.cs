@@ -5,24 +5,21 @@ using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.Client.Serialization;
 
-/// <summary>Detects state that a JSON round trip would silently lose. Runs once per type, before the first value is stored.</summary>
+/// <summary>Finds the members of a type that its JSON contract may not restore, whatever their values.</summary>
 internal static class JsonLosses
 {
     /// <summary>Returns a message with the first loss in a type or its members and how to fix it, or null if there is none.</summary>
     /// <remarks>Its verdict selects the formats of keys and entities, so it must never change.</remarks>
-    public static string? Find(JsonTypeInfo type) => Find(type, onlyCertain: false, []);
+    public static string? Find(JsonTypeInfo type) => Find(type, []);
 
-    /// <summary>Like <see cref="Find(JsonTypeInfo)"/>, but accepts a field that a member with another name may restore.</summary>
-    public static string? FindCertain(JsonTypeInfo type) => Find(type, onlyCertain: true, []);
-
-    private static string? Find(JsonTypeInfo type, bool onlyCertain, HashSet<Type> seen)
+    private static string? Find(JsonTypeInfo type, HashSet<Type> seen)
     {
         if (!seen.Add(type.Type))
             return null;
         if (type.Kind == JsonTypeInfoKind.Object && Nullable.GetUnderlyingType(type.Type) is { } underlying)
-            return Find(type.Options.GetTypeInfo(underlying), onlyCertain, seen);
-        if (type.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary || (onlyCertain && JsonHooks.IsWrapper(type)))
-            return type.ElementType is { } element ? Find(type.Options.GetTypeInfo(element), onlyCertain, seen) : null;
+            return Find(type.Options.GetTypeInfo(underlying), seen);
+        if (type.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
+            return type.ElementType is { } element ? Find(type.Options.GetTypeInfo(element), seen) : null;
         if (type.Kind != JsonTypeInfoKind.Object)
             return type.Type == typeof(object)
                 ? "a value declared as object would lose its type. Declare the concrete type, or use [GenerateSerializer] and [Id(n)]."
@@ -30,28 +27,25 @@ internal static class JsonLosses
         if (type.PolymorphismOptions is null && (type.Type.IsAbstract || type.Type.IsInterface))
             return $"{type.Type.Name} is {(type.Type.IsInterface ? "an interface" : "abstract")}, so the concrete type is unknown when it is read. " +
                 "Declare the derived types with [JsonDerivedType], or use a concrete type.";
-        return OfMembers(type, onlyCertain) ?? type.Properties
+        return OfMembers(type) ?? type.Properties
             .Where(static property => property.CustomConverter is null && (property.Get is not null || property.Set is not null))
-            .Select(property => Find(type.Options.GetTypeInfo(property.PropertyType), onlyCertain, seen))
+            .Select(property => Find(type.Options.GetTypeInfo(property.PropertyType), seen))
             .FirstOrDefault(static loss => loss is not null);
     }
 
-    private static string? OfMembers(JsonTypeInfo type, bool onlyCertain)
+    private static string? OfMembers(JsonTypeInfo type)
     {
         HashSet<string> restored = new(StringComparer.OrdinalIgnoreCase);
-        FieldInfo[] fields = [.. TypeFacts.FieldsOf(type.Type)];
-        bool mayRestoreOthers = false;
         foreach (JsonPropertyInfo property in type.Properties.Where(static one => one is not { Set: null, AssociatedParameter: null }))
         {
             string?[] names = [(property.AttributeProvider as MemberInfo)?.Name, property.AssociatedParameter?.Name];
             restored.UnionWith(names.OfType<string>());
-            mayRestoreOthers |= !fields.Any(field => names.Contains(TypeFacts.NameOf(field), StringComparer.OrdinalIgnoreCase));
         }
 
-        foreach (FieldInfo field in fields)
+        foreach (FieldInfo field in TypeFacts.FieldsOf(type.Type))
         {
             string name = TypeFacts.NameOf(field);
-            if (restored.Contains(name) || IsLeftOut(field, field.DeclaringType!, name) || (onlyCertain && mayRestoreOthers))
+            if (restored.Contains(name) || IsLeftOut(field, field.DeclaringType!, name))
                 continue;
             return $"{type.Type.Name}.{name} would be lost: it has no public setter and no matching constructor parameter. " +
                 $"{Remedy(type.Type.Name)} To exclude it, use [JsonIgnore].";

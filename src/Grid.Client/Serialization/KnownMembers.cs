@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Grid.Client.Serialization.RoundTrips;
 
@@ -15,7 +16,14 @@ namespace Grid.Client.Serialization;
 /// <param name="IsId">Whether it has <c>[Key]</c> or, if no member does, is named <c>Id</c>.</param>
 internal sealed record KnownMember(JsonPropertyInfo Member, bool IsRead, bool IsId)
 {
+    /// <summary>Whether it is written and has its own state, but deserialization doesn't set it.</summary>
+    public bool IsIgnoredState { get; } = !IsRead && Member.Get is not null && Member.AttributeProvider is MemberInfo declaration
+        && TypeFacts.BackingFieldOf(declaration.DeclaringType!, declaration.Name) is not null;
+
     public ulong NameHash { get; } = XxHash3.HashToUInt64(MemoryMarshal.AsBytes(Member.Name.AsSpan()));
+
+    /// <summary>Whether it is always written, and a constructor needs it.</summary>
+    public bool IsRequiredArgument { get; } = KnownMembers.IsRequiredArgument(Member);
 
     /// <summary>The contract of its value, with the member's own converter.</summary>
     public JsonTypeInfo Contract => field ??=
@@ -49,6 +57,32 @@ internal static class KnownMembers
             derived = contract.Options.GetTypeInfo(selected);
         reader = first;
         return name;
+    }
+
+    /// <summary>Makes the deserializer throw for an object that may have an unknown member and lack a required argument.</summary>
+    public static void GuardArguments(JsonTypeInfo contract)
+    {
+        if (contract.Kind != JsonTypeInfoKind.Object || JsonHooks.IsWrapper(contract))
+            return;
+        bool hasExtensionData = contract.Properties.Any(static member => member.IsExtensionData);
+        foreach (JsonPropertyInfo member in contract.Properties.Where(IsRequiredArgument))
+        {
+            // Rejecting unknown members costs nothing, whereas tracking the required ones allocates.
+            if (!hasExtensionData)
+                contract.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;
+            else if (member.Set is not null)
+                member.IsRequired = true;
+        }
+    }
+
+    /// <summary>The deserializer sets the members of a struct without its constructor, which still shows what is required.</summary>
+    public static bool IsRequiredArgument(JsonPropertyInfo member)
+    {
+        if (member is not { IsExtensionData: false, Get: not null, ShouldSerialize: null, AttributeProvider: MemberInfo declaration })
+            return false;
+        ParameterInfo? parameter = member.AssociatedParameter?.AttributeProvider as ParameterInfo
+            ?? (member.DeclaringType.IsValueType ? TypeFacts.ParameterOf(member.DeclaringType, declaration.Name) : null);
+        return parameter is not null && TypeFacts.IsRequired(parameter);
     }
 
     private static Dictionary<string, KnownMember> Describe(JsonTypeInfo contract)

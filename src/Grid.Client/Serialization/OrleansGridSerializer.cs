@@ -49,7 +49,7 @@ internal sealed class OrleansGridSerializer(Func<Serializer> serializer) : IGrid
     /// <summary>Returns a serializer that has another encoding for one type.</summary>
     public OrleansGridSerializer With<T>(Form<T> form) => new(serializer) { _base = this, _forms = { [typeof(T)] = form } };
 
-    public void Serialize<T>(T value, IBufferWriter<byte> destination) => FormOf<T>().Write(value, destination);
+    public void Serialize<T>(T value, IBufferWriter<byte> destination) => FormOf<T>().WriteExact(value, destination);
 
     public T Deserialize<T>(ReadOnlySpan<byte> source) => FormOf<T>().Read(source);
 

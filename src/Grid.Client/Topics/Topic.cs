@@ -22,7 +22,7 @@ internal sealed class Topic<T> : ITopic<T>
         TopicLimits.Check(_name);
         _bus = bus;
         Name = name;
-        _form = (guard ?? TypeGuard.Off).Check(Form<T>.ForValues(options.Serializer ?? serializer), "topic", name);
+        _form = (guard ?? TypeGuard.Default).Check(Form<T>.ForValues(options.Serializer ?? serializer), "topic", name);
         _maxBufferedBytes = options.MaxBufferedBytes;
     }
 

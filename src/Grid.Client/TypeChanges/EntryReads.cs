@@ -1,3 +1,5 @@
+using Grid.Client.Serialization;
+
 namespace Grid.Client.TypeChanges;
 
 /// <summary>The values with unknown members that were read from one entry, by the type that they were read as. Not thread-safe.</summary>

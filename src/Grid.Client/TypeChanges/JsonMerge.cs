@@ -1,13 +1,17 @@
 using System.Buffers;
+using Grid.Client.Serialization;
 
 namespace Grid.Client.TypeChanges;
 
 /// <summary>Writes one value with the unknown members of its <i>origins</i>, the objects that its own objects continue.</summary>
-/// <remarks>Only identity is evidence: the entry itself, the same instance, an equal ID, or a copy. A position proves nothing.</remarks>
+/// <remarks>Only identity is evidence: the same instance, an equal ID, or the entry itself. A position proves nothing.</remarks>
 internal sealed class JsonMerge(Origins origins, ValueTree written, WriteTarget target)
 {
-    private const string Untraceable = "an object may be a changed copy of the one that has it, or a new one. Give its type an ID or " +
-        "[JsonExtensionData], or set DropUnknownMembers";
+    private const string Untraceable = "an object may be a changed copy of the one that has it, or a new one. To keep the member, change " +
+        "the instance that was read, or give its type an ID or [JsonExtensionData]. To erase it, set DropUnknownMembers";
+
+    private const string Unrelated = "the new value has another ID or type, or nothing in common with the one that was read. To keep the " +
+        "member, change the instance that was read, or give its type an ID or [JsonExtensionData]. To erase it, set DropUnknownMembers";
 
     private readonly Dictionary<ValueNode, ValueNode> _matches = [];
     private readonly HashSet<ValueNode> _continued = [];
@@ -15,7 +19,8 @@ internal sealed class JsonMerge(Origins origins, ValueTree written, WriteTarget 
 
     /// <summary>Describes the loss of a member whose format cannot be merged.</summary>
     public static string? DescribeUnwritable(string? member) => member is null ? null :
-        $"its serializer cannot write back the unknown member '{member}'. Deploy a new member to all processes before any of them sets it";
+        $"its serializer cannot write back the unknown member '{member}'. Deploy a new member to all processes before any of them sets " +
+        "it. To erase a member that was removed, set DropUnknownMembers";
 
     private IEnumerable<ValueNode> Unmatched => written.Nodes.Where(node => !_matches.ContainsKey(node));
 
@@ -46,8 +51,11 @@ internal sealed class JsonMerge(Origins origins, ValueTree written, WriteTarget 
     {
         (ValueNode node, ValueNode origin) = match;
         byte[][] members = [.. origin.Unknown!.Select(range => origin.Tree.Json[range])];
-        bool leads = node.Leading is null && origin.Leading is { } name && (name.StartsWith('$') || origin.RenamedTo is null);
+        bool leads = node.Leading is null && origin.Leading is { } name && (name.StartsWith('$') || !origin.Missing.Any(IsRenamed));
         return (node, leads ? members[0] : null, [.. members[(leads ? 1 : 0)..].SelectMany(json => json.Prepend((byte)',')).Skip(1)]);
+
+        bool IsRenamed(KnownMember missing) => missing.Member is { AssociatedParameter: not { HasDefaultValue: true } } member
+            && (members[0][^1] == '"' ? !member.PropertyType.IsPrimitive : member.PropertyType != typeof(string));
     }
 
     private void Match(ValueNode node, ValueNode? origin)
@@ -64,15 +72,19 @@ internal sealed class JsonMerge(Origins origins, ValueTree written, WriteTarget 
             return;
         if (_matches.ContainsKey(root) || _continued.Contains(entry))
             return;
-        if (root.MayContinue(entry))
+        if (root.MayContinue(entry) && (entry.FirstUnknown is null || HasSomethingInCommon(root, entry)))
             Match(root, entry);
         else
-            NoteLoss(entry.Tree.FirstUnknown, "the ID or the type has changed. To replace an entry, delete it first or use a plain set");
+            NoteLoss(entry.Tree.FirstUnknown, Unrelated);
     }
 
-    /// <summary>A copy in another entry or field continues its source only if an ID confirms that.</summary>
-    private ValueNode? FindOrigin(ValueNode node, object? home) => origins.FindById(node, home)
-        ?? (origins.FindSources(node).ToArray() is [var only] && (only.Id != 0 || target.MayReplace(only.Tree)) ? only : null);
+    /// <summary>An equal ID is one of the values. Zeros, nulls and empty strings are common to unrelated objects.</summary>
+    private bool HasSomethingInCommon(ValueNode root, ValueNode entry) => root.Content == entry.Content
+        || written.Values.Overlaps(entry.Tree.Values) || _continued.Any(origin => origin.Tree == entry.Tree);
+
+    /// <summary>An ID is unique only in its parent, so an object with another parent must also be a copy of its origin.</summary>
+    private ValueNode? FindOrigin(ValueNode node, object? home) =>
+        origins.FindById(node, home) ?? (origins.FindSources(node).ToArray() is [{ Id: not 0 } only] ? only : null);
 
     /// <summary>Looks for an object without an origin that may nevertheless be a changed copy.</summary>
     private void FindDoubts(ValueTree? replaced)

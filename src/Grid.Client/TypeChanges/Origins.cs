@@ -1,9 +1,11 @@
+using Grid.Client.Serialization;
+
 namespace Grid.Client.TypeChanges;
 
 /// <summary>An index of the objects that were read with unknown members. Not thread-safe.</summary>
 /// <remarks>
-/// Deserialization creates a new instance for each string and object. A <c>with</c> expression copies those references, so an object that
-/// shares one with an origin was derived from it.
+/// Deserialization creates a new instance for each string and object, and a <c>with</c> expression copies those references. An object that
+/// shares one with an origin may therefore be its copy. That is a reason to refuse a write, but no proof: a new object can share one too.
 /// </remarks>
 internal sealed class Origins
 {

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Client.TypeChanges;
 
-/// <summary>Reports each loss of data that a type cannot keep, and refuses it in strict mode. Thread-safe.</summary>
+/// <summary>Refuses and counts each loss of data that a type cannot keep. If it isn't strict, it only counts and logs. Thread-safe.</summary>
 /// <param name="isStrict">The value of <see cref="GridClientOptions.StrictTypes"/>.</param>
 /// <param name="services">Provides the logger and the meter, or is null.</param>
 internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? services)
@@ -19,19 +19,18 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
     private readonly Counter<long>? _losses = services?.GetService<IMeterFactory>()?.Create(GridTelemetry.MeterName).CreateCounter<long>(
         "grid.client.unknown_members", "{value}", "Values with a member that their type cannot keep.");
 
-    /// <summary>A guard that reports nothing, for internal clients.</summary>
-    public static TypeGuard Off { get; } = new(isStrict: false, services: null);
+    /// <summary>A strict guard without a log, for the clients that have no host.</summary>
+    public static TypeGuard Default { get; } = new(isStrict: true, services: null);
 
     /// <summary>Checks the argument that the handler of a job or a procedure is about to receive.</summary>
     /// <exception cref="GridSerializationException">The mode is strict, and the handler must not run.</exception>
     public void CheckArgument<T>(Form<T> form, ReadOnlySpan<byte> stored, string subject)
     {
-        if (UnknownMembers.Find(form, stored) is not { FirstUnknown: { } member } tree)
-            return;
-        OnLoss(subject, typeof(T), tree.Nodes.Find(static node => node.RenamedTo is not null) is { } renamed
-            ? $"it has the unknown member '{renamed.FirstUnknown}' and lacks '{renamed.RenamedTo}'. If the member was renamed, keep its " +
-                "stored name with [JsonPropertyName]"
-            : $"its handler doesn't know '{member}'. Deploy a new member to the handlers before callers set it");
+        if (UnknownMembers.Find(form, stored) is { FirstUnknown: { } member })
+        {
+            OnLoss(subject, typeof(T), $"its handler doesn't know '{member}'. Deploy a new member to the handlers before callers set it. " +
+                "If the member was renamed, keep its stored name with [JsonPropertyName]. If it was removed, keep it with [JsonIgnore]");
+        }
     }
 
     /// <summary>Counts a loss, and logs the first one of each subject and type.</summary>
@@ -41,12 +40,18 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
     /// <exception cref="GridSerializationException">The mode is strict.</exception>
     public void OnLoss(string subject, Type type, string problem)
     {
+        if (Report(subject, type, problem) is { } refusal)
+            throw refusal;
+    }
+
+    /// <summary>Does the same as <see cref="OnLoss"/>, but returns the exception, or null if the mode isn't strict.</summary>
+    public GridSerializationException? Report(string subject, Type type, string problem)
+    {
         string outcome = isStrict ? "refused" : "dropped";
         _losses?.Add(1, new KeyValuePair<string, object?>("grid.outcome", outcome));
         if (_logger is not null && IsFirst(subject, type))
             LogLoss(_logger, outcome, type.Name, subject, problem);
-        if (isStrict)
-            throw new GridSerializationException($"The {type.Name} of {subject} would lose data: {problem}.");
+        return isStrict ? new GridSerializationException($"The {type.Name} of {subject} would lose data: {problem}.") : null;
     }
 
     /// <summary>Logs the first problem with the keys of each keyspace and type.</summary>

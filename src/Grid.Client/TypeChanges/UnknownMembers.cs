@@ -30,6 +30,7 @@ internal static class UnknownMembers
         if (!HasContract(form, stored))
             return MemberPaths.FindDropped(stored, form.Effective) is { } name ? new([], false) { Unwritable = name } : null;
         ValueTree tree = ValueTree.Scan(stored, JsonForm<T>.ExamineForReading(stored), probesConverters: true);
+        tree.RequireArguments();
         return tree.FirstUnknown is not null || tree.Nodes.Exists(static node => node.Unknown is not null) ? tree : null;
     }
 

@@ -24,7 +24,7 @@ internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, st
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    private readonly OrleansLossCheck _losses = new();
+    private readonly RoundTripCheck _check = new(StoredFormat.Binary);
     private readonly Serializer<object?> _events = serializer.GetSerializer<object?>();
     private readonly Serializer<Dictionary<string, object>> _contexts = serializer.GetSerializer<Dictionary<string, object>>();
 
@@ -39,7 +39,7 @@ internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, st
     public ReadOnlyMemory<byte> Serialize<T>(T item)
     {
         byte[] payload = _events.SerializeToArray(item);
-        if (_losses.Find(item, payload, bytes => (T)_events.Deserialize(bytes)!) is { } loss)
+        if (!_check.IsPlain(item, payload) && FindLoss(item, payload) is { } loss)
             guard.OnLoss($"an event of stream provider '{provider}'", item!.GetType(), loss);
         return payload;
     }
@@ -47,6 +47,10 @@ internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, st
     public T Deserialize<T>(ReadOnlyMemory<byte> payload) => Read(_events, payload) switch
     {
         T item => item,
+
+        // Orleans writes an enum without a codec of its own as a number.
+        { } number when (Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T)) is { IsEnum: true } type
+            && number.GetType() == type.GetEnumUnderlyingType() => (T)Enum.ToObject(type, number),
         null when default(T) is null => default!,
         var other => throw new InvalidCastException($"The event is {other?.GetType().FullName ?? "null"}, but the observer expects {typeof(T)}."),
     };
@@ -93,6 +97,9 @@ internal sealed class EventSerializer(Serializer serializer, TypeGuard guard, st
                 RequestContext.Set(key, value);
         }
     }
+
+    private string? FindLoss<T>(T item, byte[] payload) =>
+        _check.FindLoss(item, payload, [], _ => Deserialize<T>(payload), copy => _events.SerializeToArray(copy));
 
     /// <summary>Orleans' own entries describe the current call chain.</summary>
     private static bool IsApplicationKey(string key) => key is not (['#', ..] or "traceparent" or "tracestate");

@@ -1,9 +1,9 @@
-using System.Buffers.Binary;
 using System.Collections;
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.EntityFrameworkCore.Admission;
 
@@ -29,18 +29,6 @@ internal readonly record struct MemberUse(MethodBase Caller, OpCode Operation, M
         other.Position >= InputsFrom && other.Position < Position && other.Caller.Id() == Caller.Id();
 }
 
-/// <summary>An instruction, with the offset after it and the member or type that it refers to.</summary>
-internal readonly record struct Instruction(OpCode Operation, int Operand, int End, MemberInfo? Member)
-{
-    /// <summary>The name that all forms of the operation share.</summary>
-    public string Name => Operation.Name!.Split('.')[0];
-
-    /// <summary>The index of the local variable or argument. The shortest forms have it in their names.</summary>
-    public int Variable => Operation.OperandType == OperandType.InlineNone ? Operation.Name![^1] - '0' : Operand;
-
-    public bool IsSetBy(Instruction other) => other.Name == "stloc" && other.Variable == Variable;
-}
-
 /// <summary>Identifies a member, whatever its type arguments.</summary>
 internal readonly record struct MemberId(Module Module, int Token);
 
@@ -49,17 +37,12 @@ internal static class CodeReader
 {
     public const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    private const byte TwoBytePrefix = 0xFE;
-
     private static readonly string[] Libraries =
     [
         "System", "Microsoft.AspNetCore", "Microsoft.Data", "Microsoft.EntityFrameworkCore", "Microsoft.Extensions", "Aspire", "Azure",
         "EFCore.NamingConventions", "Grid.Client", "Grid.EntityFrameworkCore", "MySql", "MySqlConnector", "Npgsql", "Orleans", "Pomelo",
         "Serilog", "NLog", "Newtonsoft.Json", "NodaTime",
     ];
-
-    private static readonly Dictionary<short, OpCode> Operations =
-        typeof(OpCodes).GetFields().Select(static field => (OpCode)field.GetValue(null)!).ToDictionary(static code => code.Value);
 
     private static readonly ConcurrentDictionary<Assembly, bool> IsLibrary = [];
 
@@ -89,14 +72,15 @@ internal static class CodeReader
     }
 
     public static IEnumerable<string> LiteralsOf(MethodBase method) =>
-        Decode(method).Where(static step => step.Operation == OpCodes.Ldstr).Select(step => method.Module.ResolveString(step.Operand));
+        Instruction.Decode(method).Where(static step => step.Operation == OpCodes.Ldstr)
+            .Select(step => method.Module.ResolveString(step.Operand));
 
     /// <summary>Returns the uses in one method. A constructor's assignments are independent until it has a variable or a branch.</summary>
     public static IEnumerable<MemberUse> Read(MethodBase method)
     {
         int inputsFrom = 0;
         int dependentUntil = method.IsConstructor ? 0 : int.MaxValue;
-        foreach ((OpCode operation, int operand, int end, MemberInfo? member) in Decode(method))
+        foreach ((OpCode operation, int operand, int end, MemberInfo? member) in Instruction.Decode(method))
         {
             if (operation.OperandType is OperandType.InlineField or OperandType.InlineMethod)
             {
@@ -116,33 +100,4 @@ internal static class CodeReader
     }
 
     private static bool IsWithin(string? name, string outer) => $"{name}.".StartsWith($"{outer}.", StringComparison.Ordinal);
-
-    public static IEnumerable<Instruction> Decode(MethodBase method)
-    {
-        Type[]? typeArguments = method.DeclaringType?.GetGenericArguments();
-        Type[] methodArguments = method.IsGenericMethod ? method.GetGenericArguments() : [];
-        byte[] code = method.GetMethodBody()?.GetILAsByteArray() ?? [];
-        for (int position = 0; position < code.Length;)
-        {
-            OpCode operation =
-                Operations[code[position] == TwoBytePrefix ? BinaryPrimitives.ReadInt16BigEndian(code.AsSpan(position)) : code[position]];
-            position += operation.Size;
-            (int operand, int size) = operation.OperandType switch
-            {
-                OperandType.InlineNone => (0, 0),
-                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => ((sbyte)code[position], 1),
-                OperandType.InlineVar => (BinaryPrimitives.ReadUInt16LittleEndian(code.AsSpan(position)), 2),
-                OperandType.InlineI8 or OperandType.InlineR => (0, 8),
-                OperandType.InlineSwitch => (0, 4 + (4 * IntAt(position))),
-                _ => (IntAt(position), 4),
-            };
-            position += size;
-            bool hasToken = operation.OperandType
-                is OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineType or OperandType.InlineTok;
-            yield return new(
-                operation, operand, position, hasToken ? method.Module.ResolveMember(operand, typeArguments, methodArguments) : null);
-        }
-
-        int IntAt(int position) => BinaryPrimitives.ReadInt32LittleEndian(code.AsSpan(position));
-    }
 }

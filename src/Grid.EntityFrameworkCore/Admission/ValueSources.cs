@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
+using Grid.Client.Serialization.RoundTrips;
 
 namespace Grid.EntityFrameworkCore.Admission;
 
@@ -18,7 +19,7 @@ internal sealed class ValueSources
         while (_open.TryDequeue(out (MethodBase Method, int End) next))
         {
             if (_visited.Add((next.Method.Id(), next.End)))
-                AddStatement(next.Method, [.. CodeReader.Decode(next.Method).TakeWhile(step => step.End <= next.End)]);
+                AddStatement(next.Method, [.. Instruction.Decode(next.Method).TakeWhile(step => step.End <= next.End)]);
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed partial class ProcedureCommands(GridSettings settings, string si
     /// <summary>The command needs no permission of its own, because each operation of the procedure is checked.</summary>
     public IEnumerable<CommandSpec> Commands => [new("GRID.CALL", 4, KeyAccess.None, Call) { CanWrite = true, Keys = (2, 2, 1) }];
 
-    public TypeGuard Guard { private get; init; } = TypeGuard.Off;
+    public TypeGuard Guard { private get; init; } = TypeGuard.Default;
 
     public static void AddTo(IServiceCollection services)
     {

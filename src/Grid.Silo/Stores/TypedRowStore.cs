@@ -32,7 +32,8 @@ internal sealed class TypedRowStore<TKey, TValue>(
 
     private Form<TValue> Values => field ??= Guard.Check(Form<TValue>.ForValues(serializer()), "the backing store of", typeof(TValue).Name);
 
-    private TypeGuard Guard => field ??= new(services.GetService<IOptions<GridClientOptions>>()?.Value.StrictTypes is true, services);
+    private TypeGuard Guard =>
+        field ??= new(services.GetService<IOptions<GridClientOptions>>()?.Value.StrictTypes ?? true, services);
 
     public async Task<LoadedRow[]> LoadAsync(byte[][] keys, CancellationToken cancellation)
     {

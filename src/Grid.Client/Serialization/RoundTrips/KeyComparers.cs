@@ -10,7 +10,7 @@ namespace Grid.Client.Serialization.RoundTrips;
 internal static class KeyComparers
 {
     /// <summary>The description of a collection that is sorted in the default order.</summary>
-    public static readonly object DefaultOrder = new();
+    private static readonly object DefaultOrder = new();
 
     private static readonly ConcurrentDictionary<Type, Accessor?> Accessors = new();
 
@@ -20,6 +20,14 @@ internal static class KeyComparers
             [typeof(ISet<>), typeof(IReadOnlySet<>), typeof(IImmutableSet<>), typeof(IDictionary<,>), typeof(IReadOnlyDictionary<,>)],
             definition => TypeFacts.FindInterface(declared, definition) is not null) || TypeFacts.IsGeneric(declared, typeof(ICollection<>))
         : AccessorOf(declared) is not null;
+
+    /// <summary>Returns whether a copy must keep the comparer of a collection in a member of a type.</summary>
+    public static bool AreSignificant(Type declared) => declared == typeof(object) || ArePossible(declared);
+
+    /// <summary>Returns whether a copy finds the same elements. One that is only read keeps their order without a comparer.</summary>
+    public static bool AreEquivalent(object written, object read, Type declared) =>
+        Describe(written) is var comparer && (Equals(comparer, Describe(read)) || !AreSignificant(declared)
+            || (comparer == DefaultOrder && declared.Name.StartsWith("IReadOnly", StringComparison.Ordinal)));
 
     /// <summary>Returns an object that is equal for equivalent comparers, or null for the default equality and other collections.</summary>
     public static object? Describe(object collection) => AccessorOf(collection.GetType())?.Describe(collection);

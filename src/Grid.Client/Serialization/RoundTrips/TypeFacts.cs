@@ -11,18 +11,26 @@ internal static class TypeFacts
 {
     public const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    private static readonly string[] LibraryNamespaces = ["System", "Microsoft", "Orleans", "OrleansCodeGen", "Newtonsoft"];
+    private static readonly string[] LibraryNames = ["System", "Microsoft", "Orleans", "FSharp", "Newtonsoft"];
+
+    private static readonly ConditionalWeakTable<Assembly, object> Libraries = [];
 
     private static readonly Type[] Stacks =
         [typeof(Stack), typeof(Stack<>), typeof(ConcurrentStack<>), typeof(ImmutableStack<>), typeof(IImmutableStack<>)];
 
     /// <summary>Returns whether a type belongs to .NET or a serializer, or is a sequence that the compiler has generated.</summary>
+    /// <remarks>The assembly decides, because an application can use any namespace.</remarks>
     public static bool IsLibrary(Type type) => type.IsArray
-        || LibraryNamespaces.Contains(type.Namespace?.Split('.')[0])
+        || Libraries.GetValue(type.Assembly, static assembly => IsLibrary(assembly)) is true
         || (type.Name.StartsWith('<') && type.IsAssignableTo(typeof(IEnumerable)));
 
     /// <summary>Returns whether a type of .NET only groups the application's values.</summary>
     public static bool IsTuple(Type type) => type.IsAssignableTo(typeof(ITuple)) || IsGeneric(type, typeof(KeyValuePair<,>));
+
+    /// <summary>Returns whether a sequence can be enumerated again without running the application's query or iterator.</summary>
+    public static bool IsMaterialized(Type type) => type.IsAssignableTo(typeof(ICollection)) || Array.Exists(
+        [typeof(ICollection<>), typeof(IReadOnlyCollection<>), typeof(IImmutableStack<>), typeof(IImmutableQueue<>)],
+        definition => FindInterface(type, definition) is not null);
 
     public static bool IsStack(Type type) =>
         Stacks.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type) || (type.BaseType is { } parent && IsStack(parent));
@@ -58,15 +66,40 @@ internal static class TypeFacts
     /// <summary>Returns the field that holds a member's value, or null if its name doesn't identify one.</summary>
     public static FieldInfo? BackingFieldOf(Type owner, string? member) => FieldsOf(owner).FirstOrDefault(field => Backs(field, member));
 
-    /// <summary>Returns whether a field, or the property that it backs, has an attribute.</summary>
-    public static bool Has(FieldInfo field, Type attribute) => field.IsDefined(attribute)
-        || field.DeclaringType!.GetProperties(Declared).Any(property => Backs(field, property.Name) && property.IsDefined(attribute));
+    /// <summary>Returns whether the compiler has generated all accessors of a property.</summary>
+    public static bool IsAutomatic(PropertyInfo property) =>
+        property.GetAccessors(nonPublic: true).All(static accessor => accessor.IsDefined(typeof(CompilerGeneratedAttribute)));
 
-    /// <summary>Returns whether a field is no part of its object's value in any format.</summary>
-    public static bool IsTransient(FieldInfo field) => field.IsDefined(typeof(NonSerializedAttribute))
-        || field.FieldType.IsAssignableTo(typeof(Delegate)) || field.FieldType.IsPointer || field.FieldType.IsFunctionPointer;
+    /// <summary>Returns the auto-property that a field backs, or null.</summary>
+    public static PropertyInfo? AutoPropertyOf(FieldInfo field) => field.DeclaringType!.GetProperties(Declared)
+        .FirstOrDefault(property => field.Name == $"<{property.Name}>k__BackingField" && IsAutomatic(property));
+
+    public static bool IsSerializerAttribute(CustomAttributeData attribute) => IsLibrary(attribute.AttributeType)
+        && attribute.AttributeType.Namespace
+            is "System.Text.Json.Serialization" or "System.Runtime.Serialization" or "Newtonsoft.Json" or "Orleans";
+
+    /// <summary>Returns whether a field is no part of its object's value, by its own declaration or that of its property.</summary>
+    public static bool IsExcluded(FieldInfo field, StoredFormat format)
+    {
+        bool isCode = field.FieldType.IsAssignableTo(typeof(Delegate)) || field.FieldType.IsPointer || field.FieldType.IsFunctionPointer;
+        return isCode || field.IsDefined(typeof(NonSerializedAttribute)) || format.Excludes(field)
+            || (!field.CustomAttributes.Any(IsSerializerAttribute)
+                && field.DeclaringType!.GetProperties(Declared).Any(property => Backs(field, property.Name) && format.Excludes(property)));
+    }
+
+    /// <summary>Returns the parameter of a public constructor that has the name of a member, or null.</summary>
+    public static ParameterInfo? ParameterOf(Type owner, string member) => owner.GetConstructors()
+        .SelectMany(static constructor => constructor.GetParameters())
+        .FirstOrDefault(parameter => member.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Returns whether a parameter has no default, and isn't declared as nullable.</summary>
+    public static bool IsRequired(ParameterInfo parameter) =>
+        !parameter.HasDefaultValue && new NullabilityInfoContext().Create(parameter).WriteState != NullabilityState.Nullable;
 
     /// <summary>Returns the default value of a type.</summary>
     public static object? DefaultOf(Type type) =>
         type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
+
+    private static bool IsLibrary(Assembly assembly) => LibraryNames.Contains(assembly.GetName().Name?.Split('.')[0])
+        && assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company is "Microsoft" or "Microsoft Corporation" or "Newtonsoft";
 }

@@ -2,10 +2,9 @@ using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Grid.Client.Serialization;
 using Grid.Client.Serialization.RoundTrips;
 
-namespace Grid.Client.TypeChanges;
+namespace Grid.Client.Serialization;
 
 /// <summary>The objects in the JSON of a value, and the members that their contracts don't know. It takes one pass to build.</summary>
 internal sealed class ValueTree(byte[] json, bool probesConverters)
@@ -25,6 +24,9 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
     public string? FirstUnknown =>
         Unwritable ?? Nodes.Select(static node => node.FirstUnknown ?? node.Unwritable).OfType<string>().FirstOrDefault();
 
+    /// <summary>The hashes of the values that aren't empty, each with its member.</summary>
+    public HashSet<ulong> Values { get; } = [];
+
     /// <exception cref="JsonException">The bytes aren't JSON.</exception>
     public static ValueTree Scan(ReadOnlySpan<byte> bytes, JsonTypeInfo contract, bool probesConverters)
     {
@@ -35,6 +37,22 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
         return tree;
     }
 
+    /// <summary>Refuses a value that would be read with an invented argument, as after a member was renamed.</summary>
+    /// <exception cref="GridSerializationException">An object has an unknown member, and lacks a required argument.</exception>
+    public void RequireArguments()
+    {
+        foreach (ValueNode node in Nodes)
+        {
+            if (node.FirstUnmapped is { } unknown && node.Missing.FirstOrDefault(static known => known.IsRequiredArgument) is { } missing)
+                throw Renamed(node.Type, unknown, missing.Member.Name, "[JsonPropertyName]");
+        }
+    }
+
+    /// <summary>Returns the error for an object that has an unknown member, and lacks a required argument.</summary>
+    public static GridSerializationException Renamed(Type type, string unknown, string missing, string attribute) => new(
+        $"The stored {type.Name} has the unknown member '{unknown}' and lacks '{missing}'. If the member was renamed, keep its stored " +
+        $"name with {attribute}. If '{missing}' is new, give its parameter a default, or make it nullable.");
+
     public static ulong Combine(ulong hash, ulong next) => XxHash3.HashToUInt64(MemoryMarshal.AsBytes([next]), (long)hash);
 
     private static ulong HashScalar(in Utf8JsonReader reader) =>
@@ -42,12 +60,20 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
             ? 0
             : XxHash3.HashToUInt64(reader.ValueSpan);
 
+    private ulong ReadScalar(in Utf8JsonReader reader, ulong path)
+    {
+        ulong hash = HashScalar(reader);
+        if (hash != 0)
+            Values.Add(Combine(path, hash));
+        return hash;
+    }
+
     /// <summary>Returns the hash of a value, and leaves the reader on its last token.</summary>
     private ulong ReadValue(ref Utf8JsonReader reader, JsonTypeInfo? contract, ValueNode? owner, ulong path)
     {
         bool isArray = reader.TokenType == JsonTokenType.StartArray;
         if (!isArray && reader.TokenType != JsonTokenType.StartObject)
-            return HashScalar(reader);
+            return ReadScalar(reader, path);
         while (contract is not null && JsonHooks.IsWrapper(contract))
             contract = contract.Options.GetTypeInfo(contract.ElementType!);
         if (contract?.Kind == JsonTypeInfoKind.Object && !isArray)
@@ -96,6 +122,8 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
 
             JsonTokenType token = reader.TokenType;
             reader.Skip();
+            node.HasIgnoredState |= member is { IsIgnoredState: true };
+            node.FirstUnmapped ??= member is null && token != JsonTokenType.Null ? name : null;
             if (member is not null || knowsAll)
                 continue;
             (node.Unknown ??= []).Add(memberStart..(int)reader.BytesConsumed);
@@ -118,7 +146,7 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
 
         // An empty value and the result of a converter can be a shared instance.
         bool isNew = reader.BytesConsumed - start > 2 && (isText || contract?.Kind > JsonTypeInfoKind.None);
-        node.Members.Add((member, isNew && !member.PropertyType.IsValueType));
+        node.Members.Add((known, isNew && !member.PropertyType.IsValueType));
         ulong hash = value == 0 ? 0 : Combine(known.NameHash, value);
         node.Content = unchecked(node.Content + hash);
         node.Id = unchecked(node.Id + (known.IsId ? hash : 0));

@@ -1,13 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Grid.Client.Serialization;
 using Orleans.Serialization.Buffers;
 using Orleans.Serialization.Codecs;
 using Orleans.Serialization.Session;
 using Orleans.Serialization.WireProtocol;
 using Paths = System.Collections.Generic.Dictionary<int, string>;
 
-namespace Grid.Client.TypeChanges;
+namespace Grid.Client.Serialization;
 
 /// <summary>Finds the members that a format without a contract drops, by comparing a value with a rewritten copy.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
 
-namespace Grid.Client.TypeChanges;
+namespace Grid.Client.Serialization;
 
 /// <summary>An object in the JSON of a value. Its hashes are 0 for an empty value, such as null, zero or an empty string.</summary>
 internal sealed class ValueNode(ValueTree tree, JsonTypeInfo contract, ValueNode? parent, ulong path, int start)
@@ -34,13 +34,19 @@ internal sealed class ValueNode(ValueTree tree, JsonTypeInfo contract, ValueNode
     public ulong Content { get; set; }
 
     /// <summary>The known members that the JSON has, and whether deserialization creates a new instance for each.</summary>
-    public List<(JsonPropertyInfo Member, bool IsNew)> Members { get; } = [];
+    public List<(KnownMember Known, bool IsNew)> Members { get; } = [];
 
     /// <summary>The JSON of the members that the contract doesn't know, or null.</summary>
     public List<Range>? Unknown { get; set; }
 
     /// <summary>The name of the first unknown member that isn't null, or null.</summary>
     public string? FirstUnknown { get; set; }
+
+    /// <summary>The same, but including the members that become extension data.</summary>
+    public string? FirstUnmapped { get; set; }
+
+    /// <summary>Whether the JSON has a value for an auto-property that deserialization doesn't set.</summary>
+    public bool HasIgnoredState { get; set; }
 
     /// <summary>The name of the first member if it is unknown or a type discriminator, or null.</summary>
     public string? Leading { get; set; }
@@ -49,22 +55,17 @@ internal sealed class ValueNode(ValueTree tree, JsonTypeInfo contract, ValueNode
     public string? Unwritable { get; set; }
 
     /// <summary>The members that the type would restore, but that the JSON lacks.</summary>
-    public IEnumerable<JsonPropertyInfo> Missing => contract.Properties
-        .Where(static member => member is { IsExtensionData: false, Get: not null } and not { Set: null, AssociatedParameter: null })
-        .Except(Members.Select(static present => present.Member));
-
-    /// <summary>A missing member that isn't optional and whose type suits the first unknown one, or null.</summary>
-    public string? RenamedTo => FirstUnknown is null ? null : Missing.FirstOrDefault(member =>
-        member.AssociatedParameter is not { HasDefaultValue: true }
-        && (tree.Json[Unknown![0].End.Value - 1] == '"' ? !member.PropertyType.IsPrimitive : member.PropertyType != typeof(string)))?.Name;
+    public IEnumerable<KnownMember> Missing => KnownMembers.Of(contract).Values
+        .Where(static known => known is { IsRead: true, Member.Get: not null })
+        .Where(known => !Members.Exists(present => ReferenceEquals(present.Known, known)));
 
     /// <summary>Returns the instances that a copy of this object would share with it.</summary>
     public IEnumerable<(string Member, object Instance)> Parts() =>
         from present in Members
         where present.IsNew && Instance is not null
-        let part = present.Member.Get?.Invoke(Instance!)
+        let part = present.Known.Member.Get?.Invoke(Instance!)
         where part is not null && !(part is string text && ReferenceEquals(string.IsInterned(text), text))
-        select (present.Member.Name, part);
+        select (present.Known.Member.Name, part);
 
     /// <summary>Returns whether this object can be a later state of another one. It may have received its ID meanwhile.</summary>
     public bool MayContinue(ValueNode origin) => Type == origin.Type && (origin.Id == 0 || origin.Id == Id);

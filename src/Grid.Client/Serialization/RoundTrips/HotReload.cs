@@ -1,10 +1,10 @@
 using System.Reflection.Metadata;
 using System.Runtime.CompilerServices;
-using Grid.Client.Serialization;
+using Grid.Client.Serialization.RoundTrips;
 
 [assembly: MetadataUpdateHandler(typeof(HotReload))]
 
-namespace Grid.Client.Serialization;
+namespace Grid.Client.Serialization.RoundTrips;
 
 /// <summary>Discards the cached descriptions of an application's types after hot reload has changed them. Thread-safe.</summary>
 internal static class HotReload

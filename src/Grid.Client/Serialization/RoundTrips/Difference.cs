@@ -1,0 +1,26 @@
+namespace Grid.Client.Serialization.RoundTrips;
+
+/// <summary>How a copy differs from its original.</summary>
+/// <param name="Describe">Returns the problem and its remedy, given the member's name and the format.</param>
+/// <param name="Member">The innermost member with the difference, or null for the value itself.</param>
+internal sealed record Difference(Func<string, StoredFormat, string> Describe, string? Member = null)
+{
+    public static Difference Value { get; } = new(static (member, format) => $"{member} is read back with another value. " +
+        $"{format.MemberRemedy}. Its setter, constructor, callback or converter must not change a stored value");
+
+    public static Difference Default { get; } = new(static (member, format) =>
+        $"the default value of {member} is read back as another value. {format.MemberRemedy}. Otherwise, remove its initializer");
+
+    public static Difference Text { get; } = new(static (member, _) =>
+        $"{member} has half of a surrogate pair, which is read back as U+FFFD. Shorten strings only between characters");
+
+    public static Difference Comparer { get; } = new(static (member, _) =>
+        $"{member} is read back with another comparer. Use the same one in the initializer of a property that holds the collection");
+
+    public static Difference OfType(Type written, Type declared) => new((member, format) => declared == typeof(object)
+        ? $"{member} is declared as object, and its {written.Name} is read back as another type. Declare its concrete type"
+        : $"a {written.Name} in {member} is read back as another type. {format.TypeRemedy}");
+
+    public Difference In(Type owner, string member) =>
+        Member is null && !TypeFacts.IsTuple(owner) ? this with { Member = $"{owner.Name}.{member}" } : this;
+}

@@ -1,0 +1,82 @@
+using System.Collections.Concurrent;
+
+namespace Grid.Client.Serialization.RoundTrips;
+
+/// <summary>Checks that a format returns a value as it was written, by comparing the value with a deserialized copy. Thread-safe.</summary>
+/// <remarks>What one host's codecs or options restore, another's may lose, so each serializer has its own check.</remarks>
+internal sealed class RoundTripCheck
+{
+    private const string ForeignRemedy =
+        "If you cannot change the type, store its data in a type of your own, or configure a serializer that supports it";
+
+    private readonly ConcurrentDictionary<Type, TypeState> _states = new();
+    private readonly ConcurrentDictionary<Type, PlainSlot> _roots = new();
+    private readonly StoredFormat _format;
+    private readonly PlainTypes _plainTypes;
+
+    public RoundTripCheck(StoredFormat format)
+    {
+        _format = format;
+        _plainTypes = new PlainTypes(format);
+        HotReload.Track(this, static check => check.Reset());
+    }
+
+    /// <summary>Returns whether a value provably survives, so that it needs no copy.</summary>
+    /// <param name="value">The value.</param>
+    /// <param name="written">Its bytes.</param>
+    public bool IsPlain<T>(T value, ReadOnlySpan<byte> written)
+    {
+        // Half of a surrogate pair is written as U+FFFD.
+        if (_format.StoresAsIs is null || written.IndexOf("\uFFFD"u8) >= 0 || written.IndexOf(@"\uFFFD"u8) >= 0)
+            return false;
+        PlainSlot root = RootOf(typeof(T));
+        return root.IsSettled || root.HoldsPlain(value, written.Length, confirms: false);
+    }
+
+    /// <summary>Reads a value back. Returns its first loss with the remedy, or null if there is none.</summary>
+    /// <param name="value">The value.</param>
+    /// <param name="written">Its bytes.</param>
+    /// <param name="objects">The objects that were written, if the serializer reports them.</param>
+    /// <param name="read">Deserializes the bytes.</param>
+    /// <param name="write">Serializes the copy, which reveals the objects that correspond to those of a lazy sequence.</param>
+    public string? FindLoss<T>(
+        T value, ReadOnlySpan<byte> written, WrittenObject[] objects, Func<ReadOnlySpan<byte>, T> read, Func<T, object> write)
+    {
+        T copy;
+        try
+        {
+            copy = read(written);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            return $"it cannot be read back: {failure.Message.TrimEnd('.')}. Use types that the serializer can create. {ForeignRemedy}";
+        }
+
+        ValueComparison comparison = new(StateOf, objects);
+        Difference? difference = comparison.Find(value, copy, typeof(T));
+        if (difference is null && comparison.HasSkippedObjects)
+        {
+            using WrittenObjects copies = WrittenObjects.Record();
+            write(copy);
+            difference = comparison.FindInObjects(copies.All.ToArray());
+        }
+
+        if (difference is not null)
+            return $"{difference.Describe(difference.Member ?? typeof(T).Name, _format)}. {ForeignRemedy}";
+        if (_format.StoresAsIs is not null)
+            RootOf(typeof(T)).HoldsPlain(value, written.Length, confirms: true);
+        return null;
+    }
+
+    private PlainSlot RootOf(Type type) =>
+        _roots.GetOrAdd(type, static (type, types) => new PlainSlot(types, type, isMember: false), _plainTypes);
+
+    private TypeState StateOf(Type type) => _states.GetOrAdd(type, static (type, format) => new TypeState(type, format), _format);
+
+    private void Reset()
+    {
+        _plainTypes.Clear();
+        _states.Clear();
+        _roots.Clear();
+    }
+}

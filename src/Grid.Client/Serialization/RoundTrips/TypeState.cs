@@ -1,0 +1,114 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using System.Reflection;
+using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Grid.Client.Serialization.RoundTrips;
+
+/// <summary>The members that make up the state of a class, without those that the application excludes. Thread-safe.</summary>
+internal sealed class TypeState
+{
+    private readonly Type _type;
+
+    public TypeState(Type type, StoredFormat format)
+    {
+        _type = type;
+        IsLibrary = TypeFacts.IsLibrary(type);
+        Element = TypeFacts.ElementOf(type);
+        IsCollection = Element is not null && TypeFacts.IsMaterialized(type);
+        IsUnordered = type.IsAssignableTo(typeof(IDictionary)) || KeyComparers.ArePossible(type)
+            || TypeFacts.IsGeneric(type, typeof(ConcurrentBag<>));
+        Type equality = type.GetMethod(nameof(Equals), [typeof(object)])!.DeclaringType!;
+        HasLibraryEquality = TypeFacts.IsLibrary(equality) && equality != typeof(object) && equality != typeof(ValueType)
+            && !TypeFacts.IsTuple(type);
+        IsScalar = PlainTypes.IsScalar(type) || type == typeof(JsonElement) || type.IsAssignableTo(typeof(JsonNode))
+            || (HasLibraryEquality && type.IsValueType && !type.IsGenericType);
+
+        ILookup<bool, FieldInfo> fields = TypeFacts.FieldsOf(type).Where(IsOwn).ToLookup(field => TypeFacts.IsExcluded(field, format));
+        Visible = [.. fields[false].Where(IsVisible)];
+        Hidden = [.. fields[false].Except(Visible).Where(static field => !TypeFacts.IsGeneric(field.FieldType, typeof(Lazy<>)))];
+        Getters =
+        [
+            .. from property in type.GetProperties(BindingFlags.Instance | BindingFlags.Public)
+               where property is { GetMethod.IsPublic: true, PropertyType: { IsByRefLike: false, IsPointer: false } }
+               where property.GetIndexParameters() is [] && !property.PropertyType.IsAssignableTo(typeof(Delegate))
+               where IsOwn(property) && !TypeFacts.IsAutomatic(property) && !format.Excludes(property)
+               where !fields[true].Any(field => TypeFacts.Backs(field, property.Name))
+               select property,
+        ];
+    }
+
+    public bool IsLibrary { get; }
+
+    /// <summary>Whether a library defines its <c>Equals</c>, which then proves that two values are the same.</summary>
+    public bool HasLibraryEquality { get; }
+
+    /// <summary>Whether it has no parts to compare.</summary>
+    public bool IsScalar { get; }
+
+    /// <summary>The element type of a sequence, or null.</summary>
+    public Type? Element { get; }
+
+    /// <summary>Whether it is a sequence whose enumeration runs no query or iterator.</summary>
+    public bool IsCollection { get; }
+
+    public bool IsUnordered { get; }
+
+    /// <summary>The fields that other code uses directly, or through an auto-property.</summary>
+    public FieldInfo[] Visible { get; }
+
+    /// <summary>The other fields, which can be caches.</summary>
+    public FieldInfo[] Hidden { get; }
+
+    /// <summary>The public properties that can reveal the hidden fields.</summary>
+    public PropertyInfo[] Getters { get; }
+
+    /// <summary>The hidden fields that methods depend on, and that no method fills on demand. Methods are never run to find out.</summary>
+    public FieldInfo[] UsedByMethods => field ??= IsCollection ? [] : [.. Hidden.Where(IsUsedByMethod)];
+
+    private static bool IsVisible(FieldInfo field) => TypeFacts.IsLibrary(field.DeclaringType!)
+        ? field.IsPublic || TypeFacts.IsTuple(field.DeclaringType!) || TypeFacts.AutoPropertyOf(field) is { GetMethod.IsPublic: true }
+        : field.IsPublic || field.IsAssembly || TypeFacts.AutoPropertyOf(field) is not null;
+
+    /// <summary>Returns whether a query or a private step tests something, and then stores a field or adds to its dictionary.</summary>
+    private static bool Fills(MethodInfo method, Instruction[] code, FieldInfo field)
+    {
+        Type result = method.ReturnType;
+        bool isCommand = result == typeof(void) || result == method.DeclaringType
+            || (result == typeof(bool) && field.FieldType != typeof(bool?));
+        if (isCommand && !(method.IsPrivate && !method.IsSpecialName && method.GetParameters() is []))
+            return false;
+        bool isMap = field.FieldType.IsAssignableTo(typeof(IDictionary));
+        return code.Any(static step => step.Member?.Name is "GetOrAdd" or "EnsureInitialized" or "CompareExchange")
+            || code.SkipWhile(static step => step.Operation.FlowControl != FlowControl.Cond_Branch).Any(step =>
+                step.Operation == OpCodes.Stfld ? Uses(step, field) : isMap && step.Member?.Name is "set_Item" or "Add" or "TryAdd");
+    }
+
+    private static bool Uses(Instruction step, FieldInfo field) => step.Member?.HasSameMetadataDefinitionAs(field) is true;
+
+    /// <summary>A library's collection has only its elements, and an exception only its message and cause.</summary>
+    private bool IsOwn(MemberInfo member) => member.DeclaringType == typeof(Exception)
+        ? member.Name is "_message" or "_innerException" or nameof(Exception.Message) or nameof(Exception.InnerException)
+        : Element is null || !TypeFacts.IsLibrary(member.DeclaringType!);
+
+    private bool IsUsedByMethod(FieldInfo field)
+    {
+        bool isRead = false;
+        foreach (MethodInfo method in MethodsOf(_type).Where(static method => !method.IsDefined(typeof(CompilerGeneratedAttribute))))
+        {
+            Instruction[] code = [.. Instruction.Decode(method)];
+            Instruction[] uses = [.. code.Where(step => Uses(step, field))];
+            if (uses.Length > 0 && Fills(method, code, field))
+                return false;
+            isRead |= !method.IsSpecialName && uses.Any(static step => step.Operation != OpCodes.Stfld);
+        }
+
+        return isRead;
+
+        static IEnumerable<MethodInfo> MethodsOf(Type type) =>
+            TypeFacts.IsLibrary(type) ? [] : type.GetMethods(TypeFacts.Declared).Concat(MethodsOf(type.BaseType!));
+    }
+}
