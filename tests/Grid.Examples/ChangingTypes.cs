@@ -15,6 +15,8 @@ public sealed class ChangingTypes(RunningGrid running)
     #region types-renamed
     public record Account
     {
+        public string? Name { get; init; }
+
         [JsonPropertyName("mail")]      // The property was named Mail.
         public string? Email { get; init; }
     }
@@ -43,16 +45,16 @@ public sealed class ChangingTypes(RunningGrid running)
     {
         IKeyspace<int, string> json = running.Grid.GetKeyspace<int, string>("renamed-accounts");
         IKeyspace<int, Account> accounts = running.Grid.GetKeyspace<int, Account>("renamed-accounts");
-        await json.SetAsync(1, """{"mail":"ada@example.com","plan":"gold"}""");
+        await json.SetAsync(1, """{"name":"Ada","mail":"ada@example.com","plan":"gold"}""");
         Assert.True(await accounts.Query().AnyAsync(a => a.Email == "ada@example.com"));
 
         #region types-update
-        // Before: {"mail":"ada@example.com","plan":"gold"}. Account has no Plan.
+        // Before: {"name":"Ada","mail":"ada@example.com","plan":"gold"}. Account has no Plan.
         await accounts.UpdateAsync(1, account => account.Value! with { Email = "ada@example.org" });
-        // After:  {"mail":"ada@example.org","plan":"gold"}
+        // After:  {"name":"Ada","mail":"ada@example.org","plan":"gold"}
         #endregion
 
-        Assert.Equal("""{"mail":"ada@example.org","plan":"gold"}""", (await json.GetAsync(1)).Value);
+        Assert.Equal("""{"name":"Ada","mail":"ada@example.org","plan":"gold"}""", (await json.GetAsync(1)).Value);
     }
 
     [Fact]

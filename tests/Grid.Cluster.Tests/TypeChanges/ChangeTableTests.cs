@@ -20,12 +20,18 @@ public sealed class ChangeTableTests
     private static readonly Dictionary<string, Func<Deployment, Task<string>>> Changes = new()
     {
         ["Add an optional member"] = Change<Old.Optional, New.Optional>(new("a"), new("a"), new("a", "note"), new("a")),
+        ["Add a parameter with another default than zero or null"] =
+            Change<Old.Defaulted, New.Defaulted>(new("a"), new("a"), new("a", IsActive: false), new("a")),
         ["Add a required member"] = Change<Old.Required, New.Required>(new("a"), null, new("a") { Stock = 1 }, new("a")),
         ["Remove a property"] = Change<Old.Removed, New.Removed>(new("a") { Stock = 1 }, new("a"), new("a"), null),
         ["Remove a record's parameter"] = Change<Old.Shortened, New.Shortened>(new("Ada", "Leeds"), new("Leeds"), new("York"), null),
         ["Reorder a record's parameters"] =
             Change<Old.Reordered, New.Reordered>(new("a", "b"), new("b", "a"), new("b", "a"), new("a", "b")),
-        ["Rename a member"] = Change<Old.Renamed, New.Renamed>(new(5), new(5), new(6), new(6)),
+        ["Rename a parameter that has no default and isn't nullable"] = Change<Old.Renamed, New.Renamed>(new(5), new(5), new(6), new(6)),
+        ["Rename any other member"] = Change<Old.Undeclared, New.Undeclared>(
+            new() { Price = 5 }, new() { UnitPrice = 5 }, new() { UnitPrice = 6 }, new() { Price = 6 }),
+        ["Make a setter private"] =
+            Change<Old.Encapsulated, New.Encapsulated>(new() { Price = 5 }, New.Encapsulated.Of(5), new(), new()),
         ["Rename a member, and keep its stored name"] = Change<Old.Declared, New.Declared>(
             new() { Price = 5 }, new() { UnitPrice = 5 }, new() { UnitPrice = 6 }, new() { Price = 6 }),
         ["Change an initializer"] = Change<Old.Initialized, New.Initialized>(new(), new() { Credits = 0 }, new(), new() { Credits = 100 }),
@@ -45,6 +51,7 @@ public sealed class ChangeTableTests
     {
         Right,
         Miss,
+        Fails,
         Wrong,
     }
 
@@ -62,7 +69,7 @@ public sealed class ChangeTableTests
     [MemberData(nameof(Cells))]
     public async Task The_cell_states_what_happens(string change, string format)
     {
-        await using ObservedGrid host = new(isStrict: false, StateStore.AddTo);
+        await using ObservedGrid host = new(isStrict: null, StateStore.AddTo);
         string cell = ReadTable().Single(row => row[0] == change)[1 + Array.IndexOf(Formats, format)];
 
         // Both mean that the old release can't read what the new one writes.
@@ -104,15 +111,16 @@ public sealed class ChangeTableTests
             Reading backward = await CompareAsync<TOld>(nextAsOld);
             if (backward == Reading.Right && !IsCache)
             {
-                await RewriteAsync<TOld>();
+                Exception? refusal = await Record.ExceptionAsync(RewriteAsync<TOld>);
                 await DeployAsync(nameof(Old), nameof(New));
-                backward = await CompareAsync<TNew>(next);
+                backward = refusal is GridSerializationException ? Reading.Fails : await CompareAsync<TNew>(next);
             }
 
             return (forward, backward) switch
             {
-                (Reading.Wrong, _) => "No",
-                (_, Reading.Wrong) => "Two releases",
+                (Reading.Wrong, _) => "Wrong",
+                (Reading.Fails, _) => "Fails",
+                (_, Reading.Wrong or Reading.Fails) => "Two releases",
                 (Reading.Right, Reading.Right) => "Yes",
                 _ => "Miss",
             };
@@ -158,7 +166,8 @@ public sealed class ChangeTableTests
             T? read = default;
             Exception? failure = await Record.ExceptionAsync(async () => read = await ReadAsync<T>());
             return failure is KeyNotFoundException && IsCache ? Reading.Miss
-                : failure is null && expected is not null && expected.Equals(read) ? Reading.Right
+                : failure is not null ? Reading.Fails
+                : expected is not null && expected.Equals(read) ? Reading.Right
                 : Reading.Wrong;
         }
     }

@@ -12,6 +12,23 @@ internal static class Old
     public sealed record Optional(string Name);
 
     [GenerateSerializer]
+    public sealed record Defaulted(string Name);
+
+    [GenerateSerializer]
+    public sealed record Undeclared
+    {
+        [Id(0)]
+        public decimal Price { get; init; }
+    }
+
+    [GenerateSerializer]
+    public sealed record Encapsulated
+    {
+        [Id(0)]
+        public decimal Price { get; init; }
+    }
+
+    [GenerateSerializer]
     public sealed record Required(string Name);
 
     [GenerateSerializer]
@@ -79,6 +96,25 @@ internal static class New
 
     [GenerateSerializer]
     public sealed record Optional(string Name, string? Note = null);
+
+    [GenerateSerializer]
+    public sealed record Defaulted(string Name, bool IsActive = true);
+
+    [GenerateSerializer]
+    public sealed record Undeclared
+    {
+        [Id(0)]
+        public decimal UnitPrice { get; init; }
+    }
+
+    [GenerateSerializer]
+    public sealed record Encapsulated
+    {
+        [Id(0)]
+        public decimal Price { get; private set; }
+
+        public static Encapsulated Of(decimal price) => new() { Price = price };
+    }
 
     [GenerateSerializer]
     public sealed record Required(string Name)

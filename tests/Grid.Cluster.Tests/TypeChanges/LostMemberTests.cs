@@ -75,9 +75,9 @@ public sealed class LostMemberTests
         Exception? refusal = await Record.ExceptionAsync(async () => await keys.CallAsync<NextPayout, int>("pay", "a", new(5, "JPY")));
         Assert.Equal(isStrict, refusal is GridProcedureException);
         Assert.Contains("'currency'", Assert.Single(host.Warnings), StringComparison.Ordinal);
-        refusal = await Record.ExceptionAsync(async () => await keys.CallAsync<RenamedPayout, int>("pay", "a", new(5)));
-        Assert.Equal(isStrict, refusal is GridProcedureException);
-        Assert.Equal(2, host.Outcomes.Count);
+        refusal = await Assert.ThrowsAsync<GridProcedureException>(
+            async () => await keys.CallAsync<RenamedPayout, int>("pay", "a", new(5)));
+        Assert.Contains("the unknown member 'total' and lacks 'amount'", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -89,16 +89,22 @@ public sealed class LostMemberTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public Task A_job_with_a_suspected_rename_is_reported_and_waits_only_in_strict_mode(bool isStrict) =>
-        CheckJobAsync(new RenamedPayout(5), isStrict, runs: !isStrict, "the unknown member 'total' and lacks 'amount'");
+    public async Task A_job_with_a_renamed_argument_waits_in_either_mode(bool isStrict)
+    {
+        await using ObservedGrid host = new(isStrict, StateStore.AddTo);
+        Trip<Payout> job = new Places(host).Of<RenamedPayout, Payout>(new(5), hasCodec: false)
+            .Single(static trip => trip.Place == Places.Job);
+        await job.Write();
+        await Assert.ThrowsAsync<KeyNotFoundException>(job.Read);
+    }
 
-    private static async Task CheckJobAsync<T>(T value, bool isStrict, bool runs, string warning = "doesn't know 'currency'")
+    private static async Task CheckJobAsync<T>(T value, bool isStrict, bool runs)
     {
         await using ObservedGrid host = new(isStrict);
         await host.Grid.GetWorkQueue<T>("payouts").EnqueueAsync(value);
         Job<Payout>? first = await WorkAsync<Payout>(() => host.Outcomes.Contains("refused"));
         Assert.Equal(runs, first is not null);
-        Assert.Contains(warning, Assert.Single(host.Warnings), StringComparison.Ordinal);
+        Assert.Contains("doesn't know 'currency'", Assert.Single(host.Warnings), StringComparison.Ordinal);
         if (runs)
             return;
         Job<T> second = (await WorkAsync<T>(static () => false))!;

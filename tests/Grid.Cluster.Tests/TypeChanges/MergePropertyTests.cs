@@ -71,13 +71,13 @@ public sealed class MergePropertyTests
     private static string Json<T>(T value) => JsonSerializer.Serialize(value, JsonSerializerOptions.Web);
 
     private static string Items(int count) =>
-        Json(Enumerable.Range(0, count).Select(static i => new { Id = i % 2 * i, Text = $"t{i}", X = i }));
+        Json(Enumerable.Range(0, count).Select(static i => new { Id = i % 2 * i, Text = $"t{i}", Serial = 0, X = i }));
 
     private static string FreeForm(int size) =>
         $"{{\"{new string('n', 10 * size)}\":{Json(Enumerable.Range(0, size).ToDictionary(static i => $"m{i}"))}}}";
 
     private static Form<T> Track<T>(UpdateScope scope, byte[]? field) =>
-        scope.Track(JsonForm<T>.Shared, new ValuePlace("values", [1], field), TypeGuard.Off);
+        scope.Track(JsonForm<T>.Shared, new ValuePlace("values", [1], field), new TypeGuard(isStrict: false, services: null));
 
     private static void Update<T>(string stored, Func<T, T> update)
     {

@@ -20,12 +20,13 @@ internal sealed class ObservedGrid : IAsyncDisposable
     {
     }
 
-    public ObservedGrid(bool isStrict, Action<IServiceCollection> configure, params GridProcedure[] procedures)
+    /// <summary>If <paramref name="isStrict"/> is null, the grid has its default.</summary>
+    public ObservedGrid(bool? isStrict, Action<IServiceCollection> configure, params GridProcedure[] procedures)
     {
         IServiceCollection services = new ServiceCollection().AddMetrics().AddLogging(logging => logging.AddProvider(new LineLog(_log)));
         services.AddGridHybridCache().AddInProcessGrid().Configure<GridClientOptions>(client =>
         {
-            client.StrictTypes = isStrict;
+            client.StrictTypes = isStrict ?? client.StrictTypes;
             client.Timeout = Until.Limit;
         });
         foreach (GridProcedure procedure in procedures)

@@ -119,10 +119,9 @@ public sealed class StoredValueTests : IAsyncDisposable
     public async Task A_field_that_a_property_with_another_name_restores_is_accepted()
     {
         Assert.Equal(3, (await AgainAsync(new Counter { Count = 3 })).Count);
-        await using ObservedGrid lenient = new(isStrict: false);
         Counter visited = new();
         visited.Visit();
-        await Assert.ThrowsAsync<GridSerializationException>(async () => await lenient.As<Counter>().SetAsync("a", visited));
+        await RefusedAsync(visited, "Counter.visits");
     }
 
     [Fact]

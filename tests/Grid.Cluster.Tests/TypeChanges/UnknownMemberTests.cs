@@ -55,18 +55,20 @@ public sealed class UnknownMemberTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Members_follow_the_entry_an_instance_an_ID_and_a_copy()
+    public async Task Members_follow_the_entry_an_instance_and_an_ID()
     {
-        await ExpectAsync<Shape>("{'$type':'circle','x':1,'r':1}", _ => new Circle(2), "{'$type':'circle','r':2,'x':1}");
-        await ExpectAsync<Point>("{'$type':'point','n':1,'z':1e400}", _ => new(2), "{'$type':'point','n':2,'z':1e400}");
+        await ExpectAsync<Shape>("{'$type':'circle','x':1,'r':1}", _ => new Circle(1), "{'$type':'circle','r':1,'x':1}");
+        await ExpectAsync<Point>("{'$type':'point','n':0,'z':1e400}", _ => new(0), "{'$type':'point','n':0,'z':1e400}");
+        await ExpectAsync<Box<int[]>>("{'v':[1],'x':1}", box => new([.. box.V, 2]), "{'v':[1,2],'x':1}");
+        await ExpectAsync<Box<Line[]>>("{'v':[{'product':'tea','count':1,'x':1}]}", _ => new([]), "{'v':[]}");
         await ExpectAsync<Pair>("{'a':{'v':1,'x':1},'b':{'v':2}}", pair => new(pair.B, pair.A), "{'a':{'v':2},'b':{'v':1,'x':1}}");
         await ExpectAsync<Box<Stack<Point>>>("{'v':[{'n':1,'x':1},{'n':2,'x':2}]}", box => box, "{'v':[{'n':1,'x':1},{'n':2,'x':2}]}");
         await ExpectAsync<Keyed[]>("[{'k':1,'n':0,'x':1},{'k':2,'n':0,'x':2}]", _ => [new(3, 0), new(2, 5)],
             "[{'k':3,'n':0},{'k':2,'n':5,'x':2}]");
         await ExpectAsync<Box<Keyed>>("{'v':{'k':1,'n':0,'x':1}}", _ => new(new Keyed(2, 0)), "{'v':{'k':2,'n':0}}");
-        await ExpectAsync<Box<Keyed?>>("{'v':{'n':1,'x':1}}", _ => new((Keyed?)null), "{'v':null}");
-        await ExpectAsync<Box<IEnumerable<Line>>>("{'v':[{'product':'tea','count':1,'x':[{}],'y':null}]}",
-            box => new(box.V.Select(line => line.Add(1))), "{'v':[{'product':'tea','count':2,'x':[{}],'y':null}]}");
+        await ExpectAsync<Box<Keyed?>>("{'v':{'k':0,'n':1,'x':1}}", _ => new((Keyed?)null), "{'v':null}");
+        await ExpectAsync<Box<IEnumerable<Keyed>>>("{'v':[{'k':1,'n':1,'x':[{}],'y':null}]}",
+            box => new(box.V.Select(one => one with { N = 2 })), "{'v':[{'k':1,'n':2,'x':[{}],'y':null}]}");
         await ExpectAsync<Box<Empty>>("{'v':{ 'x':1, 'y':2 }}", box => box, "{'v':{'x':1,'y':2}}");
     }
 
@@ -90,18 +92,26 @@ public sealed class UnknownMemberTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_known_member_that_the_caller_removes_stays_removed()
+    public async Task A_shared_string_proves_nothing_and_neither_does_an_entry_without_a_common_value()
     {
-        await ExpectAsync<Sparse>("{'TEXT':'a','length':1,'card':'4242','x':1}", _ => new((string?)null), "{'length':0,'x':1}");
-        await ExpectAsync<Extensible>("{'x':1,'inner':{'n':1,'y':1}}", value => value with { Rest = null }, "{'inner':{'n':1,'y':1}}");
-        await ExpectAsync<Box<JsonObject>>("{'v':{'a':1},'x':1}", _ => new(new JsonObject()), "{'v':{},'x':1}");
+        await ExpectDropAsync<Line[]>("[{'product':'tea','count':1,'x':1}]", old => [old[0].Add(1)], "[{'product':'tea','count':2}]");
+        await ExpectDropAsync<Line>("{'product':'tea','count':0,'x':1}", _ => new("milk", 0), "{'product':'milk','count':0}");
+        await ExpectDropAsync<Point>("{'n':1,'x':1}", _ => new(2), "{'n':2}");
     }
 
     [Fact]
-    public async Task Callbacks_run_once_and_their_changes_are_kept()
+    public async Task A_known_member_that_the_caller_removes_stays_removed()
+    {
+        await ExpectAsync<Sparse>("{'TEXT':'a','n':1,'length':1,'card':'4242','x':1}", _ => new(null, 1), "{'n':1,'length':0,'x':1}");
+        await ExpectAsync<Extensible>("{'x':1,'inner':{'n':1,'y':1}}", value => value with { Rest = null }, "{'inner':{'n':1,'y':1}}");
+        await ExpectAsync<Box<JsonObject>>("{'v':{'a':1},'x':1}", box => box.V.Remove("a") ? box : null!, "{'v':{},'x':1}");
+    }
+
+    [Fact]
+    public async Task The_changes_of_a_callback_are_kept()
     {
         await ExpectAsync<Box<Wallet>>("{'v':{'euros':1,'lines':[{'k':2,'n':2,'x':2},{'k':1,'n':1,'x':1}]},'x':3}", box => box,
-            "{'v':{'cents':100,'reads':1,'writes':1,'lines':[{'k':1,'n':1,'x':1},{'k':2,'n':2,'x':2}]},'x':3}");
+            "{'v':{'cents':100,'lines':[{'k':1,'n':1,'x':1},{'k':2,'n':2,'x':2}]},'x':3}");
     }
 
     [Fact]
@@ -141,15 +151,16 @@ public sealed class UnknownMemberTests : IAsyncDisposable
             Random random = new(seed);
             NextLine[] stored = [.. Enumerable.Range(0, random.Next(7)).Select(i => new NextLine($"p{random.Next(2)}", 1, $"note {i}"))];
             (int Index, int Added)[] edits =
-                [.. Enumerable.Range(-1, stored.Length + 1).Where(_ => random.Next(4) > 0).Select(i => (i, random.Next(2)))];
+                [.. Enumerable.Range(-1, stored.Length + 1).Where(_ => random.Next(4) > 0).Select(i => (i, random.Next(8) / 7))];
             random.Shuffle(edits);
             await _host.As<NextLine[]>().SetAsync("a", stored);
 
             Exception? refusal = await Record.ExceptionAsync(async () => await _host.As<Line[]>().UpdateAsync("a", old =>
                 [.. edits.Select(edit => edit.Index < 0 ? new Line("new", 1) : old.Value![edit.Index].Add(edit.Added))]));
 
-            // A new element may be a removed one whose product has changed.
-            bool isAmbiguous = edits.Any(static edit => edit.Index < 0) && edits.Length <= stored.Length;
+            // A copy has no identity, and a new element may be a removed one whose product has changed.
+            bool isAmbiguous = edits.Any(static edit => edit is { Index: >= 0, Added: > 0 })
+                || (edits.Any(static edit => edit.Index < 0) && edits.Length <= stored.Length);
             Assert.Equal((seed, isAmbiguous), (seed, refusal is GridSerializationException));
             IEnumerable<NextLine> edited =
                 edits.Select(edit => edit.Index < 0 ? new NextLine("new", 1, null) : stored[edit.Index] with { Count = 1 + edit.Added });
@@ -176,26 +187,25 @@ public sealed class UnknownMemberTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_copies_of_the_elements_of_hashes_and_lists_keep_their_members()
+    public async Task The_elements_of_hashes_and_lists_keep_their_members_by_their_instances_and_IDs()
     {
-        IKeyspace keys = _host.As<Line>().Bytes;
-        await keys.GetHash<int, NextLine>("hash")
-            .SetManyAsync([new(1, new("a", 0, "1")), new(2, new("a", 0, "2")), new(3, new("a", 0, "3"))]);
-        await keys.GetList<NextLine>("list").PushManyAsync([new("a", 0, "1"), new("a", 0, "2")]);
+        IKeyspace keys = _host.As<Keyed>().Bytes;
+        await keys.GetHash<int, NextKeyed>("hash").SetManyAsync([new(1, new(1, 0, "1")), new(2, new(2, 0, "2")), new(3, new(3, 0, "3"))]);
+        await keys.GetList<NextKeyed>("list").PushManyAsync([new(0, 0, "1"), new(2, 0, "2")]);
         await _host.Grid.RunTransactionAsync(async tx =>
         {
-            GridHash<int, Line> hash = tx.Enlist(keys.GetHash<int, Line>("hash"));
-            Line first = (await hash.GetAsync(1)).Value!;
-            Line second = (await hash.GetManyAsync([4, 2, 3]))[1].Value!;
+            GridHash<int, Keyed> hash = tx.Enlist(keys.GetHash<int, Keyed>("hash"));
+            Keyed first = (await hash.GetAsync(1)).Value!;
+            Keyed second = (await hash.GetManyAsync([4, 2, 3]))[1].Value!;
             await hash.RemoveAsync(3);
-            tx.Add(hash, fields => fields.SetManyAsync([new(1, first.Add(1)), new(2, second.Add(1)), new(3, new("b", 1))]));
-            GridList<Line> list = tx.Enlist(keys.GetList<Line>("list"));
+            tx.Add(hash, fields => fields.SetManyAsync([new(1, first with { N = 1 }), new(2, second with { N = 1 }), new(3, new(3, 1))]));
+            GridList<Keyed> list = tx.Enlist(keys.GetList<Keyed>("list"));
             await list.PushAsync((await list.PopAsync()).Value!);
-            await list.SetAsync(0, (await list.GetAsync(0)).Value!.Add(1));
-            await list.PushAsync(new Line("c", 0));
+            await list.SetAsync(0, (await list.GetAsync(0)).Value! with { N = 1 });
+            await list.PushAsync(new Keyed(3, 0));
         });
-        Assert.Equal([new("a", 1, "1"), new("a", 1, "2"), new("b", 1, null)], await keys.GetHash<int, NextLine>("hash").GetValuesAsync());
-        Assert.Equal([new("a", 1, "2"), new("a", 0, "1"), new("c", 0, null)], await keys.GetList<NextLine>("list").RangeAsync());
+        Assert.Equal([new(1, 1, "1"), new(2, 1, "2"), new(3, 1, null)], await keys.GetHash<int, NextKeyed>("hash").GetValuesAsync());
+        Assert.Equal([new(2, 1, "2"), new(0, 0, "1"), new(3, 0, null)], await keys.GetList<NextKeyed>("list").RangeAsync());
     }
 
     [Theory]
@@ -256,12 +266,14 @@ public sealed class UnknownMemberTests : IAsyncDisposable
 
     private sealed record Keyed([property: Key] int K, int N);
 
+    private sealed record NextKeyed(int K, int N, string? Note);
+
     [JsonDerivedType(typeof(Circle), "circle")]
     private abstract record Shape;
 
     private sealed record Circle(int R) : Shape;
 
-    private sealed record Sparse([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Text)
+    private sealed record Sparse([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Text, int N)
     {
         public int Length => Text?.Length ?? 0;
 
@@ -273,24 +285,17 @@ public sealed class UnknownMemberTests : IAsyncDisposable
 
     private sealed record Order(int Id, Keyed[] Lines);
 
-    private sealed class Wallet : IJsonOnDeserialized, IJsonOnSerializing
+    private sealed class Wallet : IJsonOnDeserialized
     {
         public long Cents { get; set; }
-
-        public int Reads { get; set; }
-
-        public int Writes { get; set; }
 
         public List<Keyed> Lines { get; set; } = [];
 
         [JsonExtensionData]
         public Dictionary<string, JsonElement> Rest { get; set; } = [];
 
-        public void OnSerializing() => Writes++;
-
         public void OnDeserialized()
         {
-            Reads++;
             Lines.Sort(static (left, right) => left.K.CompareTo(right.K));
             if (Rest.Remove("euros", out JsonElement euros))
                 Cents = euros.GetInt64() * 100;

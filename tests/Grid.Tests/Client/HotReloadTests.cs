@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Reflection.Metadata;
 using System.Text.Json;
 using Grid.Client.Serialization;
+using Grid.Client.Serialization.RoundTrips;
 using Xunit;
 
 namespace Grid.Tests.Client;
