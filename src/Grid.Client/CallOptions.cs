@@ -96,7 +96,8 @@ public sealed record KeyspaceOptions
 
     /// <summary>
     /// The time to live of entries written without one, from 1 ms to 100 years, or null to use <see cref="KeyspaceSettings.TimeToLive"/>.
-    /// It does not apply to counters or to expiry changes.
+    /// A collection gets it when it is created, which also needs the permission to read. It does not apply to counters, to expiry changes
+    /// or to the writes of a procedure.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 
@@ -104,10 +105,18 @@ public sealed record KeyspaceOptions
     public IGridSerializer? Serializer { get; init; }
 
     /// <summary>
-    /// How keys without a built-in encoding are encoded. Null is like <see cref="KeyEncoding.Serialized"/>, but logs a warning if entries
-    /// can become unreachable. <see cref="KeyEncoding.Normalized"/> requires the default serializer.
+    /// How keys without a built-in encoding are encoded. Null has the bytes of <see cref="KeyEncoding.Serialized"/>, but a call throws
+    /// <see cref="GridSerializationException"/> if equal keys of its type can have different bytes.
+    /// <see cref="KeyEncoding.Normalized"/> requires the default serializer.
     /// </summary>
     public KeyEncoding? KeyEncoding { get; init; }
+
+    /// <summary>
+    /// The same as <see cref="KeyEncoding"/> for the fields of hashes and the members of sets, sorted sets and HyperLogLogs. To search a
+    /// list for an element whose equal values can have different bytes, declare <see cref="KeyEncoding.Serialized"/>. That is also the
+    /// default if the keys have it.
+    /// </summary>
+    public KeyEncoding? MemberEncoding { get; init; }
 
     /// <summary>
     /// Whether updates and transactions erase the stored members that their types don't know, without a report. The default is false,

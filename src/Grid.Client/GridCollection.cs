@@ -7,7 +7,8 @@ namespace Grid.Client;
 /// <remarks>
 /// <para>
 /// An instance is a lightweight, thread-safe reference that holds no data. A collection exists from its first element until its last one is
-/// removed, and a missing collection behaves like an empty one. A stream also exists while it is empty.
+/// removed, and a missing collection behaves like an empty one. A stream also exists while it is empty. A new collection gets the
+/// <see cref="KeyspaceOptions.TimeToLive"/> of its keyspace object.
 /// </para>
 /// <para>
 /// Every operation is atomic, takes effect at most once, and has the ordering and the exceptions of <see cref="IKeyspace"/>. It throws
@@ -17,12 +18,14 @@ namespace Grid.Client;
 public abstract class GridCollection
 {
     private readonly byte[] _key;
+    private readonly long _timeToLiveMs;
 
     private protected GridCollection(CommandChannel channel, GridKey key)
     {
         Channel = channel;
         Key = key;
         _key = key.Bytes;
+        _timeToLiveMs = channel.TimeToLiveMs;
     }
 
     /// <summary>Gets the name of the collection's keyspace.</summary>
@@ -32,6 +35,9 @@ public abstract class GridCollection
     public GridKey Key { get; }
 
     internal CommandChannel Channel { get; private set; }
+
+    /// <summary>Applies the time to live of the keyspace object to a new collection, or is null if it has none.</summary>
+    internal CollectionLifetime? Lifetime => _timeToLiveMs == 0 ? null : field ??= new(KeyspaceName, _key, _timeToLiveMs);
 
     private protected abstract ReadOnlySpan<byte> CountCommand { get; }
 
@@ -98,6 +104,10 @@ public abstract class GridCollection
 
     internal ValueTask<T> Write<T>(CommandBuilder command, ReplyParser<T> parser, object? state, in CallOptions options, CancellationToken token) =>
         Channel.SendAsync(CommandEffect.Write, _key, command.For(KeyspaceName), parser, state, options, token);
+
+    /// <summary>Runs a write after which the collection exists.</summary>
+    internal ValueTask<T> Grow<T>(CommandBuilder command, ReplyParser<T> parser, in CallOptions options, CancellationToken token) =>
+        Write(command.Creates(this, Creation.Adds), parser, null, options, token);
 
     /// <summary>Runs a command with the effect <see cref="CommandEffect.Take"/>.</summary>
     internal ValueTask<T> Take<T>(CommandBuilder command, ReplyParser<T> parser, object? state, in CallOptions options, CancellationToken token) =>

@@ -29,7 +29,7 @@ public sealed class GridConsumerGroup<T>
     /// <returns>True if the group is new.</returns>
     public ValueTask<bool> CreateAsync(
         StreamEntryId after = default, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        _stream.Write(Manage("CREATE"u8).AddId(after).Add("MKSTREAM"u8), StreamReplies.GroupCreated, null, options, cancellationToken);
+        _stream.Grow(Manage("CREATE"u8).AddId(after).Add("MKSTREAM"u8), StreamReplies.GroupCreated, options, cancellationToken);
 
     /// <summary>Deletes the group with its consumers and pending entries.</summary>
     /// <param name="options">The options for this call.</param>

@@ -48,7 +48,7 @@ public sealed class GridGeoSet<T> : GridCollection
     /// <returns>True if the member is new.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The position is invalid.</exception>
     public ValueTask<bool> AddAsync(T member, GeoPosition position, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Add(Command("GEOADD"u8), member, position.Checked(nameof(position))), Replies.Flag, null, options, cancellationToken);
+        Grow(Add(Command("GEOADD"u8), member, position.Checked(nameof(position))), Replies.Flag, options, cancellationToken);
 
     /// <summary>Adds several members or changes their positions.</summary>
     /// <param name="members">The members and their positions.</param>
@@ -64,7 +64,7 @@ public sealed class GridGeoSet<T> : GridCollection
         CommandBuilder command = Command("GEOADD"u8);
         foreach ((T member, GeoPosition position) in members)
             Add(command, member, position.Checked(nameof(members)));
-        return Write(command, Replies.Integer, null, options, cancellationToken);
+        return Grow(command, Replies.Integer, options, cancellationToken);
     }
 
     /// <summary>Reads the position of a member.</summary>
@@ -136,6 +136,14 @@ public sealed class GridGeoSet<T> : GridCollection
     public IAsyncEnumerable<GeoMember<T>> ScanAsync(
         int pageSize = ScanOptions.PageEntriesDefault, CallOptions options = default, CancellationToken cancellationToken = default) =>
         CollectionScan.ByKey(this, "zset", pageSize, ReadMember, _members, options, cancellationToken);
+
+    /// <summary>Gives each member its normalized bytes. No position is overwritten.</summary>
+    /// <remarks>Stop every other use of the collection first. An interrupted migration can be repeated.</remarks>
+    /// <param name="cancellationToken">A token to cancel the migration.</param>
+    /// <exception cref="NotSupportedException">The <see cref="KeyspaceOptions.MemberEncoding"/> is not normalized.</exception>
+    /// <exception cref="GridSerializationException">A member has no normal form. Nothing was changed.</exception>
+    public ValueTask<KeyMigrationResult> MigrateMembersAsync(CancellationToken cancellationToken = default) =>
+        MemberMigration.OfSortedSetAsync<T>(this, cancellationToken);
 
     private static GeoPosition PositionOf(RespValue score)
     {

@@ -21,7 +21,7 @@ public sealed partial class GridHash<TField, TValue>
         TField field, TValue value, TimeSpan timeToLive, CallOptions options = default, CancellationToken cancellationToken = default)
     {
         CommandBuilder command = AddField(Command("HSETEX"u8).Add("PX"u8).Add(Checks.TimeToLive(timeToLive, nameof(timeToLive))), field);
-        return Write(command.AddElement(FormAt(field), value), Replies.Ok, null, options, cancellationToken).WithoutResult();
+        return Grow(command.AddElement(FormAt(field), value), Replies.Ok, options, cancellationToken).WithoutResult();
     }
 
     /// <summary>Sets the time to live of a field.</summary>

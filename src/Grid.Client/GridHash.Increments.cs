@@ -19,19 +19,19 @@ public sealed partial class GridHash<TField, TValue>
     {
         CommandBuilder command =
             hash.UsesAddCommand ? hash.StartAdd(field, delta, AddOptions.IntegerSum) : hash.Command("HINCRBY"u8, field).Add(delta);
-        return hash.Write(command, Replies.Counter, null, options, token);
+        return hash.Grow(command, Replies.Counter, options, token);
     }
 
     private static ValueTask<double> AddToFloat(
         GridHash<TField, TValue> hash, TField field, double delta, CallOptions options, CancellationToken token)
     {
         CommandBuilder command = hash.UsesAddCommand ? hash.StartAdd(field, delta) : hash.Command("HINCRBYFLOAT"u8, field).Add(delta);
-        return hash.Write(command, AddCommand.DoubleSum, null, options, token);
+        return hash.Grow(command, AddCommand.DoubleSum, options, token);
     }
 
     /// <summary>Adds to a field of a hash of decimals.</summary>
     internal ValueTask<decimal> AddAsync(TField field, decimal delta, CallOptions options, CancellationToken token) =>
-        Write(StartAdd(field, delta), AddCommand.DecimalSum, null, options, token);
+        Grow(StartAdd(field, delta), AddCommand.DecimalSum, options, token);
 
     private CommandBuilder StartAdd(TField field, IFormattable delta, AddOptions options = AddOptions.None) =>
         AddCommand.Start<TValue>(Channel, Key.Span, delta, options).AddMember(_fields, field);

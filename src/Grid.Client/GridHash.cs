@@ -96,7 +96,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <returns>True if the field is new.</returns>
     public ValueTask<bool> SetAsync(
         TField field, TValue value, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("HSET"u8, field).AddElement(FormAt(field), value), Replies.Flag, null, options, cancellationToken);
+        Grow(Command("HSET"u8, field).AddElement(FormAt(field), value), Replies.Flag, options, cancellationToken);
 
     /// <summary>Adds several fields or replaces their values. The fields have no expiry afterward.</summary>
     /// <param name="entries">The fields and their values.</param>
@@ -111,7 +111,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
         CommandBuilder command = Command("HSET"u8);
         foreach ((TField field, TValue value) in entries)
             command.AddMember(_fields, field).AddElement(FormAt(field), value);
-        return Write(command, Replies.Integer, null, options, cancellationToken);
+        return Grow(command, Replies.Integer, options, cancellationToken);
     }
 
     /// <summary>Adds a field unless it exists.</summary>
@@ -122,7 +122,7 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     /// <returns>True if the field was added.</returns>
     public ValueTask<bool> TryAddAsync(
         TField field, TValue value, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("HSETNX"u8, field).AddElement(FormAt(field), value), Replies.Flag, null, options, cancellationToken);
+        Grow(Command("HSETNX"u8, field).AddElement(FormAt(field), value), Replies.Flag, options, cancellationToken);
 
     /// <summary>
     /// Adds to an integer field. A missing field starts at 0, and is stored as decimal text like a <see cref="long"/> value.
@@ -210,6 +210,14 @@ public sealed partial class GridHash<TField, TValue> : GridCollection
     public IAsyncEnumerable<KeyValuePair<TField, TValue>> ScanAsync(
         int pageSize = ScanOptions.PageEntriesDefault, CallOptions options = default, CancellationToken cancellationToken = default) =>
         CollectionScan.ByKey(this, "hash", pageSize, ReadPair, this, options, cancellationToken);
+
+    /// <summary>Gives each field its normalized bytes. Expiries are kept, and no value is overwritten.</summary>
+    /// <remarks>Stop every other use of the collection first. An interrupted migration can be repeated.</remarks>
+    /// <param name="cancellationToken">A token to cancel the migration.</param>
+    /// <exception cref="NotSupportedException">The <see cref="KeyspaceOptions.MemberEncoding"/> is not normalized.</exception>
+    /// <exception cref="GridSerializationException">A field has no normal form. Nothing was changed.</exception>
+    public ValueTask<KeyMigrationResult> MigrateMembersAsync(CancellationToken cancellationToken = default) =>
+        MemberMigration.OfHashAsync<TField>(this, cancellationToken);
 
     private Form<TValue> FormAt(TField field) =>
         Channel.Tracks<TValue>() ? Channel.Track(_values, Key.Bytes, AddressOf(field)) : _values;

@@ -28,7 +28,7 @@ public sealed class GridHyperLogLog<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>True if the entry has changed, which proves that the element is new. False does not prove the opposite.</returns>
     public ValueTask<bool> AddAsync(T element, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("PFADD"u8).AddMember(_elements, element), Replies.Flag, null, options, cancellationToken);
+        Grow(Command("PFADD"u8).AddMember(_elements, element), Replies.Flag, options, cancellationToken);
 
     /// <summary>Adds several elements.</summary>
     /// <param name="elements">The elements.</param>
@@ -36,7 +36,7 @@ public sealed class GridHyperLogLog<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>True if the entry has changed.</returns>
     public ValueTask<bool> AddManyAsync(ReadOnlySpan<T> elements, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        elements.IsEmpty ? new(false) : Write(Command("PFADD"u8).AddMembers(_elements, elements), Replies.Flag, null, options, cancellationToken);
+        elements.IsEmpty ? new(false) : Grow(Command("PFADD"u8).AddMembers(_elements, elements), Replies.Flag, options, cancellationToken);
 
     /// <summary>Estimates the number of distinct elements in this and other instances together.</summary>
     /// <param name="others">The other instances.</param>
@@ -52,7 +52,7 @@ public sealed class GridHyperLogLog<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     public ValueTask MergeAsync(
         ReadOnlySpan<GridHyperLogLog<T>> others, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("PFMERGE"u8, others, isWritten: true), Replies.Ok, null, options, cancellationToken).WithoutResult();
+        Grow(Command("PFMERGE"u8, others, isWritten: true), Replies.Ok, options, cancellationToken).WithoutResult();
 
     private CommandBuilder Command(ReadOnlySpan<byte> name, ReadOnlySpan<GridHyperLogLog<T>> others, bool isWritten)
     {

@@ -29,6 +29,8 @@ public readonly struct GridKey : IEquatable<GridKey>
         _bytes = key.ToArray();
     }
 
+    private GridKey(ReadOnlyMemory<byte> member) => _bytes = member.ToArray();
+
     /// <summary>The bytes of the key.</summary>
     public ReadOnlySpan<byte> Span => _bytes;
 
@@ -80,4 +82,7 @@ public readonly struct GridKey : IEquatable<GridKey>
 
     /// <summary>Returns the key decoded as UTF-8.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Span);
+
+    /// <summary>Wraps the bytes of a member or a field, which can be longer than a key.</summary>
+    internal static GridKey OfMember(ReadOnlyMemory<byte> member) => new(member);
 }

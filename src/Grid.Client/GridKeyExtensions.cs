@@ -5,9 +5,12 @@ using Grid.Client.Serialization;
 
 namespace Grid.Client;
 
-/// <summary>The result of <see cref="GridKeyExtensions.MigrateKeysAsync"/>.</summary>
+/// <summary>The result of <see cref="GridKeyExtensions.MigrateKeysAsync"/>, or of a collection's <c>MigrateMembersAsync</c>.</summary>
+/// <remarks>For a collection, the entries and keys are its members or fields.</remarks>
 public sealed class KeyMigrationResult
 {
+    internal const int MaxDuplicates = 1000;
+
     internal KeyMigrationResult()
     {
     }
@@ -20,7 +23,7 @@ public sealed class KeyMigrationResult
 
     /// <summary>
     /// Gets the stored keys of at most 1,000 entries that were not moved, because an equal key has an entry too. Merge or delete them
-    /// through <see cref="IKeyspace{TKey, TValue}.Bytes"/>, and migrate again.
+    /// through <see cref="IKeyspace{TKey, TValue}.Bytes"/> or a collection of byte arrays, and migrate again.
     /// </summary>
     public IReadOnlyList<GridKey> Duplicates { get; internal init; } = [];
 }
@@ -28,7 +31,6 @@ public sealed class KeyMigrationResult
 /// <summary>Encodes and migrates the keys of a typed keyspace.</summary>
 public static class GridKeyExtensions
 {
-    private const int MaxDuplicates = 1000;
     private const int MaxRenamesInFlight = 16;
 
     /// <summary>Returns the bytes of a key, with which a procedure or an untyped call addresses the same entry.</summary>
@@ -109,7 +111,7 @@ public static class GridKeyExtensions
             {
                 lock (duplicates)
                 {
-                    if (duplicates.Count < MaxDuplicates)
+                    if (duplicates.Count < KeyMigrationResult.MaxDuplicates)
                         duplicates.Add(from);
                 }
             }

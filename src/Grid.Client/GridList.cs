@@ -20,6 +20,7 @@ public enum ListEnd
 /// <para>
 /// See <see cref="GridCollection"/> for the guarantees. Indexes start at 0, and negative indexes count from the end: -1 is the last element.
 /// </para>
+/// <para>A search for an element compares bytes, so some types need a <see cref="KeyspaceOptions.MemberEncoding"/>.</para>
 /// <para>
 /// Cancellation never loses an element: a pop that has run returns what it removed. If the reply does not arrive in time, the pop throws
 /// <see cref="GridIndeterminateException"/>, and the client puts any removed elements back when the shard responds again. A wait that
@@ -38,14 +39,18 @@ public sealed class GridList<T> : GridCollection
         new(static (ref reply, form) => ReadKeyAndElement(ref reply, form, isQualified: true));
 
     private readonly Form<T> _elements;
+    private readonly KeyEncoding? _encoding;
 
     internal GridList(CommandChannel channel, GridKey key)
         : base(channel, key)
     {
         _elements = channel.FormOf<T>();
+        _encoding = channel.MemberEncoding;
     }
 
     private protected override ReadOnlySpan<byte> CountCommand => "LLEN"u8;
+
+    private Form<T> Searched => field ??= Channel.SearchFormOf<T>(_encoding);
 
     /// <summary>The form of the elements that are read or replaced.</summary>
     private Form<T> Stored => Channel.Track(_elements, Key.Bytes, field: null);
@@ -60,7 +65,7 @@ public sealed class GridList<T> : GridCollection
     /// <returns>The new length.</returns>
     public ValueTask<long> PushAsync(
         T element, ListEnd end = ListEnd.Last, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command(At(end, "LPUSH"u8, "RPUSH"u8)).AddElement(Inserted, element), Replies.Integer, null, options, cancellationToken);
+        Grow(Command(At(end, "LPUSH"u8, "RPUSH"u8)).AddElement(Inserted, element), Replies.Integer, options, cancellationToken);
 
     /// <summary>
     /// Adds elements at an end, one after the other. At <see cref="ListEnd.First"/>, they therefore appear in reverse order.
@@ -78,7 +83,7 @@ public sealed class GridList<T> : GridCollection
         CommandBuilder command = Command(At(end, "LPUSH"u8, "RPUSH"u8));
         foreach (T element in elements)
             command.AddElement(Inserted, element);
-        return Write(command, Replies.Integer, null, options, cancellationToken);
+        return Grow(command, Replies.Integer, options, cancellationToken);
     }
 
     /// <summary>Adds an element at an end, unless the list does not exist.</summary>
@@ -241,7 +246,7 @@ public sealed class GridList<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
-        CommandBuilder command = Command("LPOS"u8).AddElement(_elements, element).Add("RANK"u8).Add(At(from, "1"u8, "-1"u8));
+        CommandBuilder command = Command("LPOS"u8).AddElement(Searched, element).Add("RANK"u8).Add(At(from, "1"u8, "-1"u8));
         return Read(command.Add("COUNT"u8).Add(count), Replies.Integers, null, options, cancellationToken);
     }
 
@@ -260,7 +265,7 @@ public sealed class GridList<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
-        CommandBuilder command = Command("LREM"u8).Add(IsFirst(from) ? count : -count).AddElement(_elements, element);
+        CommandBuilder command = Command("LREM"u8).Add(IsFirst(from) ? count : -count).AddElement(Searched, element);
         return Write(command, Replies.Integer, null, options, cancellationToken);
     }
 
@@ -316,11 +321,12 @@ public sealed class GridList<T> : GridCollection
     private CommandBuilder PopCommand(ListEnd end) => Command(At(end, "LPOP"u8, "RPOP"u8));
 
     private CommandBuilder MoveCommand(GridList<T> destination, ListEnd from, ListEnd to) =>
-        AddKeys(CommandBuilder.Start("LMOVE"u8), [destination], areWritten: true).Add(NameOf(from)).Add(NameOf(to));
+        AddKeys(CommandBuilder.Start("LMOVE"u8), [destination], areWritten: true).Add(NameOf(from)).Add(NameOf(to))
+            .Creates(destination, Creation.MayAdd);
 
     private ValueTask<bool> Insert(ReadOnlySpan<byte> side, T pivot, T element, in CallOptions options, CancellationToken token)
     {
-        CommandBuilder command = Command("LINSERT"u8).Add(side).AddElement(_elements, pivot).AddElement(Inserted, element);
+        CommandBuilder command = Command("LINSERT"u8).Add(side).AddElement(Searched, pivot).AddElement(Inserted, element);
         return Write(command, Replies.Flag, null, options, token);
     }
 }

@@ -41,7 +41,7 @@ public sealed class GridSet<T> : GridCollection
     /// <param name="cancellationToken">A token to cancel the call.</param>
     /// <returns>True if it is new.</returns>
     public ValueTask<bool> AddAsync(T member, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("SADD"u8).AddMember(_members, member), Replies.Flag, null, options, cancellationToken);
+        Grow(Command("SADD"u8).AddMember(_members, member), Replies.Flag, options, cancellationToken);
 
     /// <summary>Adds several members.</summary>
     /// <param name="members">The members.</param>
@@ -50,7 +50,7 @@ public sealed class GridSet<T> : GridCollection
     /// <returns>The number of new members.</returns>
     public ValueTask<long> AddManyAsync(
         ReadOnlySpan<T> members, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        members.IsEmpty ? new(0) : Write(Command("SADD"u8).AddMembers(_members, members), Replies.Integer, null, options, cancellationToken);
+        members.IsEmpty ? new(0) : Grow(Command("SADD"u8).AddMembers(_members, members), Replies.Integer, options, cancellationToken);
 
     /// <summary>Removes a member.</summary>
     /// <param name="member">The member.</param>
@@ -124,6 +124,7 @@ public sealed class GridSet<T> : GridCollection
         T member, GridSet<T> destination, CallOptions options = default, CancellationToken cancellationToken = default)
     {
         CommandBuilder command = AddKeys(CommandBuilder.Start("SMOVE"u8), [destination], areWritten: true);
+        command.Creates(destination, Creation.MayAdd);
         return Write(command.AddMember(_members, member), Replies.Flag, null, options, cancellationToken);
     }
 
@@ -157,7 +158,8 @@ public sealed class GridSet<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         CommandBuilder command = CommandBuilder.Start(Choose(combination, "SUNIONSTORE"u8, "SINTERSTORE"u8, "SDIFFSTORE"u8));
-        return Write(AddKeys(command.Add(KeyOf(destination, isWritten: true)), others), Replies.Integer, null, options, cancellationToken);
+        command.Add(KeyOf(destination, isWritten: true)).Creates(destination, Creation.Replaces);
+        return Write(AddKeys(command, others), Replies.Integer, null, options, cancellationToken);
     }
 
     /// <summary>Counts the members that this set has in common with all others.</summary>
@@ -179,4 +181,12 @@ public sealed class GridSet<T> : GridCollection
     public IAsyncEnumerable<T> ScanAsync(
         int pageSize = ScanOptions.PageEntriesDefault, CallOptions options = default, CancellationToken cancellationToken = default) =>
         CollectionScan.ByKey(this, "set", pageSize, ValueReplies<T>.Required.Reader, _members, options, cancellationToken);
+
+    /// <summary>Gives each member its normalized bytes. Equal members are merged.</summary>
+    /// <remarks>Stop every other use of the collection first. An interrupted migration can be repeated.</remarks>
+    /// <param name="cancellationToken">A token to cancel the migration.</param>
+    /// <exception cref="NotSupportedException">The <see cref="KeyspaceOptions.MemberEncoding"/> is not normalized.</exception>
+    /// <exception cref="GridSerializationException">A member has no normal form. Nothing was changed.</exception>
+    public ValueTask<KeyMigrationResult> MigrateMembersAsync(CancellationToken cancellationToken = default) =>
+        MemberMigration.OfSetAsync<T>(this, cancellationToken);
 }

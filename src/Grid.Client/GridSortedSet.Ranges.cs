@@ -126,7 +126,8 @@ public sealed partial class GridSortedSet<T>
         Write(StoreCommand(destination).AddRange(range).Add("BYSCORE"u8), Replies.Integer, null, options, cancellationToken);
 
     private CommandBuilder StoreCommand(GridSortedSet<T> destination) =>
-        CommandBuilder.Start("ZRANGESTORE"u8).Add(KeyOf(destination, isWritten: true)).Add(KeyOf(this, isWritten: false));
+        CommandBuilder.Start("ZRANGESTORE"u8).Add(KeyOf(destination, isWritten: true)).Add(KeyOf(this, isWritten: false))
+            .Creates(destination, Creation.Replaces);
 
     private ValueTask<ScoredMember<T>[]> ReadScored(CommandBuilder command, in CallOptions options, CancellationToken token) =>
         Read(command.Add("WITHSCORES"u8), ScoredMembers, _members, options, token);

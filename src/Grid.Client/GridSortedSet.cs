@@ -80,7 +80,7 @@ public sealed partial class GridSortedSet<T> : GridCollection
     /// </exception>
     public ValueTask<double> IncrementAsync(
         T member, double delta = 1, CallOptions options = default, CancellationToken cancellationToken = default) =>
-        Write(Command("ZINCRBY"u8).AddScore(delta).AddMember(_members, member), Replies.FloatCounter, null, options, cancellationToken);
+        Grow(Command("ZINCRBY"u8).AddScore(delta).AddMember(_members, member), Replies.FloatCounter, options, cancellationToken);
 
     /// <summary>Reads the score of a member.</summary>
     /// <param name="member">The member.</param>
@@ -202,7 +202,7 @@ public sealed partial class GridSortedSet<T> : GridCollection
         CancellationToken cancellationToken = default)
     {
         CommandBuilder command = CommandBuilder.Start(Choose(combination, "ZUNIONSTORE"u8, "ZINTERSTORE"u8, "ZDIFFSTORE"u8));
-        command.Add(KeyOf(destination, isWritten: true));
+        command.Add(KeyOf(destination, isWritten: true)).Creates(destination, Creation.Replaces);
         AddKeys(command.Add(1 + others.Length), others).AddScoreOptions(scores, combination, 1 + others.Length);
         return Write(command, Replies.Integer, null, options, cancellationToken);
     }
@@ -230,10 +230,22 @@ public sealed partial class GridSortedSet<T> : GridCollection
         int pageSize = ScanOptions.PageEntriesDefault, CallOptions options = default, CancellationToken cancellationToken = default) =>
         CollectionScan.ByKey(this, "zset", pageSize, ReadMember, _members, options, cancellationToken);
 
+    /// <summary>Gives each member its normalized bytes. No score is overwritten.</summary>
+    /// <remarks>Stop every other use of the collection first. An interrupted migration can be repeated.</remarks>
+    /// <param name="cancellationToken">A token to cancel the migration.</param>
+    /// <exception cref="NotSupportedException">The <see cref="KeyspaceOptions.MemberEncoding"/> is not normalized.</exception>
+    /// <exception cref="GridSerializationException">A member has no normal form. Nothing was changed.</exception>
+    public ValueTask<KeyMigrationResult> MigrateMembersAsync(CancellationToken cancellationToken = default) =>
+        MemberMigration.OfSortedSetAsync<T>(this, cancellationToken);
+
     private static ScoredMember<T> ReadMember(ref RespReader reply, object? form) =>
         new(((Form<T>)form!).Read(reply.Read().Text), reply.Read().ToDouble());
 
-    private CommandBuilder AddCommand(ScoreConditions when) => Command("ZADD"u8).AddConditions(when).Add("CH"u8);
+    private CommandBuilder AddCommand(ScoreConditions when)
+    {
+        CommandBuilder command = Command("ZADD"u8).AddConditions(when).Add("CH"u8);
+        return (when & ScoreConditions.Present) == 0 ? command.Creates(this, Creation.Adds) : command;
+    }
 
     private CommandBuilder PopCommand(bool highest) => Command(highest ? "ZPOPMAX"u8 : "ZPOPMIN"u8);
 }

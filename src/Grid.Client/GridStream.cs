@@ -39,7 +39,8 @@ public sealed class GridStream<T> : GridCollection
             command.Add("MAXLEN"u8).AddCount(maxLength);
         if (append.MinId is { } minId)
             command.Add("MINID"u8).AddId(minId);
-        return Write(StreamEntries<T>.AddFields(command.AddId(append.Id, "*"u8), Values, value), StreamReplies.Id, null, options, cancellationToken);
+        command.AddId(append.Id, "*"u8);
+        return Grow(StreamEntries<T>.AddFields(command, Values, value), StreamReplies.Id, options, cancellationToken);
     }
 
     /// <summary>Reads a range of entries.</summary>

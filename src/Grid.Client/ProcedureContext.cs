@@ -37,6 +37,12 @@ public sealed class ProcedureContext
         return new ProcedureContext(Channel.WithKeyspace(name), Key);
     }
 
+    /// <summary>Returns a context for the same keyspace whose collections have a <see cref="KeyspaceOptions.MemberEncoding"/>.</summary>
+    /// <param name="encoding">The encoding that the keyspace's clients declare.</param>
+    /// <exception cref="ArgumentException">The encoding is invalid, or is normalized and the silo has a custom serializer.</exception>
+    public ProcedureContext WithMemberEncoding(KeyEncoding encoding) =>
+        new(Channel.WithMemberEncoding(Checks.EncodingOfKeys(encoding, Channel.Serializer)), Key);
+
     /// <summary>Makes this call's later writes erase the stored members that their types don't know, in every keyspace.</summary>
     public void DropUnknownMembers() => Channel.Scope.End();
 

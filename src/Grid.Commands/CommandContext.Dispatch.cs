@@ -7,7 +7,8 @@ namespace Grid.Commands;
 /// <content>Checks commands and calls their handlers.</content>
 internal sealed partial class CommandContext
 {
-    private const int MaxDepth = 4;
+    /// <summary>A commit with priority can have a batch, a condition in it, GRID.ACROSS and a command.</summary>
+    private const int MaxDepth = 5;
     private const int MaxRetainedArguments = 1024;
 
     /// <summary>The work that any command counts as.</summary>

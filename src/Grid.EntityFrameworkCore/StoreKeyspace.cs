@@ -22,7 +22,8 @@ internal sealed class StoreKeyspace<TKey, TEntity>(ContextSource contexts, strin
 
     public async Task RefreshAsync(IGrid grid, object?[][]? keys, CancellationToken cancellation)
     {
-        IKeyspace<TKey, TEntity> entries = grid.GetKeyspace<TKey, TEntity>(keyspace);
+        // The application's own calls need this declaration for some types of keys, and no other is possible with a store.
+        IKeyspace<TKey, TEntity> entries = grid.GetKeyspace<TKey, TEntity>(keyspace, new() { KeyEncoding = KeyEncoding.Serialized });
         if (keys is null || !Array.TrueForAll(keys, HasKeyTypes))
         {
             await EvictAllAsync(grid, cancellation).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using Grid.Client.Operations;
 using Grid.Client.Pipelines;
 using Grid.Client.TypeChanges;
@@ -15,6 +16,12 @@ internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effe
     /// <summary>All keys that the command uses.</summary>
     public required CallKey[] Keys { get; init; }
 
+    /// <inheritdoc cref="CommandBuilder.Lifetime"/>
+    public CollectionLifetime? Lifetime { get; init; }
+
+    /// <inheritdoc cref="CommandBuilder.Creation"/>
+    public Creation Creation { get; init; }
+
     /// <summary>Copies a command out of its builder.</summary>
     public static RecordedCommand Of(
         ClusterChannel origin, CommandEffect effect, ReadOnlySpan<byte> key, CommandBuilder command, Action<ReadOnlySpan<byte>> complete)
@@ -23,6 +30,8 @@ internal sealed record RecordedCommand(ClusterChannel Origin, CommandEffect Effe
         return new RecordedCommand(origin, effect, copy, command.Written.ToArray(), complete)
         {
             Keys = command.Keys.IsEmpty ? [new(origin.Keyspace, copy, effect != CommandEffect.Read)] : [.. command.Keys],
+            Lifetime = command.Lifetime,
+            Creation = command.Creation,
         };
     }
 }
@@ -35,13 +44,15 @@ internal sealed class BatchRecorder(OperationDispatcher? client = null)
     {
         if (reply.Read() is { Type: RespType.Integer } failed)
             return new GridBatchResult(false, (int)failed.Number);
-        foreach (RecordedCommand command in ((BatchRecorder)state!).Commands)
-            command.Complete(reply.ReadEncoded());
+        var recorder = (BatchRecorder)state!;
+        for (int i = 0; i < recorder.Commands.Count; i++)
+            recorder.Commands[i].Complete(recorder._layout.ReadReply(ref reply, i));
         return new GridBatchResult(true, null);
     });
 
     private readonly List<(ClusterChannel Origin, byte[] Key, WriteCondition Kind, ulong Version)> _conditions = [];
     private OperationDispatcher? _client = client;
+    private BatchLayout _layout;
     private bool _isExecuted;
 
     public List<RecordedCommand> Commands { get; } = [];
@@ -109,8 +120,7 @@ internal sealed class BatchRecorder(OperationDispatcher? client = null)
                 .Add(versionBytes);
         }
 
-        foreach (RecordedCommand command in Commands)
-            batch.Add(command.Origin.Keyspace).Add(command.Encoded);
+        _layout = BatchLayout.Write(batch, CollectionsMarshal.AsSpan(Commands));
         return batch;
     }
 

@@ -13,6 +13,8 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
 
     public override TypeGuard Guard => calls.Dispatcher.TypeGuard;
 
+    public override long TimeToLiveMs => calls.DefaultTimeToLiveMs;
+
     public override DateTimeOffset UtcNow => calls.Dispatcher.Clock.Time.GetUtcNow();
 
     /// <summary>Returns a channel with the options and serializer of a keyspace object.</summary>
@@ -20,7 +22,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
     public static ClusterChannel Of(IKeyspace keyspace)
     {
         Keyspaces.Keyspace own = Keyspaces.Keyspace.Of(keyspace);
-        return (ClusterChannel)(own.Channel ??= new ClusterChannel(own.Calls, own.Serializer));
+        return (ClusterChannel)(own.Channel ??= new ClusterChannel(own.Calls, own.Serializer) { MemberEncoding = own.MemberEncoding });
     }
 
     /// <summary>Returns this channel, or one with the client's defaults if the keyspace is another.</summary>
@@ -34,6 +36,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
         {
             if (wait.Timeout < TimeSpan.Zero && wait.Timeout != Timeout.InfiniteTimeSpan)
                 throw InvalidTimeout(wait.Timeout);
+            parser = ApplyLifetime(command, parser);
             Operation template = Describe(wait.Line is null ? CommandEffect.Read : CommandEffect.Take, command);
             (OperationKind kind, OperationFlags flags, byte[] encoded) = (template.Kind, template.Flags, template.Value.ToArray());
             OrderContext? order = command.OrderFor(Keyspace, wait.Keys[0]);
@@ -71,6 +74,7 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
         {
             if (effect == CommandEffect.Take && !token.IsCancellationRequested)
                 token = CancellationToken.None;
+            parser = ApplyLifetime(command, parser);
             IRecipient? recipient = effect == CommandEffect.Take ? SteadyRecipient.Instance : null;
             OrderContext? order = command.OrderFor(Keyspace, key);
             ValueTask<T> call = calls.Command(
@@ -88,4 +92,13 @@ internal sealed class ClusterChannel(KeyspaceCalls calls, IGridSerializer serial
         Value = command.Written,
         Scope = command.Scope,
     };
+
+    /// <returns>The parser for the reply to the resulting command.</returns>
+    private ReplyParser<T> ApplyLifetime<T>(CommandBuilder command, ReplyParser<T> parser)
+    {
+        if (command.Lifetime is null)
+            return parser;
+        command.NestInLifetime(Keyspace);
+        return parser.FirstInBatch;
+    }
 }

@@ -35,6 +35,12 @@ internal sealed class CommandBuilder : IDisposable
     /// <summary>The keys of a command with several. Empty if it has only the key with which it is sent.</summary>
     public ReadOnlySpan<CallKey> Keys => CollectionsMarshal.AsSpan(_keys);
 
+    /// <summary>The lifetime of the collection that the command can create, or null if it needs none.</summary>
+    public CollectionLifetime? Lifetime { get; private set; }
+
+    /// <summary>How the command creates the collection of its <see cref="Lifetime"/>.</summary>
+    public Creation Creation { get; private set; }
+
     /// <summary>Starts a command. A reentrant call, for example from a serializer, gets another builder.</summary>
     public static CommandBuilder Start(ReadOnlySpan<byte> name)
     {
@@ -42,6 +48,7 @@ internal sealed class CommandBuilder : IDisposable
         _idle = null;
         builder.Scope = OperationScope.Key;
         builder._usesUnnamedKeys = false;
+        builder.Lifetime = null;
         return builder.Add(name);
     }
 
@@ -53,6 +60,13 @@ internal sealed class CommandBuilder : IDisposable
         builder._serialized.Clear();
         Keyspaces.Checks.Key(bytes);
         return bytes;
+    }
+
+    /// <summary>Returns the bytes of a field or a member.</summary>
+    public static byte[] SerializeMember<T>(Form<T> form, T member)
+    {
+        using CommandBuilder builder = Start([]);
+        return builder.Serialize(form, member, "field or member").ToArray();
     }
 
     public CommandBuilder Add(ReadOnlySpan<byte> argument)
@@ -95,6 +109,24 @@ internal sealed class CommandBuilder : IDisposable
     {
         _keyOffsets.Add(Written.Length);
         return Uses(key).Widen(OperationScope.Keyspace).Add(key.Key);
+    }
+
+    /// <summary>Records that the command can create a collection.</summary>
+    public CommandBuilder Creates(GridCollection collection, Creation creation)
+    {
+        Lifetime = collection.Lifetime;
+        Creation = creation;
+        return this;
+    }
+
+    /// <summary>Makes a complete command the first of a batch, whose second command applies its <see cref="Lifetime"/>.</summary>
+    public void NestInLifetime(string keyspace)
+    {
+        _serialized.Buffer.Write(Written);
+        _command.Clear();
+        Add("GRID.BATCH"u8).Add("ATOMIC"u8).Add(0).Add(keyspace).Add(_serialized.Buffer.Span);
+        Add(Lifetime!.Entry.Keyspace).Add(Lifetime.After(Creation));
+        _serialized.Clear();
     }
 
     /// <summary>Completes a command that is sent to a keyspace. If it has keys of others, it is wrapped in GRID.ACROSS.</summary>

@@ -17,9 +17,24 @@ internal enum CommandEffect
 /// <summary>Runs the commands of the typed API on one keyspace: at the cluster, or in a batch, a transaction or a procedure.</summary>
 internal abstract class CommandChannel(string keyspace, IGridSerializer serializer)
 {
+    private const string MemberRemedy =
+        "In all clients of the keyspace, set KeyspaceOptions.MemberEncoding to KeyEncoding.Normalized, and call MigrateMembersAsync on " +
+        "each existing collection. To keep the stored bytes instead, or with a custom serializer, set it to KeyEncoding.Serialized, and " +
+        "give each member one form. In a procedure, call ProcedureContext.WithMemberEncoding.";
+
+    private const string SearchRemedy =
+        "A list is searched by bytes. To accept that, set KeyspaceOptions.MemberEncoding to KeyEncoding.Serialized, and pass the " +
+        "element as it was pushed or read. In a procedure, call ProcedureContext.WithMemberEncoding.";
+
     public string Keyspace => keyspace;
 
     public IGridSerializer Serializer => serializer;
+
+    /// <summary>The <see cref="KeyspaceOptions.MemberEncoding"/> of the collections that are created with this channel.</summary>
+    public KeyEncoding? MemberEncoding { get; init; }
+
+    /// <summary>The time to live of the collections that are created with this channel, or 0 for the keyspace's own.</summary>
+    public virtual long TimeToLiveMs => 0;
 
     /// <summary>The time against which expiry times are reported.</summary>
     public abstract DateTimeOffset UtcNow { get; }
@@ -45,7 +60,21 @@ internal abstract class CommandChannel(string keyspace, IGridSerializer serializ
 
     public Form<T> FormOf<T>() => Guard.Check(Form<T>.ForValues(serializer), "keyspace", keyspace);
 
-    public Form<T> MemberFormOf<T>() => Guard.Check(Form<T>.ForMembers(serializer), "keyspace", keyspace);
+    /// <summary>Returns the form of hash fields and of the members of sets.</summary>
+    public Form<T> MemberFormOf<T>()
+    {
+        if (Form<T>.BuiltIn is { } builtIn)
+            return builtIn;
+        if (MemberEncoding == KeyEncoding.Normalized)
+            return NormalKeyForm<T>.Members;
+        Form<T> serialized = Guard.Check(Form<T>.ForMembers(serializer), "keyspace", keyspace);
+        return MemberEncoding is null ? UndeclaredForm<T>.Around(serialized, static () => MemberRemedy) : serialized;
+    }
+
+    /// <summary>Returns the form of an element that a list is searched for. Elements are values, so they are never normalized.</summary>
+    public Form<T> SearchFormOf<T>(KeyEncoding? encoding) => encoding == KeyEncoding.Serialized
+        ? Form<T>.ForValues(serializer)
+        : UndeclaredForm<T>.Around(Form<T>.ForValues(serializer), static () => SearchRemedy);
 
     /// <summary>Repeats a command until it finds something or the timeout elapses. See <see cref="KeyWaiter"/>.</summary>
     /// <param name="wait">The keys, of which the first selects the shard. The command is a take if the wait has a line.</param>

@@ -27,6 +27,9 @@ internal sealed class ReplyParser<T>
     /// <summary>This parser as a reader of operation results.</summary>
     public ResultReader<T> ResultReader { get; }
 
+    /// <summary>This parser for the reply to an unconditional batch that starts with its command.</summary>
+    public ReplyParser<T> FirstInBatch => field ??= new(ReadFirst) { IsCounter = IsCounter, Tolerated = Tolerated };
+
     /// <exception cref="GridException">The reply is an error, or it contains a value that cannot be deserialized.</exception>
     public T Parse(ReadOnlySpan<byte> reply, object? state, string keyspace)
     {
@@ -46,5 +49,11 @@ internal sealed class ReplyParser<T>
                 failure)
             { Keyspace = keyspace, Data = { ["Values"] = PutBackCommand.ValuesOf(reply) } };
         }
+    }
+
+    private T ReadFirst(ref RespReader reply, object? state)
+    {
+        reply.Read();
+        return Reader(ref reply, state);
     }
 }

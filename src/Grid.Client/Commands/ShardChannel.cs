@@ -27,6 +27,8 @@ internal sealed class ShardChannel(IProcedureCall call, string keyspace, IGridSe
 
     public ShardChannel WithKeyspace(string name) => new(call, name, serializer, guard);
 
+    public ShardChannel WithMemberEncoding(KeyEncoding? encoding) => new(call, Keyspace, serializer, guard) { MemberEncoding = encoding };
+
     public override ValueTask<T> SendAsync<T>(
         CommandEffect effect,
         ReadOnlySpan<byte> key,

@@ -93,6 +93,8 @@ internal sealed class GridClient(OperationDispatcher dispatcher, IGridSerializer
             Procedures = Procedures,
             Audit = Audit,
             KeyEncoding = Checks.EncodingOfKeys(options?.KeyEncoding, own),
+            MemberEncoding = Checks.EncodingOfKeys(options?.MemberEncoding, own)
+                ?? (options?.KeyEncoding == KeyEncoding.Serialized ? KeyEncoding.Serialized : null),
         };
 
     private IGridSerializer SerializerOf(string name, KeyspaceOptions? options) =>

@@ -42,6 +42,9 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     /// <inheritdoc cref="KeyspaceOptions.KeyEncoding"/>
     public KeyEncoding? KeyEncoding { get; init; }
 
+    /// <inheritdoc cref="KeyspaceOptions.MemberEncoding"/>
+    public KeyEncoding? MemberEncoding { get; init; }
+
     /// <summary>Returns false until the client has reached the cluster.</summary>
     public bool HasBackingStore() => calls.Dispatcher.Cluster.Shards?.KindOf(Name) is not (null or SessionKind.Memory);
 
@@ -51,11 +54,10 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
         if ((Form<TKey>.BuiltIn ?? _keyForm as Form<TKey>) is { } known)
             return known;
         Form<TKey> serialized = Form<TKey>.For(serializer);
-        bool hasChoice = serialized is CodecForm<TKey> or JsonForm<TKey> { HasDefaultContract: true } && !HasBackingStore();
         Form<TKey> form = KeyEncoding switch
         {
             Client.KeyEncoding.Normalized => new NormalKeyForm<TKey>(serialized, HasBackingStore),
-            null when hasChoice && CheckedKeyForm<TKey>.IsNeeded => new CheckedKeyForm<TKey>(serialized, Name, calls.Dispatcher.TypeGuard),
+            null => UndeclaredForm<TKey>.Around(serialized, DescribeKeyEncodings),
             _ => serialized,
         };
         _keyForm = form;
@@ -213,6 +215,12 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
             throw denied;
         }
     }
+
+    private string DescribeKeyEncodings() => serializer is OrleansGridSerializer && !HasBackingStore()
+        ? "In all clients of the keyspace, set KeyspaceOptions.KeyEncoding to KeyEncoding.Normalized, and call MigrateKeysAsync if it " +
+            "has entries. To keep the stored bytes instead, set it to KeyEncoding.Serialized, and give each key one form. A keyspace " +
+            "with a backing store has only that choice."
+        : "Give each key one form, and set KeyspaceOptions.KeyEncoding to KeyEncoding.Serialized.";
 
     /// <summary>Handles a miss. This is a separate method so that a hit allocates no closures.</summary>
     private ValueTask<GetOrAddResult<byte[]>> MakeAsync<TState>(

@@ -12,7 +12,6 @@ namespace Grid.Client.Keyspaces;
 internal sealed class KeyspaceCalls
 {
     private readonly CallSettings _defaults;
-    private readonly long _timeToLiveMs;
 
     public KeyspaceCalls(OperationDispatcher dispatcher, ChangeFeeds feeds, string name, KeyspaceOptions? options, NearCache? nearCache = null)
     {
@@ -29,7 +28,7 @@ internal sealed class KeyspaceCalls
             Checks.Timeout(options?.Timeout ?? client.Timeout, nameof(KeyspaceOptions.Timeout)),
             Checks.MaxStaleness(options?.MaxStaleness ?? client.MaxStaleness, nameof(KeyspaceOptions.MaxStaleness)));
         if (options?.TimeToLive is { } timeToLive)
-            _timeToLiveMs = Checks.TimeToLive(timeToLive, nameof(KeyspaceOptions.TimeToLive));
+            DefaultTimeToLiveMs = Checks.TimeToLive(timeToLive, nameof(KeyspaceOptions.TimeToLive));
     }
 
     public OperationDispatcher Dispatcher { get; }
@@ -37,6 +36,9 @@ internal sealed class KeyspaceCalls
     public ChangeFeeds Feeds { get; }
 
     public string Name { get; }
+
+    /// <summary>The <see cref="KeyspaceOptions.TimeToLive"/>, or 0 for none.</summary>
+    public long DefaultTimeToLiveMs { get; }
 
     /// <inheritdoc cref="KeyspaceOptions.DropUnknownMembers"/>
     public bool DropsUnknownMembers { get; }
@@ -374,7 +376,7 @@ internal sealed class KeyspaceCalls
     }
 
     private long TimeToLiveMs(TimeSpan? timeToLive) =>
-        timeToLive is { } time ? Checks.TimeToLive(time, nameof(SetOptions.TimeToLive)) : _timeToLiveMs;
+        timeToLive is { } time ? Checks.TimeToLive(time, nameof(SetOptions.TimeToLive)) : DefaultTimeToLiveMs;
 
     /// <summary>A timeout that the caller has set for this call is never extended.</summary>
     private CallSettings SettingsForMany(OperationKind kind, int keys, in CallOptions options) => Settings(options) with

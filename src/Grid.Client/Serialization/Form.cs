@@ -99,7 +99,7 @@ internal abstract class Form<T>
     /// <summary>Returns the encoding for values, which the declared type selects.</summary>
     public static Form<T> ForValues(IGridSerializer serializer) => For(serializer).Values;
 
-    /// <summary>Returns the encoding for hash fields and set members, in which equal values must have equal bytes.</summary>
+    /// <summary>Returns the encoding for the hash fields and set members that are not normalized.</summary>
     /// <remarks>The Orleans format is unsuitable: it writes a back reference where two members of a value are the same instance.</remarks>
     public static Form<T> ForMembers(IGridSerializer serializer) =>
         BuiltIn ?? (serializer is OrleansGridSerializer ? JsonForm<T>.Shared : new SerializedForm<T>(serializer));

@@ -25,6 +25,8 @@ internal static class KeyNormalizer<T>
             return key;
         bool isCopiedCompletely = KeyDepth.Of(key) <= KeyParts.MaxDepth;
         T copy = (T)KeyParts.Copy(key, depth: 0)!;
+        if (tracksReferences)
+            KeyParts.RequireDistinctOpaqueParts(copy, new(ReferenceEqualityComparer.Instance));
         return isCopiedCompletely || IsNormal(copy, tracksReferences) ? copy : throw new NotSupportedException(
             $"only the first {KeyParts.MaxDepth} levels of a key are normalized, so an equal key could address another entry. Flatten " +
             "the key, or give its deeper parts their normal form, such as UTC for times.");

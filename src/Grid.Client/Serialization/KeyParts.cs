@@ -19,8 +19,6 @@ internal sealed class KeyParts
 
     private static readonly ConcurrentDictionary<Type, FieldInfo[]> Fields = new();
     private static readonly ConcurrentDictionary<Type, Func<object, KeyParts, bool>> Checks = new();
-    private static readonly Func<object, object> Clone =
-        typeof(object).GetMethod(nameof(MemberwiseClone), Declared)!.CreateDelegate<Func<object, object>>();
 
     [ThreadStatic]
     private static KeyParts? _mine;
@@ -30,6 +28,10 @@ internal sealed class KeyParts
     private bool _tracksReferences;
     private int _visits;
     private int _depth;
+
+    /// <summary>Returns a shallow copy of an object.</summary>
+    public static Func<object, object> Clone { get; } =
+        typeof(object).GetMethod(nameof(MemberwiseClone), Declared)!.CreateDelegate<Func<object, object>>();
 
     /// <summary>Returns this thread's visitor. A visit runs no application code, so it is never reentered.</summary>
     public static KeyParts Take(bool tracksReferences)
@@ -53,21 +55,10 @@ internal sealed class KeyParts
         return [.. fields];
     });
 
-    public static bool CanDiffer(Type type)
-    {
-        int references = 0;
-        return Visit(type, 0) || references > 1;
-
-        bool Visit(Type part, int depth)
-        {
-            part = Nullable.GetUnderlyingType(part) ?? part;
-            references += part.IsValueType || depth == 0 ? 0 : 1;
-            bool isOpen = part == typeof(object) || part.IsInterface || (!part.IsSealed && IsCustom(part));
-            return isOpen || depth == MaxDepth || CheckOf(part) is not null || IsOtherCollection(part)
-                || (part.IsArray && Visit(part.GetElementType()!, depth + 1))
-                || FieldsOf(part).Any(field => Visit(field.FieldType, depth + 1));
-        }
-    }
+    /// <summary>Returns whether a type is, or derives from, a collection of .NET whose order or elements cannot be normalized.</summary>
+    public static bool IsOtherCollection(Type type) =>
+        type.IsAssignableTo(typeof(IEnumerable)) && type != typeof(string) && !type.IsSZArray && !IsList(type)
+        && (!IsCustom(type) || (type.BaseType is { } parent && IsOtherCollection(parent)));
 
     /// <summary>Compiles a function that returns whether a value of <paramref name="type"/> is normal.</summary>
     public static Func<T, KeyParts, bool> Compile<T>(Type type)
@@ -114,6 +105,9 @@ internal sealed class KeyParts
         double number => Normalize(number),
         float number => Normalize(number),
         Half number => Normalize(number),
+        Uri address => IsNormal(address) ? address : throw new NotSupportedException(
+            "a Uri in the key has another spelling than its equality compares, so an equal key could address another entry. Create it " +
+            "from GetComponents(UriComponents.HttpRequestUrl, UriFormat.SafeUnescaped), or use a string."),
         _ when IsOtherCollection(value.GetType()) => throw new NotSupportedException(
             $"a {value.GetType().Name} in a key has no normal form. Use an array or a List, and sort it if its order doesn't matter."),
         _ when depth == MaxDepth || IsOpaque(value.GetType()) => value,
@@ -121,6 +115,22 @@ internal sealed class KeyParts
         Array array => CopyElements(array, depth),
         _ => CopyFields(value, depth),
     };
+
+    /// <summary>Refuses a copy that has an opaque instance twice, because <see cref="Copy"/> cannot separate them.</summary>
+    public static void RequireDistinctOpaqueParts(object? value, HashSet<object> seen)
+    {
+        if (value is null or string or byte[] or Type or Delegate)
+            return;
+        Type type = value.GetType();
+        if (!type.IsValueType && !IsCustom(type) && IsOpaque(type) && !seen.Add(value))
+        {
+            throw new NotSupportedException(
+                $"the key has one {type.Name} instance twice, so an equal key could address another entry. Pass two instances.");
+        }
+
+        foreach (object? part in value as Array ?? (IEnumerable)FieldsOf(type).Where(IsVisited).Select(field => field.GetValue(value)))
+            RequireDistinctOpaqueParts(part, seen);
+    }
 
     public void Return()
     {
@@ -138,7 +148,7 @@ internal sealed class KeyParts
         if (_depth > KeyDepth.Max || ++_visits > KeyDepth.MaxParts)
             return false;
         if (IsOpaque(value.GetType()) && CheckOf(value.GetType()) is null)
-            return !IsOtherCollection(value.GetType());
+            return !IsOtherCollection(value.GetType()) && (value is not Uri address || IsNormal(address)) && IsFirst(value);
         _depth++;
         bool isNormal = IsFirst(value) && Checks.GetOrAdd(value.GetType(), Compile<object>)(value, this);
         _depth--;
@@ -165,11 +175,6 @@ internal sealed class KeyParts
 
     private static bool IsList(Type type) => IsConstructedFrom(type, typeof(List<>)) || IsConstructedFrom(type, typeof(ImmutableArray<>));
 
-    /// <summary>Returns whether a type is, or derives from, a collection of .NET whose order or elements cannot be normalized.</summary>
-    private static bool IsOtherCollection(Type type) =>
-        type.IsAssignableTo(typeof(IEnumerable)) && type != typeof(string) && !type.IsSZArray && !IsList(type)
-        && (!IsCustom(type) || (type.BaseType is { } parent && IsOtherCollection(parent)));
-
     private static bool IsOpaque(Type type) => !type.IsArray && FieldsOf(type).Length == 0;
 
     /// <summary>Serializers replace every unpaired surrogate with the same character.</summary>
@@ -195,6 +200,10 @@ internal sealed class KeyParts
         : type == typeof(float) ? new Func<float, bool>(IsNormal).Method
         : type == typeof(Half) ? new Func<Half, bool>(IsNormal).Method
         : null;
+
+    /// <summary>The equality of a URI ignores its fragment, its user, and the case of its host or of a file's path.</summary>
+    private static bool IsNormal(Uri address) => !address.IsAbsoluteUri
+        || (!address.IsFile && address.OriginalString == address.GetComponents(UriComponents.HttpRequestUrl, UriFormat.SafeUnescaped));
 
     private static bool IsNormal(DateTime time) => time.Kind == DateTimeKind.Utc;
 

@@ -9,6 +9,9 @@ namespace Grid.Client.Serialization;
 /// <param name="hasStore">Returns whether the keyspace has a backing store, whose rows have the keys of the serializer.</param>
 internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) : Form<T>
 {
+    /// <summary>The number of keys that are probed if each of them lacks a part.</summary>
+    private const int MaxProbes = 256;
+
     private static readonly JsonTypeInfo<T>? Contract = KeyContracts.Find<T>();
     private static readonly JsonForm<T>? Json = Contract is null ? null : new JsonForm<T>(Contract);
 
@@ -16,7 +19,15 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
     private static readonly bool RefusesDerivedTypes =
         !typeof(T).IsSealed && Contract is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null };
 
+    private static int _probesLeft = MaxProbes;
+
+    /// <summary>A member in which equal keys of the type can differ, or null if none is known.</summary>
+    private static volatile string? _ignored;
+
     private volatile bool _isVerified = !KeyContracts.HasCustomPart(typeof(T));
+
+    /// <summary>The form of hash fields and the members of sets, which are always JSON.</summary>
+    public static NormalKeyForm<T> Members { get; } = new(JsonForm<T>.Shared, static () => false);
 
     /// <summary>An empty hash tag. Without it, the text before the end of a nested object would select the shard.</summary>
     private static ReadOnlySpan<byte> JsonPrefix => "{}"u8;
@@ -27,13 +38,41 @@ internal sealed class NormalKeyForm<T>(Form<T> serialized, Func<bool> hasStore) 
             throw new NotSupportedException("A keyspace with a backing store cannot have KeyEncoding.Normalized.");
         if (value is null)
             throw new ArgumentNullException(nameof(value), "A key cannot be null.");
-        WriteNormal(KeyNormalizer<T>.Normalize(value, tracksReferences: Json is null), destination);
+        T normal = Normalize(value);
+        if (Volatile.Read(ref _probesLeft) > 0)
+            Probe(normal);
+        if (_ignored is { } ignored)
+        {
+            throw new NotSupportedException(
+                $"Equals ignores a difference in {ignored}, so equal values would have different bytes. Use a record with only the " +
+                "members that identify the value, and convert them yourself, for example to lowercase.");
+        }
+
+        WriteNormal(normal, destination);
     }
 
     public override T Read(ReadOnlySpan<byte> source) =>
         Json is null ? serialized.Read(source)
         : source.Length > JsonPrefix.Length && source.StartsWith(JsonPrefix) ? Json.Read(source[JsonPrefix.Length..])
-        : throw new FormatException("The key is not normalized. Call MigrateKeysAsync, or remove KeyspaceOptions.KeyEncoding.");
+        : throw new FormatException(
+            "The key or member is not normalized. Call MigrateKeysAsync or MigrateMembersAsync, or declare KeyEncoding.Serialized.");
+
+    private T Normalize(T key) => KeyNormalizer<T>.Normalize(key, tracksReferences: Json is null && serialized is not JsonForm<T>);
+
+    private void Probe(T key)
+    {
+        EqualityProbe<T> probe = new(serialized, variant =>
+        {
+            ArrayBufferWriter<byte> bytes = new();
+            WriteNormal(Normalize(variant), bytes);
+            return bytes.WrittenSpan.ToArray();
+        });
+        if (probe.FindIgnored(key) is { } ignored)
+            _ignored = ignored;
+
+        // A race only changes the number of probes.
+        Volatile.Write(ref _probesLeft, probe.IsComplete || _ignored is not null ? 0 : _probesLeft - 1);
+    }
 
     private void WriteNormal(T key, IBufferWriter<byte> destination)
     {

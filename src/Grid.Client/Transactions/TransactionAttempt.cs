@@ -19,8 +19,16 @@ internal sealed class TransactionAttempt : IGridTransaction
 
     private static readonly CallOptions Linearizable = new() { ReadMode = ReadMode.Linearizable };
 
-    private static readonly ReplyParser<byte[][]> Elements =
-        new(static (ref reply, _) => reply.ReadArray(null, static (ref element, _) => element.ReadEncoded().ToArray()));
+    /// <summary>Returns the versions of a trial's entries, and then the replies to its commands.</summary>
+    private static readonly ReplyParser<byte[][]> TrialReplies = new(static (ref reply, state) =>
+    {
+        (int entries, int commands, BatchLayout layout) = ((int, int, BatchLayout))state!;
+        byte[][] replies = new byte[entries + commands][];
+        reply.Read();
+        for (int i = 0; i < replies.Length; i++)
+            replies[i] = (i < entries ? reply.ReadEncoded() : layout.ReadReply(ref reply, i - entries)).ToArray();
+        return replies;
+    });
 
     private readonly Lock _lock = new();
     private readonly Dictionary<EntryName, (ClusterChannel Origin, ulong Version)> _reads = [];
@@ -288,9 +296,8 @@ internal sealed class TransactionAttempt : IGridTransaction
         CommandBuilder trial = CommandBuilder.Start("GRID.TRY"u8).Add(entries.Count);
         foreach (EntryName entry in entries)
             trial.Add(entry.Keyspace).Add(entry.Key).Uses(new CallKey(entry.Keyspace, entry.Key, IsWritten: false), origin.Keyspace, key);
-        foreach (RecordedCommand command in commands)
-            trial.Add(command.Origin.Keyspace).Add(command.Encoded);
-        return ChannelFor(origin).SendAsync(CommandEffect.Read, key, trial, Elements, null, Linearizable, _token);
+        object shape = (entries.Count, commands.Length, BatchLayout.Write(trial, commands));
+        return ChannelFor(origin).SendAsync(CommandEffect.Read, key, trial, TrialReplies, shape, Linearizable, _token);
     }
 
     private T Deserialize<T>(ClusterChannel origin, byte[] key, byte[] value)

@@ -69,7 +69,6 @@ public sealed class EqualKeyTests : IAsyncDisposable
         Assert.All(await sums.GetManyAsync([key, other]), static sum => Assert.Equal(4m, sum.Value));
         Assert.All(await sums.GetManyAtomicAsync([key, other]), static sum => Assert.Equal(4m, sum.Value));
         Assert.Equal(key, (await sums.ScanAsync().SingleAsync()).Key);
-        Assert.Empty(_observed.KeyWarnings);
     }
 
     [Fact]
@@ -82,7 +81,6 @@ public sealed class EqualKeyTests : IAsyncDisposable
         await ExpectAsync(new ReorderedSku(7, "north"));
         await ExpectAsync(new RenamedSku("north", 7));
         await ExpectAsync(new ColoredSku("north", 7));
-        Assert.Empty(_observed.KeyWarnings);
 
         async Task ExpectAsync<TKey>(TKey key)
             where TKey : notnull

@@ -102,7 +102,8 @@ internal sealed class UpgradeLoad
         async Task UseAsync<TKey>(string kind, TKey key)
             where TKey : notnull
         {
-            IKeyspace<TKey, int> keyspace = _grid.GetKeyspace<TKey, int>($"{_name}-{kind}");
+            IKeyspace<TKey, int> keyspace =
+                _grid.GetKeyspace<TKey, int>($"{_name}-{kind}", new() { KeyEncoding = KeyEncoding.Serialized });
             if (isWrite)
                 await keyspace.SetAsync(key, 1);
             else if (!await keyspace.ExistsAsync(key))
