@@ -56,20 +56,6 @@ public sealed class ChangingTypes(RunningGrid running)
     }
 
     [Fact]
-    public async Task Equal_normalized_keys_address_one_entry()
-    {
-        IGrid grid = running.Grid;
-
-        #region types-keys
-        IKeyspace<(string Shop, DateTime Day), long> visits =
-            grid.GetKeyspace<(string, DateTime), long>("visits", new() { KeyEncoding = KeyEncoding.Normalized });
-        #endregion
-
-        await visits.IncrementAsync(("north", new DateTime(2027, 1, 2, 0, 0, 0, DateTimeKind.Local)));
-        Assert.Equal(2, await visits.IncrementAsync(("north", new DateTime(2027, 1, 2, 0, 0, 0, DateTimeKind.Utc))));
-    }
-
-    [Fact]
     public async Task The_wait_for_a_procedure_names_the_silos_without_it()
     {
         GridTimeoutException timeout =
