@@ -63,7 +63,8 @@ internal static class MemberMigration
         IAsyncEnumerable<byte[]> Scan() => hash.ScanAsync(options: Latest, cancellationToken: token).Select(static one => one.Key);
     }
 
-    private static async ValueTask<KeyMigrationResult> RunAsync<T>(GridCollection collection, Func<IAsyncEnumerable<byte[]>> scan, Move move)
+    private static async ValueTask<KeyMigrationResult> RunAsync<T>(
+        GridCollection collection, Func<IAsyncEnumerable<byte[]>> scan, Move move)
     {
         CommandChannel channel = collection.Channel;
         if (channel.MemberEncoding != KeyEncoding.Normalized)
