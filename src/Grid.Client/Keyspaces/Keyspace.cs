@@ -42,6 +42,9 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     /// <inheritdoc cref="KeyspaceOptions.KeyEncoding"/>
     public KeyEncoding? KeyEncoding { get; init; }
 
+    /// <inheritdoc cref="KeyspaceOptions.MemberEncoding"/>
+    public KeyEncoding? MemberEncoding { get; init; }
+
     /// <summary>Returns false until the client has reached the cluster.</summary>
     public bool HasBackingStore() => calls.Dispatcher.Cluster.Shards?.KindOf(Name) is not (null or SessionKind.Memory);
 
@@ -51,12 +54,14 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
         if ((Form<TKey>.BuiltIn ?? _keyForm as Form<TKey>) is { } known)
             return known;
         Form<TKey> serialized = Form<TKey>.For(serializer);
-        bool hasChoice = serialized is CodecForm<TKey> or JsonForm<TKey> { HasDefaultContract: true } && !HasBackingStore();
+
+        // Different keys would share an entry if they lost a member, so no setting allows that.
+        Form<TKey> exact = TypeGuard.Default.Check(serialized, "a key of keyspace", Name);
         Form<TKey> form = KeyEncoding switch
         {
             Client.KeyEncoding.Normalized => new NormalKeyForm<TKey>(serialized, HasBackingStore),
-            null when hasChoice && CheckedKeyForm<TKey>.IsNeeded => new CheckedKeyForm<TKey>(serialized, Name, calls.Dispatcher.TypeGuard),
-            _ => serialized,
+            null => UndeclaredForm<TKey>.Around(exact, DescribeKeyEncodings),
+            _ => exact,
         };
         _keyForm = form;
         return form;
@@ -75,7 +80,7 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
     /// <summary>Returns the outages of a keyspace's client, or null if the keyspace is not backed by one of Grid's own.</summary>
     public static OutageTracker? OutagesOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.Outages;
 
-    /// <summary>Returns the guard of a keyspace's client. It reports nothing if the keyspace is not backed by one of Grid's own.</summary>
+    /// <summary>Returns the guard of a keyspace's client, or the default one if the keyspace is not backed by one of Grid's own.</summary>
     public static TypeGuard GuardOf(IKeyspace keyspace) => TryOf(keyspace)?.Calls.Dispatcher.TypeGuard ?? TypeGuard.Default;
 
     /// <summary>Completes when a call can no longer start this process's silo prematurely. Await it before background work.</summary>
@@ -213,6 +218,12 @@ internal sealed class Keyspace(KeyspaceCalls calls, IGridSerializer serializer) 
             throw denied;
         }
     }
+
+    private string DescribeKeyEncodings() => serializer is OrleansGridSerializer && !HasBackingStore()
+        ? "In all clients of the keyspace, set KeyspaceOptions.KeyEncoding to KeyEncoding.Normalized, and call MigrateKeysAsync if it " +
+            "has entries. To keep the stored bytes instead, set it to KeyEncoding.Serialized, and give each key one form. A keyspace " +
+            "with a backing store has only that choice."
+        : "Give each key one form, and set KeyspaceOptions.KeyEncoding to KeyEncoding.Serialized.";
 
     /// <summary>Handles a miss. This is a separate method so that a hit allocates no closures.</summary>
     private ValueTask<GetOrAddResult<byte[]>> MakeAsync<TState>(

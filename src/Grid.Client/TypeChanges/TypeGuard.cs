@@ -54,16 +54,6 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
         return isStrict ? new GridSerializationException($"The {type.Name} of {subject} would lose data: {problem}.") : null;
     }
 
-    /// <summary>Logs the first problem with the keys of each keyspace and type.</summary>
-    /// <param name="keyspace">The keyspace.</param>
-    /// <param name="type">The type of the keys.</param>
-    /// <param name="problem">The cause and the remedy.</param>
-    public void WarnOfKeys(string keyspace, Type type, string problem)
-    {
-        if (_logger is not null && IsFirst($"keys of {keyspace}", type))
-            LogKeys(_logger, type.Name, keyspace, problem);
-    }
-
     private bool IsFirst(string subject, Type type) =>
         !_warned.ContainsKey((subject, type)) && _warned.Count < MaxWarnings && _warned.TryAdd((subject, type), true);
 
@@ -71,8 +61,4 @@ internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? service
         Message = "Grid {Outcome} data that the type {Type} of {Subject} cannot keep: {Problem}. " +
             "The metric grid.client.unknown_members counts further cases.")]
     private static partial void LogLoss(ILogger logger, string outcome, string type, string subject, string problem);
-
-    [LoggerMessage(EventId = 1241, Level = LogLevel.Warning,
-        Message = "The {Type} keys of keyspace '{Keyspace}' need attention: {Problem}.")]
-    private static partial void LogKeys(ILogger logger, string type, string keyspace, string problem);
 }

@@ -25,7 +25,7 @@ internal sealed class Places(ObservedGrid host)
     public const string Member = "member";
 
     private readonly StateStore _states = new(host);
-    private readonly IKeyspace _keys = host.As<int>().Bytes;
+    private readonly IKeyspace _keys = host.Grid.GetKeyspace("values", new() { MemberEncoding = KeyEncoding.Serialized });
     private readonly EventSerializer _events =
         new(host.Services.GetRequiredService<Serializer>(), Keyspace.GuardOf(host.As<int>().Bytes), "events");
 

@@ -143,7 +143,27 @@ public sealed class StoredValueTests : IAsyncDisposable
         byte[] binary = _host.Services.GetRequiredService<Serializer>().SerializeToArray(new List<Plain.Payment>());
         await _host.As<byte[]>().SetAsync("a", binary);
         Assert.Empty(await _host.GetAsync<List<Plain.Payment>>("a"));
-        Assert.Equal(binary, _host.Grid.GetKeyspace<List<Plain.Payment>, int>("keys").EncodeKey([]).Span);
+        KeyspaceOptions serialized = new() { KeyEncoding = KeyEncoding.Serialized };
+        Assert.Equal(binary, _host.Grid.GetKeyspace<List<Plain.Payment>, int>("keys", serialized).EncodeKey([]).Span);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(KeyEncoding.Serialized)]
+    [InlineData(KeyEncoding.Normalized)]
+    public async Task A_key_that_would_lose_a_member_is_refused_in_any_mode(KeyEncoding? encoding)
+    {
+        await using ObservedGrid lenient = new(isStrict: false, static services => services.AddSerializer());
+        await RefusedKeyAsync<Item>(new Gift("tea", "Hi"));
+        await RefusedKeyAsync(new Plain.Transfer().Settle(true));
+        await RefusedKeyAsync(new Coded.Forgetful<int> { Visits = 1 }, isStoredAsJson: encoding == KeyEncoding.Normalized);
+
+        async Task RefusedKeyAsync<T>(T key, bool isStoredAsJson = false)
+            where T : notnull
+        {
+            IKeyspace<T, int> keys = lenient.Grid.GetKeyspace<T, int>("keys", new() { KeyEncoding = encoding });
+            Assert.Equal(!isStoredAsJson, await Record.ExceptionAsync(async () => await keys.SetAsync(key, 1)) is GridSerializationException);
+        }
     }
 
     [Fact]

@@ -78,14 +78,14 @@ internal static class TypeFacts
         && attribute.AttributeType.Namespace
             is "System.Text.Json.Serialization" or "System.Runtime.Serialization" or "Newtonsoft.Json" or "Orleans";
 
-    /// <summary>Returns whether a field is no part of its object's value, by its own declaration or that of its property.</summary>
-    public static bool IsExcluded(FieldInfo field, StoredFormat format)
-    {
-        bool isCode = field.FieldType.IsAssignableTo(typeof(Delegate)) || field.FieldType.IsPointer || field.FieldType.IsFunctionPointer;
-        return isCode || field.IsDefined(typeof(NonSerializedAttribute)) || format.Excludes(field)
-            || (!field.CustomAttributes.Any(IsSerializerAttribute)
-                && field.DeclaringType!.GetProperties(Declared).Any(property => Backs(field, property.Name) && format.Excludes(property)));
-    }
+    /// <summary>Returns whether a field is no part of its object's value in any format.</summary>
+    public static bool IsTransient(FieldInfo field) => field.IsDefined(typeof(NonSerializedAttribute))
+        || field.FieldType.IsAssignableTo(typeof(Delegate)) || field.FieldType.IsPointer || field.FieldType.IsFunctionPointer;
+
+    /// <summary>Returns whether a format leaves a field out, by its own declaration or that of its property.</summary>
+    public static bool IsExcluded(FieldInfo field, StoredFormat format) => IsTransient(field) || format.Excludes(field)
+        || (!field.CustomAttributes.Any(IsSerializerAttribute)
+            && field.DeclaringType!.GetProperties(Declared).Any(property => Backs(field, property.Name) && format.Excludes(property)));
 
     /// <summary>Returns the parameter of a public constructor that has the name of a member, or null.</summary>
     public static ParameterInfo? ParameterOf(Type owner, string member) => owner.GetConstructors()

@@ -76,7 +76,7 @@ public sealed class GeneratedTypes : IAsyncLifetime
         string text => $"'{string.Concat(text.Select(static c => char.IsAscii(c) ? $"{c}" : $"\\u{(int)c:X4}"))}'",
         DateTime or DateTimeOffset => ((IFormattable)value).ToString("O", CultureInfo.InvariantCulture),
         decimal number => number.ToString("F2", CultureInfo.InvariantCulture),
-        not Array when value.GetType().Assembly == _assembly =>
+        not IEnumerable when value.GetType().Assembly == _assembly =>
             $"{value.GetType().Name}({string.Join(", ", ShowMembers(value))})",
         ITuple tuple => $"({Show(tuple[0])}, {tuple[1]})",
         IDictionary map => $"{{{string.Join(", ", map.Keys.Cast<string>().Select(key => $"{key}: {Show(map[key])}"))}}}{ShowComparer(map)}",
