@@ -24,6 +24,9 @@ internal sealed class Places(ObservedGrid host)
     public const string Job = "job";
     public const string Member = "member";
 
+    /// <summary>The local cache would return an immutable value itself.</summary>
+    private static readonly HybridCacheEntryOptions Shared = new() { Flags = HybridCacheEntryFlags.DisableLocalCache };
+
     private readonly StateStore _states = new(host);
     private readonly IKeyspace _keys = host.Grid.GetKeyspace("values", new() { MemberEncoding = KeyEncoding.Serialized });
     private readonly EventSerializer _events =
@@ -52,8 +55,8 @@ internal sealed class Places(ObservedGrid host)
         yield return new("stream", async () => await _keys.GetStream<TWritten>($"{key}:x").AppendAsync(value),
             async () => (await _keys.GetStream<TRead>($"{key}:x").RangeAsync())[0].Value!);
         yield return new(Job, async () => await host.Grid.GetWorkQueue<TWritten>(key).EnqueueAsync(value), () => ReceiveAsync<TRead>(key));
-        yield return new(Cache, async () => await cache.SetAsync(key, value),
-            async () => await cache.GetOrCreateAsync<TRead>(key, static _ => throw new KeyNotFoundException("The entry is a miss.")));
+        yield return new(Cache, async () => await cache.SetAsync(key, value, Shared),
+            async () => await cache.GetOrCreateAsync<TRead>(key, static _ => throw new KeyNotFoundException("A miss."), Shared));
 
         ReadOnlyMemory<byte> stored = default;
         yield return new(GrainState, () => Task.FromResult(stored = _states.Serializer.Serialize(value)),

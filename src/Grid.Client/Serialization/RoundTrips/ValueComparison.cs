@@ -140,14 +140,17 @@ internal sealed class ValueComparison(Func<Type, TypeState> states, WrittenObjec
 
     private Difference? CompareElements(object written, object read, Type declared, TypeState state)
     {
+        if (IsUninitialized(written) || IsUninitialized(read))
+            return written.Equals(read) ? null : Difference.Value;
         Type element = TypeFacts.ElementOf(declared) ?? state.Element!;
         object?[] copies = ElementsOf(read);
         bool isSkipped = !state.IsCollection && _getterDepth == 0 && Array.TrueForAll(copies, copy => NeedsNoOriginal(copy, element));
         return isSkipped ? null : CompareAll(ElementsOf(written), copies, element, state.IsUnordered);
 
-        object?[] ElementsOf(object sequence) => TypeFacts.DefaultOf(sequence.GetType())?.Equals(sequence) is true
-            ? []
-            : [.. ((IEnumerable)sequence).Cast<object?>().Take(state.IsCollection ? int.MaxValue : MaxLazyElements)];
+        static bool IsUninitialized(object sequence) => TypeFacts.DefaultOf(sequence.GetType())?.Equals(sequence) is true;
+
+        object?[] ElementsOf(object sequence) =>
+            [.. ((IEnumerable)sequence).Cast<object?>().Take(state.IsCollection ? int.MaxValue : MaxLazyElements)];
     }
 
     /// <summary>Most sets and dictionaries keep their order, so they are sorted only after a difference.</summary>
