@@ -17,7 +17,8 @@ internal static class NewtonsoftFormat
             member => member.IsDefined(typeof(JsonIgnoreAttribute)) || member.IsDefined(typeof(IgnoreDataMemberAttribute))
                 || IsLeftOut(member, contracts),
             HasDefaults(settings) ? static _ => true : null,
-            "Give it a public setter or Newtonsoft.Json's [JsonProperty], or exclude it with that library's [JsonIgnore]",
+            "Give it a public setter, or add Newtonsoft.Json's [JsonProperty] to it or its field. " +
+                "To exclude it, add that library's [JsonIgnore]",
             "Let the serializer write type names, or declare the concrete type")
         { ReservesKeys = true };
     }

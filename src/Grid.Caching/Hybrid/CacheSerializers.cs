@@ -20,6 +20,8 @@ namespace Grid.Caching.Hybrid;
 /// <param name="Guard">Receives the losses.</param>
 internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, RoundTripCheck? Check, TypeGuard Guard)
 {
+    private const string Subject = "a write to HybridCache";
+
     /// <summary>Whether values are immutable, so that callers can share one instance.</summary>
     private static bool IsShared => Immutability<T>.IsImmutable;
 
@@ -43,7 +45,17 @@ internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, RoundT
     public CachedEntry CreateEntry(TagMark[] tags, T value)
     {
         using WrittenObjects objects = WrittenObjects.Record();
-        ReadOnlyMemory<byte>? written = Write(value);
+        ReadOnlyMemory<byte>? written;
+        try
+        {
+            written = Write(value);
+        }
+        catch (Exception failure) when (Check is not null && failure is not OutOfMemoryException
+            && Guard.Report(Subject, typeof(T), $"it cannot be serialized: {failure.Message.TrimEnd('.')}") is { } refusal)
+        {
+            return new(tags, null) { Refusal = refusal };
+        }
+
         string? loss = written is { } bytes && Check?.IsPlain(value, bytes.Span) is false
             ? FindLoss(value, bytes, objects.All.ToArray())
             : null;
@@ -51,7 +63,7 @@ internal sealed record ValueForm<T>(IHybridCacheSerializer<T> Serializer, RoundT
         {
             Shared = IsShared ? value : null,
             CompleteAs = typeof(T),
-            Refusal = loss is null ? null : Guard.Report("a write to HybridCache", typeof(T), loss),
+            Refusal = loss is null ? null : Guard.Report(Subject, typeof(T), loss),
         };
     }
 
@@ -83,11 +95,7 @@ internal sealed class CacheSerializers(IServiceProvider services, TypeGuard? gua
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { OmitFieldsOfTypesWithProperties } },
     };
 
-    private static readonly RoundTripCheck DefaultCheck = new(StoredFormat.Json with
-    {
-        StoresAsIs = static member => member is PropertyInfo,
-        MemberRemedy = "Make it a property with a public setter, add [JsonInclude], or exclude it with [JsonIgnore]",
-    });
+    private static readonly RoundTripCheck DefaultCheck = new(StoredFormat.Json with { StoresAsIs = static member => member is PropertyInfo });
 
     private static readonly RoundTripCheck CustomCheck = new(StoredFormat.Json with { StoresAsIs = null });
 

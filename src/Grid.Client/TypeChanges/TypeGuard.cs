@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Grid.Client.TypeChanges;
 
-/// <summary>Refuses and counts each loss of data that a type cannot keep. If it isn't strict, it only counts and logs. Thread-safe.</summary>
+/// <summary>Counts each loss of data that a type cannot keep, and refuses it unless strict mode is off. Thread-safe.</summary>
 /// <param name="isStrict">The value of <see cref="GridClientOptions.StrictTypes"/>.</param>
 /// <param name="services">Provides the logger and the meter, or is null.</param>
 internal sealed partial class TypeGuard(bool isStrict, IServiceProvider? services)

@@ -106,7 +106,7 @@ internal sealed class Places(ObservedGrid host)
         try
         {
             await Task.WhenAny(received.Task, Until.TrueAsync("the job has run or waits", () => received.Task.IsCompleted || IsWaiting()));
-            return received.Task.IsCompleted || !IsWaiting() ? await received.Task.WaitAsync(Until.Limit) : throw new KeyNotFoundException();
+            return IsWaiting() ? throw new KeyNotFoundException("The job waits.") : await received.Task.WaitAsync(TimeSpan.Zero);
         }
         finally
         {

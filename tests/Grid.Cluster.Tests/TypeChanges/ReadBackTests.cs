@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.ComponentModel.DataAnnotations;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Grid.Client;
@@ -76,10 +77,34 @@ public sealed class ReadBackTests : IAsyncDisposable
     {
         Catalog used = new() { Names = ["tea"] };
         Assert.Equal((true, 3, "TEA", "tea"), (used.Has("tea"), used.CountLetters(), used.Shout("tea"), used.First));
+        Assert.True(used.StartsWithFirst("teapot"));
         await _host.As<Catalog>().SetAsync("a", used);
         used.Reserve();
-        await RefusedAsync(used, "Catalog.reserved");
+        await RefusedAsync(used, "Catalog._reserved");
+        Catalog noted = new() { Names = ["tea"] };
+        noted.Note("late");
+        await RefusedAsync(noted, "Catalog._notes");
     }
+
+    [Fact]
+    public async Task A_member_that_only_an_immediate_copy_has_is_refused()
+    {
+        await RefusedAsync(new Plain.Record<Stamped>(new(), 0), "Stamped.CreatedOn is read back with another value");
+        await _host.As<Timed>().SetAsync("a", new());
+    }
+
+    [Fact]
+    public async Task The_values_of_a_JObject_in_grain_state_are_compared()
+    {
+        StateStore states = new(_host);
+        await states.WriteAsync("a", new Newtonsoft.Json.Linq.JObject { ["count"] = 1, ["name"] = "ada", ["price"] = 1.5 });
+        await Assert.ThrowsAsync<GridSerializationException>(
+            () => states.WriteAsync("b", new Newtonsoft.Json.Linq.JObject { ["text"] = "2020-01-01T00:00:00+02:00" }));
+    }
+
+    [Fact]
+    public async Task The_cache_returns_a_value_that_cannot_be_serialized() =>
+        Assert.Equal(double.NaN, await Cache.GetOrCreateAsync<double>("a", static _ => new(double.NaN)));
 
     [Fact]
     public async Task The_messages_of_Microsoft_Extensions_AI_are_stored()
@@ -249,6 +274,20 @@ public sealed class ReadBackTests : IAsyncDisposable
         public int Right { get; } = left;
     }
 
+    private sealed class Stamped
+    {
+        public DateOnly CreatedOn { get; } = DateOnly.FromDateTime(DateTime.Today);
+    }
+
+    private sealed class Timed
+    {
+        public Timed() => Seconds = Timeout.TotalSeconds;
+
+        public TimeSpan Timeout { get; } = TimeSpan.FromMinutes(5);
+
+        public double Seconds { get; }
+    }
+
     private sealed class Answer
     {
         public List<string> Errors { get; } = [];
@@ -260,6 +299,8 @@ public sealed class ReadBackTests : IAsyncDisposable
         private readonly Dictionary<string, string> _shouted = [];
         private readonly Lazy<string> _first;
         private HashSet<string>? _index;
+        private StringBuilder? _prefix;
+        private List<string>? _notes;
         private int _letters;
         private int _reserved;
 
@@ -270,6 +311,12 @@ public sealed class ReadBackTests : IAsyncDisposable
         public string First => _first.Value;
 
         public Guid Nonce => Names.Count == 0 ? Guid.Empty : Guid.NewGuid();
+
+        private List<string> Notes => _notes ??= [];
+
+        public void Note(string text) => Notes.Add(text);
+
+        public bool StartsWithFirst(string name) => name.StartsWith($"{_prefix ??= new(Names[0])}", StringComparison.Ordinal);
 
         public bool Has(string name)
         {

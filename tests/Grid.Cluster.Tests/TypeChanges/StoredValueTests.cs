@@ -121,7 +121,7 @@ public sealed class StoredValueTests : IAsyncDisposable
         Assert.Equal(3, (await AgainAsync(new Counter { Count = 3 })).Count);
         Counter visited = new();
         visited.Visit();
-        await RefusedAsync(visited, "Counter.visits");
+        await RefusedAsync(visited, "Counter._visits");
     }
 
     [Fact]
@@ -162,7 +162,8 @@ public sealed class StoredValueTests : IAsyncDisposable
             where T : notnull
         {
             IKeyspace<T, int> keys = lenient.Grid.GetKeyspace<T, int>("keys", new() { KeyEncoding = encoding });
-            Assert.Equal(!isStoredAsJson, await Record.ExceptionAsync(async () => await keys.SetAsync(key, 1)) is GridSerializationException);
+            Exception? refusal = await Record.ExceptionAsync(async () => await keys.SetAsync(key, 1));
+            Assert.Equal(!isStoredAsJson, refusal is GridSerializationException);
         }
     }
 

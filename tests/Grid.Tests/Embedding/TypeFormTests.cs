@@ -69,18 +69,20 @@ public sealed class TypeFormTests
     [Fact]
     public void Data_that_json_would_silently_drop_is_rejected_before_it_is_stored()
     {
-        Assert.Contains("WithHidden.notes would be lost", Refusal(new WithHidden()), StringComparison.Ordinal);
-        Assert.Contains("WithoutSetter.Name would be lost", Refusal(new WithoutSetter()), StringComparison.Ordinal);
-        Assert.Contains("WithoutSetter.Name would be lost", Refusal(new List<WithoutSetter>()), StringComparison.Ordinal);
-        Assert.Contains("Shape is abstract", Refusal<Shape>(new Circle()), StringComparison.Ordinal);
-        Assert.Contains("a Dog would be read back as Animal", Refusal<Animal>(new Dog()), StringComparison.Ordinal);
-        Assert.Contains("[GenerateSerializer]", Refusal<object>(new Basket()), StringComparison.Ordinal);
+        WithHidden noted = new();
+        ((List<string>)noted.Notes).Add("late");
+        Assert.Contains("WithHidden.Notes is read back", Refusal(noted), StringComparison.Ordinal);
+        Assert.Contains("WithHidden.Notes is read back", Refusal(new List<WithHidden> { noted }), StringComparison.Ordinal);
+        Assert.Contains("cannot be read back", Refusal<Shape>(new Circle()), StringComparison.Ordinal);
+        Assert.Contains("a Dog in Animal is read back as another type", Refusal<Animal>(new Dog()), StringComparison.Ordinal);
+        Assert.Contains("declared as object", Refusal<object>(new Basket()), StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_type_that_round_trips_needs_no_attributes()
     {
         Assert.Equal("a", Again(new WithParameter("a")).Name);
+        Assert.Equal("fixed", Again(new WithoutSetter()).Name);
         Assert.Equal("A", Again(new WithCache { Name = "a" }).Shown);
         Assert.Equal(3, Assert.IsType<Square>(Again<Figure>(new Square { Side = 3 })).Side);
         Assert.Equal(new Dictionary<string, Line> { ["x"] = new("tea", 2) }, Again(new Dictionary<string, Line> { ["x"] = new("tea", 2) }));

@@ -1,9 +1,12 @@
+using System.Reflection;
+
 namespace Grid.Client.Serialization.RoundTrips;
 
 /// <summary>How a copy differs from its original.</summary>
 /// <param name="Describe">Returns the problem and its remedy, given the member's name and the format.</param>
 /// <param name="Member">The innermost member with the difference, or null for the value itself.</param>
-internal sealed record Difference(Func<string, StoredFormat, string> Describe, string? Member = null)
+/// <param name="Outermost">The member of the value that contains it.</param>
+internal sealed record Difference(Func<string, StoredFormat, string> Describe, string? Member = null, string? Outermost = null)
 {
     public static Difference Value { get; } = new(static (member, format) => $"{member} is read back with another value. " +
         $"{format.MemberRemedy}. Its setter, constructor, callback or converter must not change a stored value");
@@ -18,9 +21,13 @@ internal sealed record Difference(Func<string, StoredFormat, string> Describe, s
         $"{member} is read back with another comparer. Use the same one in the initializer of a property that holds the collection");
 
     public static Difference OfType(Type written, Type declared) => new((member, format) => declared == typeof(object)
-        ? $"{member} is declared as object, and its {written.Name} is read back as another type. Declare its concrete type"
+        ? $"{member} is declared as object, and its {written.Name} is read back as another type. Declare its concrete type, or in JSON " +
+            "store a JsonElement there"
         : $"a {written.Name} in {member} is read back as another type. {format.TypeRemedy}");
 
-    public Difference In(Type owner, string member) =>
-        Member is null && !TypeFacts.IsTuple(owner) ? this with { Member = $"{owner.Name}.{member}" } : this;
+    public Difference In(MemberInfo member)
+    {
+        string name = $"{member.DeclaringType!.Name}.{member.Name.TrimStart('<').Split('>')[0]}";
+        return TypeFacts.IsTuple(member.DeclaringType) ? this : this with { Member = Member ?? name, Outermost = name };
+    }
 }

@@ -6,9 +6,6 @@ namespace Grid.Client.Serialization.RoundTrips;
 /// <remarks>What one host's codecs or options restore, another's may lose, so each serializer has its own check.</remarks>
 internal sealed class RoundTripCheck
 {
-    private const string ForeignRemedy =
-        "If you cannot change the type, store its data in a type of your own, or configure a serializer that supports it";
-
     private readonly ConcurrentDictionary<Type, TypeState> _states = new();
     private readonly ConcurrentDictionary<Type, PlainSlot> _roots = new();
     private readonly StoredFormat _format;
@@ -49,7 +46,7 @@ internal sealed class RoundTripCheck
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
-            return $"it cannot be read back: {failure.Message.TrimEnd('.')}. Use types that the serializer can create. {ForeignRemedy}";
+            return $"it cannot be read back: {failure.Message.TrimEnd('.')}. Use types that the serializer can create";
         }
 
         ValueComparison comparison = new(StateOf, objects);
@@ -62,7 +59,11 @@ internal sealed class RoundTripCheck
         }
 
         if (difference is not null)
-            return $"{difference.Describe(difference.Member ?? typeof(T).Name, _format)}. {ForeignRemedy}";
+        {
+            return $"{difference.Describe(difference.Member ?? typeof(T).Name, _format)}. If you cannot change that type, give " +
+                $"{difference.Outermost ?? typeof(T).Name} a converter or a surrogate, or store its data in a type of your own";
+        }
+
         if (_format.StoresAsIs is not null)
             RootOf(typeof(T)).HoldsPlain(value, written.Length, confirms: true);
         return null;

@@ -20,7 +20,8 @@ internal sealed record StoredFormat(
         static member => member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
             is JsonIgnoreCondition.Always or JsonIgnoreCondition.WhenReading or JsonIgnoreCondition.WhenWriting,
         static _ => true,
-        "Give it a public setter, a constructor parameter or [JsonInclude], or exclude it with [JsonIgnore]",
+        "Give it a public setter, a parameter of a [JsonConstructor], or [JsonInclude] on its private setter or field. A collection can " +
+            "store only its elements. To exclude it, add [JsonIgnore]",
         "Add [JsonDerivedType] with a name to its base type, or declare the concrete type");
 
     /// <summary>The Orleans format. A type without a generated codec is written by another serializer, with its own attributes.</summary>

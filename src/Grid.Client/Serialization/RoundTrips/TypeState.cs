@@ -25,11 +25,12 @@ internal sealed class TypeState
         HasLibraryEquality = TypeFacts.IsLibrary(equality) && equality != typeof(object) && equality != typeof(ValueType)
             && !TypeFacts.IsTuple(type);
         IsScalar = PlainTypes.IsScalar(type) || type == typeof(JsonElement) || type.IsAssignableTo(typeof(JsonNode))
-            || (HasLibraryEquality && type.IsValueType && !type.IsGenericType);
+            || (HasLibraryEquality && !type.IsGenericType && (type.IsValueType || type.IsAssignableTo(typeof(IConvertible))));
 
         ILookup<bool, FieldInfo> fields = TypeFacts.FieldsOf(type).Where(IsOwn).ToLookup(field => TypeFacts.IsExcluded(field, format));
         Visible = [.. fields[false].Where(IsVisible)];
         Hidden = [.. fields[false].Except(Visible).Where(static field => !TypeFacts.IsGeneric(field.FieldType, typeof(Lazy<>)))];
+        Ambient = Array.Find(Visible, field => !IsLibrary && PlainTypes.IsScalar(field.FieldType) && IsAmbient(field, format));
         Getters =
         [
             .. from property in type.GetProperties(BindingFlags.Instance | BindingFlags.Public)
@@ -60,6 +61,9 @@ internal sealed class TypeState
     /// <summary>The fields that other code uses directly, or through an auto-property.</summary>
     public FieldInfo[] Visible { get; }
 
+    /// <summary>A member that isn't restored, but initialized from the date or the like, so that only an immediate copy is equal.</summary>
+    public FieldInfo? Ambient { get; }
+
     /// <summary>The other fields, which can be caches.</summary>
     public FieldInfo[] Hidden { get; }
 
@@ -73,15 +77,30 @@ internal sealed class TypeState
         ? field.IsPublic || TypeFacts.IsTuple(field.DeclaringType!) || TypeFacts.AutoPropertyOf(field) is { GetMethod.IsPublic: true }
         : field.IsPublic || field.IsAssembly || TypeFacts.AutoPropertyOf(field) is not null;
 
-    /// <summary>Returns whether a query or a private step tests something, and then stores a field or adds to its dictionary.</summary>
+    private static bool IsAmbient(FieldInfo field, StoredFormat format) => TypeFacts.AutoPropertyOf(field) is { } property
+        && (property.SetMethod is not { IsPublic: true } || format.StoresAsIs?.Invoke(property) is false)
+        && !property.CustomAttributes.Any(TypeFacts.IsSerializerAttribute)
+        && TypeFacts.ParameterOf(field.DeclaringType!, property.Name) is null
+        && field.DeclaringType!.GetConstructors(TypeFacts.Declared).Select(one => ValueOf([.. Instruction.Decode(one)], field)).Any(
+            static value => value.All(static step => step.Name != "ldarg")
+                && value is [.., { Name: "ldsfld" } or { Member: MethodInfo { IsStatic: true } }]
+                && value.Any(static step => step.Member?.Name.StartsWith("get_", StringComparison.Ordinal) is true));
+
+    /// <summary>Returns the instructions that compute the value of the last store to a field, in reverse order.</summary>
+    private static Instruction[] ValueOf(Instruction[] code, FieldInfo field) =>
+    [
+        .. code.Reverse().SkipWhile(step => step.Operation != OpCodes.Stfld || !Uses(step, field)).Skip(1)
+            .TakeWhile(static step => step is not { Name: "ldarg", Variable: 0 }).Where(static step => step.Name is not ("dup" or "stloc")),
+    ];
+
+    /// <summary>Returns whether a query or a private step tests something, and then computes a field or adds to its dictionary.</summary>
     private static bool Fills(MethodInfo method, Instruction[] code, FieldInfo field)
     {
-        Type result = method.ReturnType;
-        bool isCommand = result == typeof(void) || result == method.DeclaringType
-            || (result == typeof(bool) && field.FieldType != typeof(bool?));
-        if (isCommand && !(method.IsPrivate && !method.IsSpecialName && method.GetParameters() is []))
-            return false;
         bool isMap = field.FieldType.IsAssignableTo(typeof(IDictionary));
+        bool isCommand = method.ReturnType == typeof(void) || method.ReturnType == method.DeclaringType
+            || (method.ReturnType == typeof(bool) && (isMap || TypeFacts.DefaultOf(field.FieldType) is not null));
+        if ((isCommand && !(method.IsPrivate && method.GetParameters() is [])) || ValueOf(code, field) is [{ Name: "ldarg" }])
+            return false;
         return code.Any(static step => step.Member?.Name is "GetOrAdd" or "EnsureInitialized" or "CompareExchange")
             || code.SkipWhile(static step => step.Operation.FlowControl != FlowControl.Cond_Branch).Any(step =>
                 step.Operation == OpCodes.Stfld ? Uses(step, field) : isMap && step.Member?.Name is "set_Item" or "Add" or "TryAdd");
@@ -101,9 +120,13 @@ internal sealed class TypeState
         {
             Instruction[] code = [.. Instruction.Decode(method)];
             Instruction[] uses = [.. code.Where(step => Uses(step, field))];
-            if (uses.Length > 0 && Fills(method, code, field))
+
+            // A list that is created empty on demand is filled elsewhere.
+            bool isContainer = ValueOf(code, field) is [{ Name: "newobj" }] && TypeFacts.ElementOf(field.FieldType) is not null
+                && !field.FieldType.IsAssignableTo(typeof(IDictionary));
+            if (uses.Length > 0 && !isContainer && Fills(method, code, field))
                 return false;
-            isRead |= !method.IsSpecialName && uses.Any(static step => step.Operation != OpCodes.Stfld);
+            isRead |= isContainer || (!method.IsSpecialName && uses.Any(static step => step.Operation != OpCodes.Stfld));
         }
 
         return isRead;

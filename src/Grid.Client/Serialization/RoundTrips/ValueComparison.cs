@@ -41,7 +41,9 @@ internal sealed class ValueComparison(Func<Type, TypeState> states, WrittenObjec
 
     /// <summary>Compares all objects that the serializer has reported with those of the copy.</summary>
     public Difference? FindInObjects(WrittenObject[] copies) =>
-        CompareAll([.. objects.Select(static one => one.Value)], [.. copies.Select(static one => one.Value)], typeof(void), true);
+        CompareAll(ValuesOf(objects), ValuesOf(copies), typeof(ValueType), isUnordered: true);
+
+    private static object[] ValuesOf(WrittenObject[] objects) => Array.ConvertAll(objects, static one => one.Value);
 
     private static bool AreEqual(object written, object read) => (written, read) switch
     {
@@ -106,6 +108,7 @@ internal sealed class ValueComparison(Func<Type, TypeState> states, WrittenObjec
 
     private Difference? CompareParts(object written, object read, Type declared, TypeState state) =>
         CompareFields(state.Visible, written, read)
+        ?? (state.Ambient is { } ambient ? Difference.Value.In(ambient) : null)
         ?? (state.IsCollection || state is { IsLibrary: true, Element: not null } ? CompareElements(written, read, declared, state) : null)
         ?? (CompareFields(state.Hidden, written, read) is null ? null : ComparePublicState(written, read, state));
 
@@ -114,7 +117,7 @@ internal sealed class ValueComparison(Func<Type, TypeState> states, WrittenObjec
         foreach (FieldInfo field in fields)
         {
             if (Compare(field.GetValue(written), field.GetValue(read), field.FieldType) is { } difference)
-                return difference.In(field.DeclaringType!, TypeFacts.NameOf(field));
+                return difference.In(field);
         }
 
         return null;
@@ -133,7 +136,7 @@ internal sealed class ValueComparison(Func<Type, TypeState> states, WrittenObjec
         Difference? CompareGetter(PropertyInfo getter)
         {
             object? first = Get(getter, written);
-            Difference? found = Compare(first, Get(getter, read), getter.PropertyType)?.In(getter.DeclaringType!, getter.Name);
+            Difference? found = Compare(first, Get(getter, read), getter.PropertyType)?.In(getter);
             return found is null || Compare(first, Get(getter, written), getter.PropertyType) is not null ? null : found;
         }
     }

@@ -103,10 +103,11 @@ public sealed class GeneratedTypeTests(GeneratedTypes types) : IClassFixture<Gen
                 Exception? refusal = await Record.ExceptionAsync(trip.Write)
                     ?? await Record.ExceptionAsync(async () => read = [.. types.ShowMembers((await trip.Read())!).Select(Widen)]);
                 Count(isRefused: refusal is not null);
-                bool isSafe = kind is ChangeKind.AddOptional or ChangeKind.AddRequired or ChangeKind.Widen or ChangeKind.RenameKeepingStoredName;
+                bool isSafe = kind is not (ChangeKind.Rename or ChangeKind.HideSetter);
+                bool isEqual = written.Zip(read).All(static pair => pair.First == pair.Second);
+                bool isComplete = trip.Place != Places.Cache || read.Length <= written.Length;
                 bool isRight = refusal is null
-                    ? written.Zip(read).All(static pair => pair.First == pair.Second) && (trip.Place != Places.Cache || read.Length <= written.Length)
-                        || LeavesNoEvidence(kind, reader, trip.Place, written[^1])
+                    ? (isEqual && isComplete) || LeavesNoEvidence(kind, reader, trip.Place, written[^1])
                     : refusal is KeyNotFoundException || (refusal is GridSerializationException && !isSafe);
                 if (!isRight)
                     Fail(reader, $"{kind}, {trip.Place}: wrote {string.Join(", ", written)}, read {string.Join(", ", read)}; {refusal}");

@@ -13,7 +13,8 @@ namespace Grid.Cluster.Tests.TypeChanges.Generated;
 public sealed class GeneratedTypes : IAsyncLifetime
 {
     private static readonly int Seed = int.TryParse(Environment.GetEnvironmentVariable("GRID_SAMPLES"), out int seed) ? seed : 0;
-    private static readonly string[] References = ["System.", "Microsoft.Extensions.", "Orleans.Serialization", "Newtonsoft.", "netstandard"];
+    private static readonly string[] References =
+        ["System.", "Microsoft.Extensions.", "Orleans.Serialization", "Newtonsoft.", "netstandard"];
 
     private readonly TemporaryDirectory _folder = new();
     private Assembly _assembly = null!;
@@ -85,7 +86,9 @@ public sealed class GeneratedTypes : IAsyncLifetime
     };
 
     private static string ShowComparer(object collection) =>
-        Equals(collection.GetType().GetProperty("Comparer")?.GetValue(collection), StringComparer.OrdinalIgnoreCase) ? " ignoring case" : "";
+        Equals(collection.GetType().GetProperty("Comparer")?.GetValue(collection), StringComparer.OrdinalIgnoreCase)
+            ? " ignoring case"
+            : "";
 
     private object Call(Type type, string method, object argument) =>
         _assembly.GetType($"{type.FullName!.Replace("Derived", "", StringComparison.Ordinal)}Access")!.GetMethod(method)!

@@ -29,7 +29,7 @@ internal static class TypeSource
             public static StringComparer AnyComparer(Random r) => r.Next(4) == 0 ? StringComparer.OrdinalIgnoreCase : null;
 
             public static Dictionary<string, T> Named<T>(Random r, T[] all) =>
-                all.Index().ToDictionary(one => (r.Next(8) == 0 ? "$ref" : "k") + (one.Index == 0 ? "" : "1"), one => one.Item, AnyComparer(r));
+                all.Index().ToDictionary(one => one.Index > 0 ? "k1" : r.Next(8) == 0 ? "$ref" : "k", one => one.Item, AnyComparer(r));
         }
         """;
 
@@ -66,7 +66,8 @@ internal static class TypeSource
         string parameters = string.Join(", ", ParametersOf(type).Select(member =>
             $"{(type.Style == TypeStyle.ClassWithConstructor ? "" : Attributes(member, "property: "))}{member.Value.Name} " +
             $"{ArgumentName(type, member)}{(member.Kind == MemberKind.OptionalParameter ? $" = {member.Value.Initial}" : "")}"));
-        string modifiers = $"{(type.HasCodec ? "[GenerateSerializer] " : "")}public {(type.IsSealed && type.Style != TypeStyle.RecordStruct ? "sealed " : "")}";
+        bool isSealed = type.IsSealed && type.Style != TypeStyle.RecordStruct;
+        string modifiers = $"{(type.HasCodec ? "[GenerateSerializer] " : "")}public {(isSealed ? "sealed " : "")}";
         return type.Style switch
         {
             TypeStyle.Class => $"{modifiers}class {type.Name}",
@@ -115,7 +116,8 @@ internal static class TypeSource
                 $"{(type.HasCodec ? $"[Id({member.Id + 10})] " : "")}public int Max{name} {{ get; set; }} = 100; " +
                 $"{setter} (Max{name}, {name}) = (200, value);",
             MemberKind.FieldBehindProperty => $"{id}private {value} {field}; public {value} {name} => {field}; {setter} {field} = value;",
-            MemberKind.FieldBehindMethod => $"{id}private {value} {field}; public {value} Get{name}() => {field}; {setter} {field} = value;",
+            MemberKind.FieldBehindMethod =>
+                $"{id}private {value} {field}; public {value} Get{name}() => {field}; {setter} {field} = value;",
             MemberKind.CachedByMethod => $"private string {field}; public string Get{name}() => {field} ??= \"cached\";",
             MemberKind.CachedByProperty => $"public string {name} => field ??= \"cached\";",
             MemberKind.Clock => $"public long {name} => System.Diagnostics.Stopwatch.GetTimestamp();",
