@@ -30,19 +30,22 @@ internal sealed class CacheJson<T>(JsonSerializerOptions options) : IHybridCache
         // A reference to another object has none of its members.
         if (!ValueTraits<T>.HasMembers || (options.ReferenceHandler is { } handler && handler != ReferenceHandler.IgnoreCycles))
             return;
-        List<ValueNode> nodes = ValueTree.Scan(stored, options.GetTypeInfo<T>(), probesConverters: false).Nodes;
-        foreach (ValueNode node in nodes)
+        ValueTree tree = Scan(stored);
+        foreach (ValueNode node in tree.Nodes)
         {
             if (node.Missing.FirstOrDefault(known => node.Unknown is not null || IsAlwaysWritten(known)) is { } missing)
                 throw new JsonException($"The entry lacks the member '{missing.Member.Name}' of {node.Type.Name}.");
         }
 
-        if (nodes.Find(static node => node.HasIgnoredState) is { } doubtful
-            && !JsonElement.DeepEquals(JsonElement.Parse(stored), JsonSerializer.SerializeToElement(value, options)))
-        {
-            throw new JsonException($"The entry has a value for a member of {doubtful.Type.Name} that has no public setter.");
-        }
+        if (tree.IgnoredState == 0)
+            return;
+        ArrayBufferWriter<byte> rewritten = new();
+        Serialize(value, rewritten);
+        if (Scan(rewritten.WrittenSpan).IgnoredState != tree.IgnoredState)
+            throw new JsonException("The entry has a value for a member that has no public setter.");
     }
+
+    private ValueTree Scan(ReadOnlySpan<byte> json) => ValueTree.Scan(json, options.GetTypeInfo<T>(), probesConverters: false);
 
     private bool IsAlwaysWritten(KnownMember known) =>
         known.Member.ShouldSerialize is null && options.DefaultIgnoreCondition == JsonIgnoreCondition.Never;

@@ -45,9 +45,6 @@ internal sealed class ValueNode(ValueTree tree, JsonTypeInfo contract, ValueNode
     /// <summary>The same, but including the members that become extension data.</summary>
     public string? FirstUnmapped { get; set; }
 
-    /// <summary>Whether the JSON has a value for an auto-property that deserialization doesn't set.</summary>
-    public bool HasIgnoredState { get; set; }
-
     /// <summary>The name of the first member if it is unknown or a type discriminator, or null.</summary>
     public string? Leading { get; set; }
 

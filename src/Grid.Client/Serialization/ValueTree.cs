@@ -24,6 +24,9 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
     public string? FirstUnknown =>
         Unwritable ?? Nodes.Select(static node => node.FirstUnknown ?? node.Unwritable).OfType<string>().FirstOrDefault();
 
+    /// <summary>The hash of the members that have their own state, but that deserialization doesn't set. It is 0 without any.</summary>
+    public ulong IgnoredState { get; private set; }
+
     /// <summary>The hashes of the values that aren't empty, each with its member.</summary>
     public HashSet<ulong> Values { get; } = [];
 
@@ -122,7 +125,8 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
 
             JsonTokenType token = reader.TokenType;
             reader.Skip();
-            node.HasIgnoredState |= member is { IsIgnoredState: true };
+            if (member is { IsIgnoredState: true })
+                IgnoredState = unchecked(IgnoredState + XxHash3.HashToUInt64(json.AsSpan(memberStart..(int)reader.BytesConsumed)));
             node.FirstUnmapped ??= member is null && token != JsonTokenType.Null ? name : null;
             if (member is not null || knowsAll)
                 continue;

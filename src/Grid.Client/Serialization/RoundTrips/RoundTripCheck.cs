@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 
 namespace Grid.Client.Serialization.RoundTrips;
 
@@ -6,6 +7,11 @@ namespace Grid.Client.Serialization.RoundTrips;
 /// <remarks>What one host's codecs or options restore, another's may lose, so each serializer has its own check.</remarks>
 internal sealed class RoundTripCheck
 {
+    /// <summary>East of UTC, the earliest local times precede <see cref="DateTime.MinValue"/>, and JSON cannot read them.</summary>
+    private static readonly byte[] EarliestOffset = TimeZoneInfo.Local.GetUtcOffset(DateTime.MinValue) is { Ticks: > 0 } offset
+        ? Encoding.ASCII.GetBytes($"+{offset:hh\\:mm}\"")
+        : [];
+
     private readonly ConcurrentDictionary<Type, TypeState> _states = new();
     private readonly ConcurrentDictionary<Type, PlainSlot> _roots = new();
     private readonly StoredFormat _format;
@@ -25,6 +31,8 @@ internal sealed class RoundTripCheck
     {
         // Half of a surrogate pair is written as U+FFFD.
         if (_format.StoresAsIs is null || written.IndexOf("\uFFFD"u8) >= 0 || written.IndexOf(@"\uFFFD"u8) >= 0)
+            return false;
+        if (EarliestOffset.Length > 0 && written.IndexOf(EarliestOffset) >= 0)
             return false;
         PlainSlot root = RootOf(typeof(T));
         return root.IsSettled || root.HoldsPlain(value, written.Length, confirms: false);
