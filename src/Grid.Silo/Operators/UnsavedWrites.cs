@@ -25,8 +25,8 @@ internal sealed partial class UnsavedWrites(
     TimeProvider time,
     ILogger<UnsavedWrites> logger) : SiloLoop, IJournalEnd
 {
-    /// <summary>The start of <see cref="Loss"/>, which <c>grid cluster stop</c> looks for in the logs.</summary>
-    public const string LossText = "the silo has stopped with writes that are on no disk";
+    /// <summary>The part of <see cref="Loss"/> that <c>grid cluster stop</c> looks for in the logs. Release 0.8.0 logs it too.</summary>
+    public const string LossText = "writes that are on no disk";
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxWriteTime = TimeSpan.FromSeconds(5);
@@ -57,7 +57,8 @@ internal sealed partial class UnsavedWrites(
         int lost = _hasRemainingDisk || (trouble is null && _hasPeers) ? 0 : unsaved.Except(_onOtherDisks).Count();
         if (lost == 0)
             return;
-        Loss = $"{LossText}, in {lost} shards: {(trouble ?? "their checkpoints were not complete").TrimEnd('.')}. " +
+        Loss = $"the silo has stopped with {LossText}, in {lost} shards: " +
+            $"{(trouble ?? "their checkpoints were not complete").TrimEnd('.')}. " +
             "They are lost unless a running silo still has them. After the next start, 'grid doctor' reports the loss.";
         LogLoss(Loss);
         if (Environment.ExitCode == 0)
