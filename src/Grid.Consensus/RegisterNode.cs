@@ -133,6 +133,7 @@ internal sealed class RegisterNode : IAsyncDisposable
         Election = _search.Election?.State,
         Tenure = Tenure,
         Recovery = Recovery?.Invoke(),
+        AcceptsReports = true,
     };
 
     /// <summary>The latest heartbeat time of each silo, in ticks.</summary>

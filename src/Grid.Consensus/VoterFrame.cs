@@ -21,6 +21,9 @@ internal enum VoterFrameKind : byte
 
     /// <summary>A gateway's only response, with call number 0: the silo port, as 4 bytes.</summary>
     WrongPort = 4,
+
+    /// <summary>A report on a <see cref="ContactLink"/>, with call number 0. It has no response.</summary>
+    Contact = 5,
 }
 
 /// <summary>

@@ -59,6 +59,10 @@ internal sealed record VoterHandshake
 
     /// <summary>The silo's part in the recovery of a cache, or null if it takes none.</summary>
     public RecoveryState? Recovery { get; init; }
+
+    /// <summary>Whether the silo accepts the reports of a <see cref="ContactLink"/>. One of version 0.8.0 doesn't.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AcceptsReports { get; init; }
 }
 
 /// <summary>JSON serialization for the embedded metadata store.</summary>

@@ -44,24 +44,50 @@ internal sealed class VoterLink(HostPort address) : IDisposable
     /// <summary>The silo port that the address has reported because it is a gateway, or null.</summary>
     public int? SiloPortBehind => _connection?.SiloPortBehind;
 
+    /// <summary>Returns whether an exception of a call means that the silo was not reached in time.</summary>
+    public static bool IsFailure(Exception failure) =>
+        failure is IOException or SocketException or ObjectDisposedException or OperationCanceledException;
+
     /// <summary>Sends a frame and returns the contents of the response.</summary>
     /// <exception cref="IOException">The connection failed.</exception>
     /// <exception cref="OperationCanceledException">The call timed out.</exception>
     public async Task<byte[]> CallAsync(VoterFrameKind kind, Action<PooledBuffer> write, CancellationToken cancellation)
     {
         long call = Interlocked.Increment(ref _lastCall);
+        Connection connection = await WriteAsync(call, kind, write, cancellation).ConfigureAwait(false);
+        return await connection.AnswerAsync(call, SilenceMax, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Sends a frame that has no response.</summary>
+    /// <inheritdoc cref="CallAsync" path="/exception"/>
+    public Task SendAsync(VoterFrameKind kind, Action<PooledBuffer> write, CancellationToken cancellation) =>
+        WriteAsync(call: 0, kind, write, cancellation);
+
+    /// <summary>Closes the connection. The next call resolves the address again.</summary>
+    public void Disconnect() => _connection?.Dispose();
+
+    public void Dispose()
+    {
+        _connection?.Dispose();
+        _lock.Dispose();
+    }
+
+    private async Task<Connection> WriteAsync(long call, VoterFrameKind kind, Action<PooledBuffer> write, CancellationToken cancellation)
+    {
         PooledBuffer frame = VoterFrame.Begin(call, kind);
         try
         {
             write(frame);
             VoterFrame.End(frame);
-            Connection connection;
             await _lock.WaitAsync(cancellation).ConfigureAwait(false);
             try
             {
-                connection = _connection is { IsOver: false } live ? live : _connection = await ConnectAsync(cancellation).ConfigureAwait(false);
-                connection.Expect(call);
+                if (_connection is not { IsOver: false } connection)
+                    _connection = connection = await ConnectAsync(cancellation).ConfigureAwait(false);
+                if (call != 0)
+                    connection.Expect(call);
                 await connection.Stream.WriteAsync(frame.Memory, cancellation).ConfigureAwait(false);
+                return connection;
             }
             catch
             {
@@ -73,22 +99,11 @@ internal sealed class VoterLink(HostPort address) : IDisposable
             {
                 _lock.Release();
             }
-
-            return await connection.AnswerAsync(call, SilenceMax, cancellation).ConfigureAwait(false);
         }
         finally
         {
             frame.Release();
         }
-    }
-
-    /// <summary>Closes the connection. The next call resolves the address again.</summary>
-    public void Disconnect() => _connection?.Dispose();
-
-    public void Dispose()
-    {
-        _connection?.Dispose();
-        _lock.Dispose();
     }
 
     private async Task<Connection> ConnectAsync(CancellationToken cancellation)

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Net.Sockets;
 using System.Text.Json;
 using Grid.Client.Hosting;
 using Grid.Formats.Binary;
@@ -251,7 +250,7 @@ internal sealed class VoterPeers(VoterHost own, Func<VoterHandshake> handshake) 
         {
             return await link.CallAsync(kind, write, deadline.Token).ConfigureAwait(false);
         }
-        catch (Exception silence) when (silence is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
+        catch (Exception silence) when (VoterLink.IsFailure(silence))
         {
             cancellation.ThrowIfCancellationRequested();
             return null;

@@ -123,6 +123,7 @@ public static class GridSiloExtensions
         services.AddLoop<ShardSupervisor>();
         services.AddLoop<CacheRestart>();
         services.AddLoop<CacheHealer>();
+        services.AddLoop<ContactReports>();
         services.AddSingleton<CrashDetector>();
         CrashDetector.AddTo(services);
         SuccessorConnections.AddTo(services);

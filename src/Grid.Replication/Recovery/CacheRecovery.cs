@@ -4,12 +4,13 @@ namespace Grid.Replication.Recovery;
 
 /// <summary>
 /// Decides when a silo of a cache without disks renews metadata that has lost its quorum. It needs proof that no silo of the cluster is
-/// running out of reach. The argument is in <c>docs/internals/cache-recovery.md</c>.
+/// running out of reach, and that none has continued without the survivors. The argument is in <c>docs/internals/cache-recovery.md</c>.
 /// </summary>
 /// <remarks>Reads no clock. Not thread-safe. Bounded by the voters and the members.</remarks>
 /// <param name="own">This silo's address.</param>
 /// <param name="first">The first voter set that this silo knows.</param>
-internal sealed class CacheRecovery(string own, VoterSet first)
+/// <param name="witness">The exits that this silo has witnessed.</param>
+internal sealed class CacheRecovery(string own, VoterSet first, ExitWitness witness)
 {
     /// <summary>More epochs than a shard has used without this silo before the quorum was lost.</summary>
     public const int EpochMargin = 100;
@@ -35,6 +36,9 @@ internal sealed class CacheRecovery(string own, VoterSet first)
     /// <summary>Whether the last survey found a quorum.</summary>
     public bool HasQuorum { get; private set; } = true;
 
+    /// <summary>Whether the lost voters have exited, but may have continued without this silo, so that an operator must decide.</summary>
+    public bool NeedsOperator { get; private set; }
+
     /// <summary>Returns the epoch in which a lost shard continues after a renewal, when its record may be missing or outdated.</summary>
     /// <param name="epochSeen">The highest epoch that its record or a copy knows.</param>
     /// <param name="clockEpoch">The epoch in which a new cache would begin, or 0 if a copy of the shard has survived.</param>
@@ -56,13 +60,17 @@ internal sealed class CacheRecovery(string own, VoterSet first)
     }
 
     /// <summary>Updates the state, and returns whether this silo must renew the metadata now.</summary>
-    public bool Observe(RecoverySurvey survey)
+    /// <param name="survey">The responses of the voters and the members.</param>
+    /// <param name="hasCopies">Whether this silo has a copy of any shard.</param>
+    public bool Observe(RecoverySurvey survey, bool hasCopies)
     {
         foreach (SurveyedSilo silo in survey.Responses.Values)
             Learn(silo.Set);
         RememberReplaced(survey);
         HasQuorum = Set.Voters.Count(voter => Responds(survey, voter)) >= Set.Majority;
-        bool agrees = !HasQuorum && HasProof(survey);
+        bool isLost = !HasQuorum && HasProof(survey);
+        NeedsOperator = isLost && MayBeOutdated(survey, hasCopies);
+        bool agrees = isLost && !NeedsOperator;
         MustRaiseEpochs = agrees && AgreedSet != Set.Number;
         AgreedSet = agrees ? Set.Number : 0;
         return agrees && HaveOthersAgreed(survey) && FindRenewer(survey) == own;
@@ -98,6 +106,14 @@ internal sealed class CacheRecovery(string own, VoterSet first)
     private bool HasProof(RecoverySurvey survey) =>
         Set.Voters.All(voter => Responds(survey, voter) || _replacedVoters.Contains(voter.Id) || survey.Dead.Contains(voter.Address))
         && survey.Members.All(member => IsAccountedFor(survey, member.Key, member.Value));
+
+    /// <summary>The records of the surviving voters decide which copies serve. Without any, the remaining copies do.</summary>
+    private bool MayBeOutdated(RecoverySurvey survey, bool hasCopies)
+    {
+        Voter[] surviving = [.. Set.Voters.Where(voter => Responds(survey, voter))];
+        bool decides = surviving.Length == 0 ? hasCopies : surviving.Any(voter => voter.Address == own);
+        return decides && Set.Voters.Except(surviving).Count(voter => !witness.HasWitnessed(voter.Id)) >= Set.Majority;
+    }
 
     private bool IsAccountedFor(RecoverySurvey survey, string member, string address) =>
         survey.Responses.GetValueOrDefault(address)?.Set is not null

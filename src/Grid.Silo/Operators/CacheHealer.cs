@@ -1,3 +1,4 @@
+using System.Net;
 using Grid.Consensus;
 using Grid.Node.Copies;
 using Grid.Node.Time;
@@ -114,12 +115,16 @@ internal sealed partial class CacheHealer(
                 continue;
             }
 
-            recovery ??= new CacheRecovery(own.Settings.Address.ToString(), set);
+            recovery ??= new CacheRecovery(own.Settings.Address.ToString(), set, services.GetRequiredService<ExitWitness>());
             if (recovery.HasQuorum && !SuspectsLoss(foundAtMs))
                 continue;
             recovery.Learn(own.NewestSet);
             recovery.Learn(own.Successor);
-            bool mustRenew = recovery.Observe(await surveyor.SurveyAsync(recovery.Set, membership.Current.Members, stopping));
+            RecoverySurvey survey = await surveyor.SurveyAsync(recovery.Set, membership.Current.Members, stopping);
+            bool neededOperator = recovery.NeedsOperator;
+            bool mustRenew = recovery.Observe(survey, hasCopies: host.All.Any());
+            if (recovery.NeedsOperator && !neededOperator)
+                LogNeedsOperator(recovery.Set, own.Settings.Address);
             if (recovery.MustRaiseEpochs)
                 RaiseEpochs();
             Volatile.Write(ref _agreedSet, recovery.AgreedSet);
@@ -173,9 +178,14 @@ internal sealed partial class CacheHealer(
     }
 
     [LoggerMessage(EventId = 2320, Level = LogLevel.Warning,
-        Message = "Renewing the metadata of the cache, because too many of its voters have stopped: {Set}. " +
-            "If this silo was cut off before they stopped, its copies lack their last writes and deletes")]
+        Message = "Renewing the metadata of the cache, because too many of its voters have stopped: {Set}")]
     private partial void LogProof(VoterSet set);
+
+    [LoggerMessage(EventId = 2326, Level = LogLevel.Error,
+        Message = "The cache waits for an operator. Too many of its voters have stopped while this silo was out of contact with them, " +
+            "so its copies may lack their last writes and deletes: {Set}. To continue with possibly outdated entries, run " +
+            "'grid records renew --silo {Address}'. To start an empty cache, restart the remaining instances")]
+    private partial void LogNeedsOperator(VoterSet set, IPEndPoint address);
 
     [LoggerMessage(EventId = 2322, Level = LogLevel.Warning, Message = "Failed to renew the metadata of the cache; retrying: {Reason}")]
     private partial void LogNotRenewed(string reason);

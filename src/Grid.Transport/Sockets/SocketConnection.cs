@@ -51,6 +51,9 @@ public sealed class SocketConnection : DefaultConnectionContext
         }
     }
 
+    /// <summary>Whether the connection has failed or was closed here. If not, the end of its input is an orderly close.</summary>
+    public bool IsAborted => Volatile.Read(ref _isAborted) != 0;
+
     /// <summary>
     /// How long recently sent bytes have waited in the network's queues, or null if that is unknown. The peer's kernel acknowledges them,
     /// so this mostly excludes the time that either process waits for a CPU.

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Grid.Core.Tests.Replication;
 
-/// <summary>Tests the rules of a cache's recovery that its simulation doesn't model: closed ports, and the epochs of lost shards.</summary>
+/// <summary>Tests the rules of a cache's recovery that its simulation doesn't model: closed ports, contact, and epochs.</summary>
 public sealed class CacheRecoveryTests
 {
     private const long Clock = 35_000;
@@ -26,7 +26,23 @@ public sealed class CacheRecoveryTests
             Members: new Dictionary<string, string> { ["own@1"] = "own", ["voter@1"] = "voter", ["member@1"] = "member" },
             Dead: []);
 
-        Assert.Equal(renews, new CacheRecovery("own", set).Observe(survey));
+        Assert.Equal(renews, new CacheRecovery("own", set, new ExitWitness()).Observe(survey, hasCopies: false));
+    }
+
+    [Theory]
+    [InlineData(false, 0, false, 0)]
+    [InlineData(true, 1500, false, 0)]
+    [InlineData(true, 0, true, 1)]
+    public void A_silo_is_out_of_contact_until_it_has_caught_up(bool isWorking, long silenceMs, bool isSuspect, int toleratedChecks)
+    {
+        ContactCheck check = new(replicaTimeoutMs: 3000);
+        Assert.True(check.Update(isWorking: true, silenceMs: 1499, isSuspect: false, nowMs: 0));
+        for (int tolerated = 0; tolerated < toleratedChecks; tolerated++)
+            Assert.True(check.Update(isWorking, silenceMs, isSuspect, nowMs: 1000));
+
+        Assert.False(check.Update(isWorking, silenceMs, isSuspect, nowMs: 2000));
+        Assert.False(check.Update(isWorking: true, silenceMs: 0, isSuspect: false, nowMs: 1999 + ContactCheck.CatchUpMs));
+        Assert.True(check.Update(isWorking: true, silenceMs: 0, isSuspect: false, nowMs: 2000 + ContactCheck.CatchUpMs));
     }
 
     [Fact]

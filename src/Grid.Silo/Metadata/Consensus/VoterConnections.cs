@@ -3,6 +3,8 @@ using System.IO.Pipelines;
 using Grid.Consensus;
 using Grid.Formats.Binary;
 using Grid.Formats.Buffers;
+using Grid.Node.Time;
+using Grid.Replication.Recovery;
 using Grid.Security;
 using Grid.Security.OrleansInternals;
 using Grid.Transport.Sockets;
@@ -16,7 +18,8 @@ namespace Grid.Silo.Metadata.Consensus;
 /// Accepts voter requests on the Orleans silo port, so that no extra port is needed and the same protection applies. A connection is a
 /// voter connection if it starts with <see cref="VoterFrame.Opening"/>.
 /// </summary>
-internal sealed partial class VoterConnections(VoterPeers peers, RegisterSettings settings, ILogger<VoterConnections> logger)
+internal sealed partial class VoterConnections(
+    VoterPeers peers, ExitWitness witness, RegisterSettings settings, TimeProvider time, ILogger<VoterConnections> logger)
 {
     private const int AnsweringMax = 256;
 
@@ -27,6 +30,7 @@ internal sealed partial class VoterConnections(VoterPeers peers, RegisterSetting
     public static void AddTo(IServiceCollection services, Func<bool>? isUsed = null)
     {
         services.AddSingleton<VoterConnections>();
+        services.AddSingleton<ExitWitness>();
         SiloConnectionHooks.AddLast(
             services,
             gateway: port => Use(port, static (handler, next, context) => handler.RefuseOnGatewayAsync(next, context)),
@@ -60,7 +64,12 @@ internal sealed partial class VoterConnections(VoterPeers peers, RegisterSetting
         (context as SocketConnection)?.LeaveLoop();
         try
         {
-            await AnswerAllAsync(context.Transport.Input.AsStream(leaveOpen: true), context.Transport.Output, context.ConnectionClosed).ConfigureAwait(false);
+            Stream input = context.Transport.Input.AsStream(leaveOpen: true);
+            VoterFrame? first = await VoterFrame.ReadAsync(input, context.ConnectionClosed).ConfigureAwait(false);
+            if (first is { Kind: VoterFrameKind.Contact })
+                await ReadReportsAsync(first, input, context).ConfigureAwait(false);
+            else
+                await AnswerAllAsync(first, input, context.Transport.Output, context.ConnectionClosed).ConfigureAwait(false);
         }
         catch (Exception end) when (end is IOException or ConnectionAbortedException or ConnectionResetException or OperationCanceledException or InvalidOperationException)
         {
@@ -124,14 +133,29 @@ internal sealed partial class VoterConnections(VoterPeers peers, RegisterSetting
         }
     }
 
+    /// <summary>Reads to the end of the input, even if the connection has closed meanwhile.</summary>
+    private async Task ReadReportsAsync(VoterFrame? next, Stream input, ConnectionContext context)
+    {
+        Guid voter = default;
+        for (; next is { } report; next = await VoterFrame.ReadAsync(input, CancellationToken.None).ConfigureAwait(false))
+        {
+            (voter, bool isInContact) = ContactLink.Read(report.Contents);
+            witness.OnReport(voter, isInContact, time.NowMs);
+        }
+
+        // After a reset, Orleans' transport throws an exception, but Grid's ends the input.
+        if (context is not SocketConnection { IsAborted: true })
+            witness.OnClosed(voter, time.NowMs);
+    }
+
     /// <summary>Handles requests concurrently, so responses can be out of order.</summary>
-    private async Task AnswerAllAsync(Stream input, PipeWriter output, CancellationToken closed)
+    private async Task AnswerAllAsync(VoterFrame? next, Stream input, PipeWriter output, CancellationToken closed)
     {
         using SemaphoreSlim answering = new(AnsweringMax), writing = new(1);
         List<Task> answers = [];
         try
         {
-            while (await VoterFrame.ReadAsync(input, closed).ConfigureAwait(false) is { } frame)
+            for (; next is { } frame; next = await VoterFrame.ReadAsync(input, closed).ConfigureAwait(false))
             {
                 answers.RemoveAll(static answer => answer.IsCompletedSuccessfully);
                 if (answers.Find(static answer => answer.IsCompleted) is { } failed)

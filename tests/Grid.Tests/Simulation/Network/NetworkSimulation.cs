@@ -1,7 +1,9 @@
+using Grid.Replication.Recovery;
+
 namespace Grid.Tests.Simulation.Network;
 
 /// <summary>
-/// Runs a cache through combined faults of its network, DNS, processes and placement, and checks invariants N1 to N5 of
+/// Runs a cache through combined faults of its network, DNS, processes and placement, and checks invariants N1 to N6 of
 /// <c>cache-recovery.md</c>. The rules are the product's; the network, DNS, the metadata store and the copies are models.
 /// </summary>
 internal sealed class NetworkSimulation
@@ -18,8 +20,8 @@ internal sealed class NetworkSimulation
     private readonly PodWorld _world;
     private readonly PodRunner _runner;
 
-    /// <summary>Whether a machine has vanished since the cluster last settled. It leaves no proof that its process has ended.</summary>
-    private bool _hasLostMachine;
+    /// <summary>Whether a process has ended with its machine or in a partition since the cluster last settled.</summary>
+    private bool _hasUnseenExit;
 
     public NetworkSimulation(ulong seed)
     {
@@ -35,7 +37,7 @@ internal sealed class NetworkSimulation
     public void Run()
     {
         Deploy();
-        Action[] scripts = [LoopCrashes, ReplaceVotersOutOfSight, CutOffShard, JoinDuringOutage];
+        Action[] scripts = [LoopCrashes, ReplaceVotersOutOfSight, CutOffShard, JoinDuringOutage, CrashOutOfSight];
         for (int episode = 0; episode < Episodes; episode++)
         {
             Settle();
@@ -88,11 +90,12 @@ internal sealed class NetworkSimulation
         {
             case 0:
                 Array.ForEach(some, pod => _world.Restart(pod, Random.Pick((int[])[1, 10, 40])));
+                _hasUnseenExit |= _world.PartitionSinceMs is not null;
                 break;
             case 1:
                 Array.ForEach(some, _world.LoseMachine);
                 Array.ForEach(some, _ => _world.AddMachine(newSide));
-                _hasLostMachine = true;
+                _hasUnseenExit = true;
                 break;
             case 2:
                 for (int added = 0; added < 2 && Network.Sides.Count < MaxMachines; added++)
@@ -129,7 +132,7 @@ internal sealed class NetworkSimulation
     {
         _world.Episode = "a replacement of the voters out of sight";
         Network.Obstruction = Random.Pick(Enum.GetValues<Obstruction>());
-        Pod isolated = Random.Pick([.. Network.Pods]);
+        Pod isolated = Random.Chance(0.5) ? Random.Pick([.. Network.Pods]) : RestartUntilJoining();
         Partition(address => address == isolated.Address ? 1 : 2);
         bool hasUnknownMembers = Network.Sides.Count + 2 <= MaxMachines && Random.Chance(0.5);
         for (int added = 0; hasUnknownMembers && added < 2; added++)
@@ -143,8 +146,39 @@ internal sealed class NetworkSimulation
             _runner.RunFor(45);
         }
 
+        _hasUnseenExit = true;
         StartMissing(voters);
         _runner.RunFor(30);
+        EndFaults();
+    }
+
+    /// <summary>Returns a process that has just found its cluster. It has no copies, so it needs no witness for a renewal.</summary>
+    private Pod RestartUntilJoining()
+    {
+        Pod old = Random.Pick([.. Network.Pods]);
+        Network.Remove(old);
+        Pod joining = _world.Start(old.Address);
+        for (int second = 0; joining.Cluster is null && second < HealSeconds; second++)
+            _runner.RunFor(1);
+        return joining;
+    }
+
+    /// <summary>The cluster continues without one member. All others then crash, around the time at which the partition ends.</summary>
+    private void CrashOutOfSight()
+    {
+        _world.Episode = "a crash of all members but an isolated one";
+        Network.Obstruction = Random.Pick(Enum.GetValues<Obstruction>());
+        Pod isolated = Random.Pick([.. Network.Pods]);
+        Partition(address => address == isolated.Address ? 1 : 2);
+        _runner.RunFor(Random.Pick((int[])[Random.Between(1, 8), Random.Between(8, 60)]));
+        if (Random.Chance(0.5))
+        {
+            Partition(static _ => PodNetwork.Connected);
+            _runner.RunFor(Random.Between(0, 3));
+        }
+
+        Array.ForEach([.. Network.Pods.Except([isolated])], pod => _world.Restart(pod, afterSeconds: 1));
+        _hasUnseenExit = true;
         EndFaults();
     }
 
@@ -206,13 +240,15 @@ internal sealed class NetworkSimulation
         {
             if (second == SettleSeconds)
                 _world.Fail($"N5: {reason}");
-            if (second >= HealSeconds && _hasLostMachine)
+            if (second >= HealSeconds && _hasUnseenExit)
                 Array.ForEach(_world.Clusters, Operate);
             _runner.RunFor(1);
         }
 
+        // The reports about a silo that has returned take this long to count again.
+        _runner.RunFor((ContactCheck.CatchUpMs / 1000) + 1);
         _runner.HasLoad = true;
-        _hasLostMachine = false;
+        _hasUnseenExit = false;
         _world.HasHiddenCluster = false;
     }
 

@@ -22,6 +22,8 @@ internal sealed class Pod(string name, Voter voter, long searchesAtMs)
 
     public QuorumClock Quorum { get; } = new();
 
+    public ExitWitness Witness { get; } = new();
+
     public CacheRecovery? Recovery { get; set; }
 
     /// <summary>The last answer of DNS.</summary>
@@ -47,7 +49,13 @@ internal sealed class Pod(string name, Voter voter, long searchesAtMs)
     /// <summary>The members that were not dead when it last read the table.</summary>
     public Pod[] Members { get; set; } = [];
 
-    /// <summary>The time of that read.</summary>
+    /// <summary>The suspensions as it last read them.</summary>
+    public Suspensions Suspensions { get; set; } = Suspensions.None;
+
+    /// <summary>Whether the cluster has continued without it, and it has not caught up since.</summary>
+    public bool IsOutdated { get; set; }
+
+    /// <summary>The time at which it last read the shards' records.</summary>
     public long ViewAtMs { get; set; }
 
     public long SuspensionsReadAtMs { get; set; } = long.MinValue / 2;

@@ -53,9 +53,9 @@ internal sealed class PodHealing(PodWorld world)
 
     private void Recover(Pod pod, PodCluster cluster)
     {
-        CacheRecovery recovery = pod.Recovery ??= new CacheRecovery(pod.Address, pod.Set!);
+        CacheRecovery recovery = pod.Recovery ??= new CacheRecovery(pod.Address, pod.Set!, pod.Witness);
         recovery.Learn(pod.Set);
-        bool mustRenew = recovery.Observe(Survey(pod, recovery));
+        bool mustRenew = recovery.Observe(Survey(pod, recovery), hasCopies: pod.IsActive);
         if (recovery.MustRaiseEpochs)
         {
             pod.Epoch += CacheRecovery.EpochMargin;
@@ -64,9 +64,14 @@ internal sealed class PodHealing(PodWorld world)
 
         if (!mustRenew)
             return;
-        IEnumerable<Pod> survivors = pod.Members.Where(member => member.IsActive && Network.Reaches(pod, member));
+        Pod[] survivors = [.. pod.Members.Where(member => member.IsActive && Network.Reaches(pod, member))];
         if (survivors.FirstOrDefault(member => member.Epoch <= cluster.Epoch) is { } low)
             world.Fail($"N4: {low} continues after a renewal in an epoch that has been used");
+
+        // The records of one current voter keep all outdated copies from serving.
+        bool hasRecords = Array.Exists(survivors, member => !member.IsOutdated && cluster.Set.Voters.Contains(member.Voter));
+        if (!hasRecords && Array.Find(survivors, static member => member.IsOutdated) is { } outdated)
+            world.Fail($"N6: the outdated copies of {outdated} serve after a renewal without an operator");
         Renew(pod, cluster);
     }
 

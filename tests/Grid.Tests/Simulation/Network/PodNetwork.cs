@@ -48,6 +48,7 @@ internal sealed class PodNetwork
         return isRefused ? PortState.Refusing : PortState.Unknown;
     }
 
-    private bool Routes(Pod from, string to) =>
+    /// <summary>Returns whether packets pass between a process and the machine at an address.</summary>
+    public bool Routes(Pod from, string to) =>
         Sides.TryGetValue(to, out int side) && (side == Connected || Sides[from.Address] == Connected || Sides[from.Address] == side);
 }

@@ -7,6 +7,7 @@ internal sealed class PodRunner(PodWorld world)
 {
     private readonly PodDiscovery _discovery = new(world);
     private readonly PodMembership _membership = new(world);
+    private readonly PodReports _reports = new(world);
 
     public PodHealing Healing { get; } = new(world);
 
@@ -23,6 +24,7 @@ internal sealed class PodRunner(PodWorld world)
             foreach (Pod pod in Network.Pods.OrderBy(_ => world.Random.Next()).ToArray())
                 Step(pod);
             Array.ForEach(world.Clusters, MoveShards);
+            _reports.Step();
             CheckServers();
         }
     }
@@ -53,10 +55,21 @@ internal sealed class PodRunner(PodWorld world)
         foreach (Pod member in cluster.Members.Where(static member => member.IsActive).OrderBy(member => !working.Contains(member)))
             cluster.Placement.SetReachable(member.Name, working.Contains(member));
         cluster.Placement.Tick();
+        Pod[] current = Array.FindAll(informed, pod => pod.ViewAtMs == world.NowMs - 1000);
         foreach (Pod pod in informed)
         {
             pod.Terms.Clear();
             pod.ViewAtMs = world.NowMs;
+            pod.Suspensions = cluster.Suspensions;
+        }
+
+        // A silo that has returned needs a second to catch up.
+        foreach (Pod pod in Network.Pods.Where(pod => pod.Cluster == cluster && pod.IsActive))
+        {
+            if (cluster.Rows[pod.Name].IsDead || (cluster.Suspensions.Contains(pod.Name) && !informed.Contains(pod)))
+                pod.IsOutdated = true;
+            else if (current.Contains(pod) && working.Contains(pod))
+                pod.IsOutdated = false;
         }
 
         for (int shard = 0; shard < PlacementModel.ShardCount; shard++)
