@@ -7,8 +7,13 @@ public sealed class Accidents : IHostingStartup
 
     public void Configure(IWebHostBuilder builder) => builder.ConfigureServices(static (host, services) =>
     {
-        if (host.Configuration["Accident"] is { } accident)
-            services.AddSingleton<IHostedService>(new Misbehavior(accident, host.Configuration.GetValue<TimeSpan>("AccidentDelay")));
+        if (host.Configuration["Accident"] is not { } accident)
+            return;
+        services.AddSingleton<IHostedService>(new Misbehavior(accident, host.Configuration.GetValue<TimeSpan>("AccidentDelay")));
+        services.AddSingleton<IStartupFilter, MemberCount>();
+#if GRID
+        services.Configure<Grid.Client.GridTransportOptions>(host.Configuration.GetSection("Transport"));
+#endif
     });
 
     /// <summary>Keeps all of the heap but its last 6%.</summary>
@@ -17,6 +22,19 @@ public sealed class Accidents : IHostingStartup
         long limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
         for (long missing = (long)(0.94 * limit) - GC.GetTotalMemory(forceFullCollection: true); missing > 0; missing -= Leaked[^1].Length)
             Leaked.Add(new byte[64 << 10]);
+    }
+
+    /// <summary>Serves the number of silos that this one doesn't know to be dead.</summary>
+    private sealed class MemberCount : IStartupFilter
+    {
+        public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) =>
+            app => next(app.Map("/members", static members => members.Run(RespondAsync)));
+
+        private static Task RespondAsync(HttpContext http)
+        {
+            ClusterMembershipSnapshot view = http.RequestServices.GetRequiredService<IClusterMembershipService>().CurrentSnapshot;
+            return http.Response.WriteAsync($"{view.Members.Values.Count(static member => member.Status != SiloStatus.Dead)}");
+        }
     }
 
     private sealed class Misbehavior(string accident, TimeSpan delay) : IHostedLifecycleService
