@@ -122,7 +122,7 @@ internal sealed partial class CacheHealer(
             recovery.Learn(own.Successor);
             RecoverySurvey survey = await surveyor.SurveyAsync(recovery.Set, membership.Current.Members, stopping);
             bool neededOperator = recovery.NeedsOperator;
-            bool mustRenew = recovery.Observe(survey, hasCopies: host.All.Any());
+            bool mustRenew = recovery.Observe(survey, hasCopies: host.All.Count > 0);
             if (recovery.NeedsOperator && !neededOperator)
                 LogNeedsOperator(recovery.Set, own.Settings.Address);
             if (recovery.MustRaiseEpochs)
