@@ -32,10 +32,10 @@ public sealed class HarmlessCommandTests
     /// <summary>The upgrade installs the plain server, which registers no backing store.</summary>
     private static readonly Step[] Steps =
     [
-        new("set", "k v") { FailsIn = AllDisksFail },
-        new("incr", "n") { FailsIn = AllDisksFail },
-        new("del", "k") { FailsIn = AllDisksFail },
-        new("import", "tagged.jsonl --key id -k tagged") { FailsIn = AllDisksFail },
+        new("set", "k v") { RejectedIn = AllDisksFail },
+        new("incr", "n") { RejectedIn = AllDisksFail },
+        new("del", "k") { RejectedIn = AllDisksFail },
+        new("import", "tagged.jsonl --key id -k tagged") { RejectedIn = AllDisksFail },
         new("import", "large.csv --key id -k imported") { RefusedIn = Always },
         new("restore", "backups -k ledger --map ledger=restored") { FailsIn = AllDisksFail },
         new("index create", "id:text -k tagged") { FailsIn = AllDisksFail },
@@ -44,23 +44,23 @@ public sealed class HarmlessCommandTests
         new("keyspace set", "limited --entries-max 5") { FailsIn = AllDisksFail },
         new("keyspace reset", "limited") { FailsIn = AllDisksFail },
         new("keyspace route", "routed --add jobs:{}:") { FailsIn = AllDisksFail },
-        new("queue replay", "post --all") { FailsIn = AllDisksFail, Prints = "Replayed 1" },
-        new("queue discard", "mail --all") { FailsIn = AllDisksFail, Prints = "Discarded 1" },
-        new("queue skip", Subscription) { FailsIn = AllDisksFail },
-        new("queue rewind", $"{Subscription} --to 2020-01-01") { FailsIn = AllDisksFail },
-        new("queue unsubscribe", Subscription) { FailsIn = AllDisksFail },
-        new("queue retire", $"scans {StuckSubscription.DeletedType}") { FailsIn = AllDisksFail },
-        new("queue pause", "post") { FailsIn = AllDisksFail },
-        new("queue cancel", "post order-1") { FailsIn = AllDisksFail },
-        new("queue trigger", "post report") { FailsIn = AllDisksFail, Prints = "Added a job" },
-        new("queue unschedule", "post report") { FailsIn = AllDisksFail },
-        new("queue resume", "post") { FailsIn = AllDisksFail },
-        new("store discard", $"{Store} 1") { FailsIn = AllDisksFail, Prints = "1 discarded" },
+        new("queue replay", "post --all") { RejectedIn = AllDisksFail, Prints = "Replayed 1" },
+        new("queue discard", "mail --all") { RejectedIn = AllDisksFail, Prints = "Discarded 1" },
+        new("queue skip", Subscription) { RejectedIn = AllDisksFail },
+        new("queue rewind", $"{Subscription} --to 2020-01-01") { RejectedIn = AllDisksFail },
+        new("queue unsubscribe", Subscription) { RejectedIn = AllDisksFail },
+        new("queue retire", $"scans {StuckSubscription.DeletedType}") { RejectedIn = AllDisksFail },
+        new("queue pause", "post") { RejectedIn = AllDisksFail },
+        new("queue cancel", "post order-1") { RejectedIn = AllDisksFail },
+        new("queue trigger", "post report") { RejectedIn = AllDisksFail, Prints = "Added a job" },
+        new("queue unschedule", "post report") { RejectedIn = AllDisksFail },
+        new("queue resume", "post") { RejectedIn = AllDisksFail },
+        new("store discard", $"{Store} 1") { RejectedIn = AllDisksFail, Prints = "1 discarded" },
         new("store retry", Store)
         {
-            FailsIn = AllDisksFail, Prepare = static application => application.AcceptRowsAsync(), Prints = "is flushed",
+            RejectedIn = AllDisksFail, Prepare = static application => application.AcceptRowsAsync(), Prints = "is flushed",
         },
-        new("store evict", $"{Store} 2") { FailsIn = AllDisksFail, Prints = "1 evicted" },
+        new("store evict", $"{Store} 2") { RejectedIn = AllDisksFail, Prints = "1 evicted" },
         new("user add", "app ledger=read --certificate") { FailsIn = AllDisksFail },
         new("user grant", "app tagged=read --add") { FailsIn = AllDisksFail },
         new("user revoke", "app ledger=read") { FailsIn = AllDisksFail },
@@ -125,8 +125,7 @@ public sealed class HarmlessCommandTests
         }
 
         Assert.True(surprises.Count == 0, string.Join('\n', surprises));
-        if (state != AllDisksFail)
-            Assert.Equal(["retried"], await application.ReadRowsAsync());
+        Assert.Equal(state == AllDisksFail ? [] : ["retried"], await application.ReadRowsAsync());
 
         // Both remedies that the refused stop names work.
         if (state == AllDisksFail)
@@ -163,6 +162,8 @@ public sealed class HarmlessCommandTests
         string surprise = $"'{step.LineIn(state)}' exited with {outcome.ExitCode}: {outcome.Output}{outcome.Errors}";
         if (outcome.ExitCode == ExitCode.Usage)
             return surprise;
+        if (step.RejectedIn.HasFlag(state))
+            return outcome.ExitCode == ExitCode.Done ? surprise : null;
         if (before is not null)
         {
             // Without a working disk, a command can fail earlier, because it cannot read the metadata.
@@ -180,11 +181,14 @@ public sealed class HarmlessCommandTests
         return isExpected ? null : surprise;
     }
 
-    /// <summary>A command that must succeed, unless the state is one of <see cref="RefusedIn"/> and <see cref="FailsIn"/>.</summary>
+    /// <summary>A command that must succeed, except in the states that it lists as refused, rejected or failing.</summary>
     private sealed record Step(string Command, string Arguments)
     {
         /// <summary>The states in which the command is known to do harm.</summary>
         public Degradations RefusedIn { get; init; }
+
+        /// <summary>The states in which it must fail, because the cluster rejects its writes.</summary>
+        public Degradations RejectedIn { get; init; }
 
         /// <summary>The states in which it does no harm, but may be unable to finish.</summary>
         public Degradations FailsIn { get; init; }
