@@ -56,10 +56,7 @@ public sealed class HarmlessCommandTests
         new("queue unschedule", "post report") { RejectedIn = AllDisksFail },
         new("queue resume", "post") { RejectedIn = AllDisksFail },
         new("store discard", $"{Store} 1") { RejectedIn = AllDisksFail, Prints = "1 discarded" },
-        new("store retry", Store)
-        {
-            RejectedIn = AllDisksFail, Prepare = static application => application.AcceptRowsAsync(), Prints = "is flushed",
-        },
+        new("store retry", Store) { Prepare = static application => application.AcceptRowsAsync(), Prints = "is flushed" },
         new("store evict", $"{Store} 2") { RejectedIn = AllDisksFail, Prints = "1 evicted" },
         new("user add", "app ledger=read --certificate") { FailsIn = AllDisksFail },
         new("user grant", "app tagged=read --add") { FailsIn = AllDisksFail },
@@ -125,7 +122,10 @@ public sealed class HarmlessCommandTests
         }
 
         Assert.True(surprises.Count == 0, string.Join('\n', surprises));
-        Assert.Equal(state == AllDisksFail ? [] : ["retried"], await application.ReadRowsAsync());
+
+        // Without a working disk, the discard is rejected, so the retry stores both entries.
+        string[] rows = state == AllDisksFail ? ["discarded", "retried"] : ["retried"];
+        Assert.Equal(rows, (await application.ReadRowsAsync()).Order(StringComparer.Ordinal));
 
         // Both remedies that the refused stop names work.
         if (state == AllDisksFail)
