@@ -7,7 +7,7 @@ namespace Grid.Examples;
 public sealed class KeyEncodings(RunningGrid running)
 {
     [Fact]
-    public async Task Equal_normalized_keys_address_one_entry()
+    public async Task Equal_normalized_keys_are_one_key()
     {
         IGrid grid = running.Grid;
 

@@ -69,7 +69,7 @@ internal sealed class JsonForm<T>(JsonTypeInfo<T>? contract) : Form<T>
     {
         JsonTypeInfo<T> type = JsonSettings.Options.GetTypeInfo<T>();
         if (source.StartsWith(JsonSettings.EntityPrefix) && JsonLosses.Find(type) is { } loss)
-            throw new NotSupportedException($"{loss} For an entity of EF Core, call AddGridEntityClient in this client instead.");
+            throw new NotSupportedException($"{loss} would be lost. For an entity of EF Core, call AddGridEntityClient in this client.");
         return type;
     }
 

@@ -126,7 +126,7 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
             JsonTokenType token = reader.TokenType;
             reader.Skip();
             if (member is { IsIgnoredState: true })
-                IgnoredState = unchecked(IgnoredState + XxHash3.HashToUInt64(json.AsSpan(memberStart..(int)reader.BytesConsumed)));
+                AddIgnoredState(reader, member, memberStart);
             node.FirstUnmapped ??= member is null && token != JsonTokenType.Null ? name : null;
             if (member is not null || knowsAll)
                 continue;
@@ -137,6 +137,13 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
 
         node.End = (int)reader.BytesConsumed;
         return node.Content;
+    }
+
+    private void AddIgnoredState(in Utf8JsonReader reader, KnownMember member, int start)
+    {
+        bool isComposite = reader.TokenType is JsonTokenType.EndObject or JsonTokenType.EndArray;
+        ulong value = isComposite ? XxHash3.HashToUInt64(json.AsSpan(start..(int)reader.BytesConsumed)) : HashScalar(reader);
+        IgnoredState = unchecked(IgnoredState + Combine(member.NameHash, value));
     }
 
     private void ReadMember(ref Utf8JsonReader reader, ValueNode node, KnownMember known)

@@ -75,9 +75,12 @@ public sealed class DeadSiloTests
 
         await DeclareOtherSiloDeadAsync(first, static () => "");
 
-        await Until.AnswersAsync("the check fails", async () =>
-            (report = await checks.CheckHealthAsync(Token)).Status == HealthStatus.Unhealthy);
-        Assert.StartsWith(reason, report.Entries.Single().Value.Description, StringComparison.Ordinal);
+        // The membership shows the death before Orleans calls the handler.
+        await Until.AnswersAsync(
+            "the check fails with its final reason",
+            async () => (report = await checks.CheckHealthAsync(Token)).Status == HealthStatus.Unhealthy
+                && report.Entries.Single().Value.Description!.StartsWith(reason, StringComparison.Ordinal),
+            () => $"{report.Entries.Single().Value.Description}");
         Assert.Null(first.Services.GetRequiredService<GridHealth>().Hang());
         Task aborted = second.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(new CancellationToken(canceled: true));
         await Until.OverAsync("the dead silo is aborted", aborted);

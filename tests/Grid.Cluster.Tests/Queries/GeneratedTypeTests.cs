@@ -18,8 +18,12 @@ public sealed class GeneratedTypeTests
     [Fact]
     public async Task Generated_queries_on_generated_types_return_what_LINQ_returns()
     {
-        await using InProcessGrid grid = new(
-            configure: static options => options.ShardCount = 2, configureClient: static client => client.Timeout = Until.Limit);
+        // Some of the types change their values, and a query must still agree with a read.
+        await using InProcessGrid grid = new(configure: static options => options.ShardCount = 2, configureClient: static client =>
+        {
+            client.Timeout = Until.Limit;
+            client.StrictTypes = false;
+        });
         int seeds = int.TryParse(Environment.GetEnvironmentVariable("GRID_SEEDS"), out int given) ? given : 12;
         Dictionary<string, int> counts = [];
         for (int seed = 0; seed < seeds; seed++)

@@ -77,7 +77,9 @@ public sealed class QueryEdgeTests : IDisposable
     [Fact]
     public async Task A_member_that_is_not_read_as_it_was_written_is_refused()
     {
-        IKeyspace<int, Account> accounts = await StoreAsync("accounts", [new Account { Doubled = 1, Email = "Ada@Example.com", Age = 30 }]);
+        // Grid refuses to write such a value, but another program can.
+        await StoreAsync("accounts", ["""{"fee":{"gross":100},"doubled":2,"email":"ada@example.com","age":30}"""]);
+        IKeyspace<int, Account> accounts = _grid.GetKeyspace<int, Account>("accounts");
         Assert.Throws<NotSupportedException>(() => accounts.Query().Where(a => a.Now > 0));
         Assert.Throws<NotSupportedException>(() => accounts.Query().Where(a => a.Doubled == 4));
         Assert.Throws<NotSupportedException>(() => accounts.Query().Where(a => a.Fee.Gross == 125));

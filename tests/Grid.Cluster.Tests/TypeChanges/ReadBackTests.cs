@@ -31,6 +31,7 @@ public sealed class ReadBackTests : IAsyncDisposable
         Assert.True(IsPlain(new Plain.Paid<(int, DateTime)>(default, [new Plain.Cash(1)])));
         Assert.True(IsPlain(new Coded.Initialized<Coded.Record<ImmutableArray<decimal>>> { Value = new([1], 0) }));
         Assert.True(IsPlain(new Customer(Guid.Empty, "ada") { Scores = { ["a"] = [1] } }));
+        Assert.True(IsPlain(new Purse()));
         Assert.False(IsPlain(new Coded.Forgetful<int>()));
         Assert.False(IsPlain(new Plain.Record<Stack<int>>(new(), 0)));
         Assert.False(IsPlain(new Trimmed(" a")));
@@ -335,6 +336,13 @@ public sealed class ReadBackTests : IAsyncDisposable
         public int Reserve() => ++_reserved;
 
         private void BuildIndex() => _index ??= [.. Names];
+    }
+
+    [GenerateSerializer]
+    internal sealed class Purse
+    {
+        [Id(0)]
+        public decimal Balance { get; private set; }
     }
 
 #pragma warning disable ORLEANS0004 // The setter of the lines restores the members without an ID.

@@ -75,7 +75,7 @@ public sealed class TypeFormTests
         Assert.Contains("WithHidden.Notes is read back", Refusal(new List<WithHidden> { noted }), StringComparison.Ordinal);
         Assert.Contains("cannot be read back", Refusal<Shape>(new Circle()), StringComparison.Ordinal);
         Assert.Contains("a Dog in Animal is read back as another type", Refusal<Animal>(new Dog()), StringComparison.Ordinal);
-        Assert.Contains("declared as object", Refusal<object>(new Basket()), StringComparison.Ordinal);
+        Assert.Contains("[GenerateSerializer]", Refusal<object>(new Basket()), StringComparison.Ordinal);
     }
 
     [Fact]

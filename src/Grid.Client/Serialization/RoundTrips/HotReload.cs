@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection.Metadata;
 using System.Runtime.CompilerServices;
 using Grid.Client.Serialization.RoundTrips;
@@ -18,6 +19,9 @@ internal static class HotReload
         Caches.Add(cache, () => clear(cache));
         return cache;
     }
+
+    /// <summary>Returns a dictionary that is cleared after each update.</summary>
+    public static ConcurrentDictionary<Type, T> CreateCache<T>() => Track(new ConcurrentDictionary<Type, T>(), static all => all.Clear());
 
     /// <summary>Called by the runtime's agent after System.Text.Json has cleared its own caches.</summary>
     internal static void UpdateApplication(Type[]? _)

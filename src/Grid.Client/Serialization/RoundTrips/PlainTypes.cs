@@ -20,7 +20,8 @@ internal sealed class PlainTypes(StoredFormat format)
     private static readonly string[] HarmlessAttributes =
         ["GenerateSerializer", "Id", "Alias", "Immutable", "JsonPropertyName", "JsonPropertyOrder", "JsonDerivedType", "JsonRequired"];
 
-    private readonly ConcurrentDictionary<Type, (FieldInfo Field, PlainSlot Slot)[]?> _members = new();
+    private readonly ConcurrentDictionary<Type, (FieldInfo Field, PlainSlot Slot)[]?> _members =
+        HotReload.CreateCache<(FieldInfo, PlainSlot)[]?>();
 
     public StoredFormat Format => format;
 
@@ -45,8 +46,6 @@ internal sealed class PlainTypes(StoredFormat format)
 
     /// <summary>Returns the members of a plain object that aren't scalars, or null if its type isn't plain.</summary>
     public (FieldInfo Field, PlainSlot Slot)[]? MembersOf(Type type) => _members.GetOrAdd(type, FindMembers);
-
-    public void Clear() => _members.Clear();
 
     private static bool HasHarmlessAttributes(MemberInfo member) => member.CustomAttributes.All(static attribute =>
         attribute.AttributeType.Name.Replace(nameof(Attribute), "", StringComparison.Ordinal) switch
@@ -122,6 +121,8 @@ internal sealed class PlainTypes(StoredFormat format)
 
     private bool AreRestored(Type type, FieldInfo[] fields)
     {
+        if (format.SetsFields)
+            return Array.TrueForAll(fields, field => format.StoresAsIs!(TypeFacts.AutoPropertyOf(field) ?? (MemberInfo)field));
         string[]?[] constructors = [.. type.GetConstructors(TypeFacts.Declared)
             .Where(one => one.IsPublic || one.GetParameters() is not [var original] || original.ParameterType != type).Select(AssignedBy)];
         return !constructors.Contains(null) && Array.TrueForAll(fields, IsRestored)

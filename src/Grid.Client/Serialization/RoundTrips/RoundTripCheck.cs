@@ -5,32 +5,22 @@ namespace Grid.Client.Serialization.RoundTrips;
 
 /// <summary>Checks that a format returns a value as it was written, by comparing the value with a deserialized copy. Thread-safe.</summary>
 /// <remarks>What one host's codecs or options restore, another's may lose, so each serializer has its own check.</remarks>
-internal sealed class RoundTripCheck
+internal sealed class RoundTripCheck(StoredFormat format)
 {
     /// <summary>East of UTC, the earliest local times precede <see cref="DateTime.MinValue"/>, and JSON cannot read them.</summary>
     private static readonly byte[] EarliestOffset = TimeZoneInfo.Local.GetUtcOffset(DateTime.MinValue) is { Ticks: > 0 } offset
         ? Encoding.ASCII.GetBytes($"+{offset:hh\\:mm}\"")
         : [];
 
-    private readonly ConcurrentDictionary<Type, TypeState> _states = new();
-    private readonly ConcurrentDictionary<Type, PlainSlot> _roots = new();
-    private readonly StoredFormat _format;
-    private readonly PlainTypes _plainTypes;
+    private readonly ConcurrentDictionary<Type, TypeState> _states = HotReload.CreateCache<TypeState>();
+    private readonly ConcurrentDictionary<Type, PlainSlot> _roots = HotReload.CreateCache<PlainSlot>();
+    private readonly PlainTypes _plainTypes = new(format);
 
-    public RoundTripCheck(StoredFormat format)
-    {
-        _format = format;
-        _plainTypes = new PlainTypes(format);
-        HotReload.Track(this, static check => check.Reset());
-    }
-
-    /// <summary>Returns whether a value provably survives, so that it needs no copy.</summary>
-    /// <param name="value">The value.</param>
-    /// <param name="written">Its bytes.</param>
+    /// <summary>Returns whether a value with these bytes provably survives, so that it needs no copy.</summary>
     public bool IsPlain<T>(T value, ReadOnlySpan<byte> written)
     {
         // Half of a surrogate pair is written as U+FFFD.
-        if (_format.StoresAsIs is null || written.IndexOf("\uFFFD"u8) >= 0 || written.IndexOf(@"\uFFFD"u8) >= 0)
+        if (format.StoresAsIs is null || written.IndexOf("\uFFFD"u8) >= 0 || written.IndexOf(@"\uFFFD"u8) >= 0)
             return false;
         if (EarliestOffset.Length > 0 && written.IndexOf(EarliestOffset) >= 0)
             return false;
@@ -68,11 +58,11 @@ internal sealed class RoundTripCheck
 
         if (difference is not null)
         {
-            return $"{difference.Describe(difference.Member ?? typeof(T).Name, _format)}. If you cannot change that type, give " +
+            return $"{difference.Describe(difference.Member ?? typeof(T).Name, format)}. If you cannot change that type, give " +
                 $"{difference.Outermost ?? typeof(T).Name} a converter or a surrogate, or store its data in a type of your own";
         }
 
-        if (_format.StoresAsIs is not null)
+        if (format.StoresAsIs is not null)
             RootOf(typeof(T)).HoldsPlain(value, written.Length, confirms: true);
         return null;
     }
@@ -80,12 +70,5 @@ internal sealed class RoundTripCheck
     private PlainSlot RootOf(Type type) =>
         _roots.GetOrAdd(type, static (type, types) => new PlainSlot(types, type, isMember: false), _plainTypes);
 
-    private TypeState StateOf(Type type) => _states.GetOrAdd(type, static (type, format) => new TypeState(type, format), _format);
-
-    private void Reset()
-    {
-        _plainTypes.Clear();
-        _states.Clear();
-        _roots.Clear();
-    }
+    private TypeState StateOf(Type type) => _states.GetOrAdd(type, static (type, own) => new TypeState(type, own), format);
 }

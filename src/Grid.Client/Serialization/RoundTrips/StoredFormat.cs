@@ -30,7 +30,11 @@ internal sealed record StoredFormat(
             && member.CustomAttributes.Any(static one => one.AttributeType.Name.Contains("Ignore", StringComparison.Ordinal)),
         static member => FindGenerator(member) is not null && (member.IsDefined(typeof(IdAttribute)) || IsPositional(member)),
         "Give it an [Id(n)] and its class [GenerateSerializer], or exclude its field with [NonSerialized]",
-        "Add [GenerateSerializer] to it");
+        "Add [GenerateSerializer] to it")
+    { SetsFields = true };
+
+    /// <summary>Whether deserialization needs neither a public setter nor a constructor's parameter.</summary>
+    public bool SetsFields { get; init; }
 
     /// <summary>Whether a dictionary's key that begins with <c>$</c> can be mistaken for metadata.</summary>
     public bool ReservesKeys { get; init; }
