@@ -141,8 +141,10 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
 
     private void AddIgnoredState(in Utf8JsonReader reader, KnownMember member, int start)
     {
-        bool isComposite = reader.TokenType is JsonTokenType.EndObject or JsonTokenType.EndArray;
-        ulong value = isComposite ? XxHash3.HashToUInt64(json.AsSpan(start..(int)reader.BytesConsumed)) : HashScalar(reader);
+        // A zero can have any scale.
+        ulong value = reader.TokenType == JsonTokenType.Number
+            ? HashScalar(reader)
+            : XxHash3.HashToUInt64(json.AsSpan(start..(int)reader.BytesConsumed));
         IgnoredState = unchecked(IgnoredState + Combine(member.NameHash, value));
     }
 

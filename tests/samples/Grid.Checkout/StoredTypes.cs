@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 #if NEXT
 using System.Text.Json.Serialization;
 #endif
@@ -5,7 +6,7 @@ using System.Text.Json.Serialization;
 namespace Grid.Checkout;
 
 #if NEXT
-internal sealed record Line(string Product, int Count, int Gifts = 0)
+internal sealed record Line([property: Key] string Product, int Count, int Gifts = 0)
 {
     public Line Increase() => this with { Count = Count + 1, Gifts = Gifts + 1 };
 }
@@ -45,7 +46,7 @@ internal sealed record Aisle(string Store, int Number);
 /// <summary>The type was named Till.</summary>
 internal sealed record Register(int Number, [property: JsonPropertyName("store")] string Branch, string? Floor = null);
 #else
-internal sealed record Line(string Product, int Count)
+internal sealed record Line([property: Key] string Product, int Count)
 {
     public Line Increase() => this with { Count = Count + 1 };
 }
