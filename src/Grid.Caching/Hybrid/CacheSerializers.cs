@@ -95,7 +95,8 @@ internal sealed class CacheSerializers(IServiceProvider services, TypeGuard? gua
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { OmitFieldsOfTypesWithProperties } },
     };
 
-    private static readonly RoundTripCheck DefaultCheck = new(StoredFormat.Json with { StoresAsIs = static member => member is PropertyInfo });
+    private static readonly RoundTripCheck DefaultCheck =
+        new(StoredFormat.Json with { StoresAsIs = static member => member is PropertyInfo });
 
     private static readonly RoundTripCheck CustomCheck = new(StoredFormat.Json with { StoresAsIs = null });
 
