@@ -9,6 +9,9 @@ namespace Grid.Client.Serialization;
 /// <summary>The objects in the JSON of a value, and the members that their contracts don't know. It takes one pass to build.</summary>
 internal sealed class ValueTree(byte[] json, bool probesConverters)
 {
+    private JsonTypeInfo? _contract;
+    private HashSet<ulong>? _values;
+
     public byte[] Json => json;
 
     /// <summary>The objects, each before its parts.</summary>
@@ -27,17 +30,20 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
     /// <summary>The hash of the members that have their own state, but that deserialization doesn't set. It is 0 without any.</summary>
     public ulong IgnoredState { get; private set; }
 
-    /// <summary>The hashes of the values that aren't empty, each with its member.</summary>
-    public HashSet<ulong> Values { get; } = [];
-
     /// <exception cref="JsonException">The bytes aren't JSON.</exception>
     public static ValueTree Scan(ReadOnlySpan<byte> bytes, JsonTypeInfo contract, bool probesConverters)
     {
         ValueTree tree = new(bytes.TrimStart("\uFEFF"u8).ToArray(), probesConverters);
-        Utf8JsonReader reader = new(tree.Json, new JsonReaderOptions { MaxDepth = contract.Options.MaxDepth });
-        reader.Read();
-        tree.ReadValue(ref reader, contract, owner: null, path: 0);
+        tree.Read(contract);
         return tree;
+    }
+
+    /// <summary>Hashes each value that isn't empty with its member. It scans again, because few updates need that.</summary>
+    public HashSet<ulong> FindValues()
+    {
+        ValueTree tree = new(json, probesConverters: false) { _values = [] };
+        tree.Read(_contract!);
+        return tree._values!;
     }
 
     /// <summary>Refuses a value that would be read with an invented argument, as after a member was renamed.</summary>
@@ -63,11 +69,19 @@ internal sealed class ValueTree(byte[] json, bool probesConverters)
             ? 0
             : XxHash3.HashToUInt64(reader.ValueSpan);
 
+    private void Read(JsonTypeInfo contract)
+    {
+        _contract = contract;
+        Utf8JsonReader reader = new(json, new JsonReaderOptions { MaxDepth = contract.Options.MaxDepth });
+        reader.Read();
+        ReadValue(ref reader, contract, owner: null, path: 0);
+    }
+
     private ulong ReadScalar(in Utf8JsonReader reader, ulong path)
     {
         ulong hash = HashScalar(reader);
         if (hash != 0)
-            Values.Add(Combine(path, hash));
+            _values?.Add(Combine(path, hash));
         return hash;
     }
 

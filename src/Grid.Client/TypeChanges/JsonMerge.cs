@@ -80,7 +80,7 @@ internal sealed class JsonMerge(Origins origins, ValueTree written, WriteTarget 
 
     /// <summary>An equal ID is one of the values. Zeros, nulls and empty strings are common to unrelated objects.</summary>
     private bool HasSomethingInCommon(ValueNode root, ValueNode entry) => root.Content == entry.Content
-        || written.Values.Overlaps(entry.Tree.Values) || _continued.Any(origin => origin.Tree == entry.Tree);
+        || _continued.Any(origin => origin.Tree == entry.Tree) || written.FindValues().Overlaps(entry.Tree.FindValues());
 
     /// <summary>An ID is unique only in its parent, so an object with another parent must also be a copy of its origin.</summary>
     private ValueNode? FindOrigin(ValueNode node, object? home) =>

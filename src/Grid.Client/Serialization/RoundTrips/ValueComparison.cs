@@ -31,17 +31,11 @@ internal sealed class ValueComparison(Func<Type, TypeState> states, WrittenObjec
     public bool HasSkippedObjects { get; private set; }
 
     /// <summary>Returns the first difference, or null.</summary>
-    public Difference? Find(object? written, object? read, Type declared)
-    {
-        Difference? difference = Compare(written, read, declared);
-        while (difference is null && _deferred.TryDequeue(out (Pair Pair, Type Declared) next))
-            difference = Compare(next.Pair.Written, next.Pair.Read, next.Declared);
-        return difference;
-    }
+    public Difference? Find(object? written, object? read, Type declared) => Compare(written, read, declared) ?? CompareDeferred();
 
     /// <summary>Compares all objects that the serializer has reported with those of the copy.</summary>
     public Difference? FindInObjects(WrittenObject[] copies) =>
-        CompareAll(ValuesOf(objects), ValuesOf(copies), typeof(ValueType), isUnordered: true);
+        CompareAll(ValuesOf(objects), ValuesOf(copies), typeof(ValueType), isUnordered: true) ?? CompareDeferred();
 
     private static object[] ValuesOf(WrittenObject[] objects) => Array.ConvertAll(objects, static one => one.Value);
 
@@ -66,6 +60,14 @@ internal sealed class ValueComparison(Func<Type, TypeState> states, WrittenObjec
         {
             return failure.InnerException!.GetType();
         }
+    }
+
+    private Difference? CompareDeferred()
+    {
+        Difference? difference = null;
+        while (difference is null && _deferred.TryDequeue(out (Pair Pair, Type Declared) next))
+            difference = Compare(next.Pair.Written, next.Pair.Read, next.Declared);
+        return difference;
     }
 
     private Difference? Compare(object? written, object? read, Type declared)
