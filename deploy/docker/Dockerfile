@@ -22,6 +22,7 @@ COPY src/Grid.Security/Grid.Security.csproj src/Grid.Security/packages.lock.json
 COPY src/Grid.Consensus/Grid.Consensus.csproj src/Grid.Consensus/packages.lock.json src/Grid.Consensus/
 COPY src/Grid.Regions/Grid.Regions.csproj src/Grid.Regions/packages.lock.json src/Grid.Regions/
 COPY src/Grid.Silo/Grid.Silo.csproj src/Grid.Silo/packages.lock.json src/Grid.Silo/
+COPY src/Grid.Kubernetes/Grid.Kubernetes.csproj src/Grid.Kubernetes/packages.lock.json src/Grid.Kubernetes/
 COPY src/Grid.OrleansProviders/Grid.OrleansProviders.csproj src/Grid.OrleansProviders/packages.lock.json src/Grid.OrleansProviders/
 COPY src/Grid.WorkQueues/Grid.WorkQueues.csproj src/Grid.WorkQueues/packages.lock.json src/Grid.WorkQueues/
 COPY src/Grid.DurableStreams/Grid.DurableStreams.csproj src/Grid.DurableStreams/packages.lock.json src/Grid.DurableStreams/

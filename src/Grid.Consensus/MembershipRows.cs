@@ -1,14 +1,22 @@
+using System.Text.Json;
+
 namespace Grid.Consensus;
 
-/// <summary>The Orleans membership table as stored in one register. Readers ignore unknown fields.</summary>
+/// <summary>The Orleans membership table as stored in one value. Readers ignore unknown fields.</summary>
 internal sealed record MembershipRows
 {
     public int Version { get; init; }
 
     public IReadOnlyList<MembershipRow> Rows { get; init; } = [];
 
+    /// <summary>Parses a stored table. A table that was never written has no bytes.</summary>
+    public static MembershipRows Parse(ReadOnlyMemory<byte> data) =>
+        (data.IsEmpty ? null : JsonSerializer.Deserialize(data.Span, RegisterJson.Default.MembershipRows)) ?? new MembershipRows();
+
+    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, RegisterJson.Default.MembershipRows);
+
     /// <summary>Converts the rows to an Orleans table.</summary>
-    /// <param name="tag">The register's ETag.</param>
+    /// <param name="tag">The value's ETag.</param>
     /// <param name="signsOfLife">The latest heartbeat time of each silo, used if it is newer than the silo's row.</param>
     public MembershipTableData ToTable(string tag, IReadOnlyDictionary<string, long> signsOfLife) => new(
         [.. Rows.Select(row => Tuple.Create(row.ToEntry(signsOfLife.GetValueOrDefault(row.Silo)), tag))],

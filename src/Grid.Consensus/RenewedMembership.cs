@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Grid.Replication.Consensus;
 
 namespace Grid.Consensus;
@@ -35,7 +34,7 @@ internal static class RenewedMembership
             Version = (int)Math.Max(newest.Version, view.Version.Value) + VersionMargin,
             Rows = [.. rows.Values.Select(row => isLost(SiloAddress.FromParsableString(row.Silo)) ? ToDead(row) : row)],
         };
-        byte[] data = JsonSerializer.SerializeToUtf8Bytes(renewed, RegisterJson.Default.MembershipRows);
+        byte[] data = renewed.ToBytes();
         long version = stored.Max(static register => register.Value?.Version) ?? 0;
         registers.RemoveAll(stored.Contains);
         registers.Add(new Register(RegisterMembershipTable.Key, default, default, new RegisterValue(version + 1, Guid.NewGuid(), data)));

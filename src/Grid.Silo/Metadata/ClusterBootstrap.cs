@@ -63,7 +63,7 @@ internal sealed partial class ClusterBootstrap(
     public string? Dismissal { get; private set; }
 
     /// <summary>How long a claim must stay unchanged before bootstrap, in a store that can be emptied while silos run.</summary>
-    internal TimeSpan ClaimTime { get; set; } = 2 * ClusterWatch.Period;
+    internal TimeSpan ClaimTime { get; set; } = ClusterWatch.NoticeTime(services);
 
     /// <summary>
     /// How long a joining silo allows the others to restore lost metadata. They check their membership rows every few seconds and wait for

@@ -3,6 +3,7 @@ using Grid.Consensus;
 using Grid.Formats.Operations;
 using Grid.Node.Copies;
 using Grid.Node.Time;
+using Grid.Replication.Consensus;
 using Grid.Silo.Events;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
@@ -24,12 +25,11 @@ internal sealed partial class ClusterWatch(
     private const int QuietMs = 5000;
 
     /// <summary>
-    /// The poll interval for the embedded store, which loses data only when an operator renews it, and renewals are detected directly.
+    /// The poll interval for the embedded store and a <see cref="SharedStore"/>, which lose data only when an operator renews or empties them.
     /// </summary>
     private const int SeldomMs = 5000;
 
-    /// <summary>Bootstrap waits for two of these periods (<see cref="ClusterBootstrap.ClaimTime"/>).</summary>
-    internal static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     /// <summary>A pending format level that stays unchanged for this long was abandoned by its silo, and would prevent a rollback.</summary>
     private const int AbandonedMs = 10_000;
@@ -40,6 +40,7 @@ internal sealed partial class ClusterWatch(
     private readonly FailureReporter _failureReports = services.GetRequiredService<FailureReporter>();
     private readonly MembershipMemory _members = ActivatorUtilities.CreateInstance<MembershipMemory>(services);
     private readonly RegisterNode? _node = services.GetService<NextRecords>() is null ? services.GetService<RegisterNode>() : null;
+    private readonly bool _isShared = services.GetService<NextRecords>() is null && services.GetService<SharedStore>() is not null;
     private volatile string? _problem;
     private long _reportedAtMs = long.MinValue / 2;
     private long _polledAtMs = long.MinValue / 2;
@@ -51,8 +52,8 @@ internal sealed partial class ClusterWatch(
     /// <summary>The unrepaired problem with the cluster state, or null if there is none.</summary>
     public string? Problem => _problem;
 
-    /// <summary>Whether the store can lose single records unnoticed, as by eviction. The embedded store cannot.</summary>
-    public bool MayLoseRecords => _node is null;
+    /// <summary>Whether the store can lose single records unnoticed, as by eviction.</summary>
+    public bool MayLoseRecords => _node is null && !_isShared;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -62,6 +63,10 @@ internal sealed partial class ClusterWatch(
 
     /// <inheritdoc/>
     protected override TimeSpan PollPeriod => Period;
+
+    /// <summary>Returns the time in which running silos have noticed an emptied store, which is that of two polls.</summary>
+    public static TimeSpan NoticeTime(IServiceProvider services) =>
+        2 * (services.GetService<SharedStore>() is null ? Period : TimeSpan.FromMilliseconds(SeldomMs));
 
     /// <summary>Polls until the silo stops.</summary>
     public Task WatchAsync(CancellationToken stopping)
@@ -138,9 +143,10 @@ internal sealed partial class ClusterWatch(
 
     private bool IsDue(long nowMs)
     {
-        if (_node?.Set is not { } set)
+        VoterSet? set = _node?.Set;
+        if (set is null && !_isShared)
             return true;
-        if (set.Renewals != _renewals)
+        if (set is not null && set.Renewals != _renewals)
             (_renewals, _renewedAtMs) = (set.Renewals, nowMs);
         return nowMs - _polledAtMs >= SeldomMs || nowMs - Math.Max(_renewedAtMs, records.LostAtMs) <= QuietMs;
     }

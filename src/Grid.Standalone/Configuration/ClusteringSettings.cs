@@ -21,6 +21,9 @@ internal enum ClusteringProvider
     /// Selects <c>Redis</c> or <c>PostgreSql</c> based on <c>Clustering:ConnectionString</c>, or <c>Embedded</c> if that is empty.
     /// </summary>
     Auto,
+
+    /// <summary>Stores membership and shard records in ConfigMaps and Secrets of the pod's namespace, through the API server.</summary>
+    Kubernetes,
 }
 
 /// <summary>The store to which the cluster metadata will be migrated.</summary>
@@ -37,6 +40,9 @@ internal enum NextProvider
 
     /// <summary>See <see cref="ClusteringProvider.Embedded"/>.</summary>
     Embedded,
+
+    /// <summary>See <see cref="ClusteringProvider.Kubernetes"/>.</summary>
+    Kubernetes,
 }
 
 /// <summary>Settings for silo discovery and the metadata store (section <c>Clustering</c>).</summary>
@@ -80,6 +86,12 @@ internal sealed class ClusteringSettings
     /// </summary>
     [Setting(Secret = true)]
     public string ConnectionString { get; set; } = "";
+
+    /// <summary>
+    /// With <c>Kubernetes</c>, the prefix of the names of the ConfigMaps and Secrets. Each cluster in a namespace needs its own.
+    /// </summary>
+    [Setting]
+    public string KubernetesName { get; set; } = "grid";
 
     /// <summary>
     /// The provider to which <c>grid records move</c> migrates the membership and shard records of the running cluster. <c>Embedded</c>

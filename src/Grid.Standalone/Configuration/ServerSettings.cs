@@ -2,6 +2,7 @@ using System.Net;
 using Grid.Client;
 using Grid.Client.Hosting;
 using Grid.Client.Security;
+using Grid.Kubernetes;
 using Grid.Security;
 using Grid.Server.Stores;
 using Grid.Silo;
@@ -170,6 +171,8 @@ internal sealed class ServerSettings
 
         foreach (StoreChoice store in clustering.Stores)
             CheckConnection(errors, store);
+        if (clustering.Stores.Any(static store => store.Provider == ClusteringProvider.Kubernetes))
+            CheckKubernetesName(errors, clustering.KubernetesName);
         CheckNext(errors, clustering);
         CheckVoters(errors, clustering);
         if (clustering.Provider == ClusteringProvider.Development && joins)
@@ -312,6 +315,13 @@ internal sealed class ServerSettings
         if (clustering.Voters % 2 == 0)
             errors.Add($"Clustering:Voters is {clustering.Voters}; expected an odd number, because {clustering.Voters} voters tolerate no " +
                 $"more failures than {clustering.Voters - 1}.");
+    }
+
+    /// <summary>A method of its own, so that only a silo with this store loads its library.</summary>
+    private static void CheckKubernetesName(List<string> errors, string name)
+    {
+        if (ObjectNames.FindProblem(name) is { } problem)
+            errors.Add($"Clustering:KubernetesName {problem}.");
     }
 
     private static void CheckNext(List<string> errors, ClusteringSettings clustering)

@@ -106,6 +106,7 @@ internal sealed partial class ReadyReport(IHost host, ServerSettings settings, T
         {
             ClusteringProvider.Redis => $"Redis at {RedisStore.Servers(settings.Clustering.ConnectionString)}",
             ClusteringProvider.PostgreSql => $"PostgreSQL at {PostgreSqlStore.Server(settings.Clustering.ConnectionString)}",
+            ClusteringProvider.Kubernetes => $"Kubernetes, as {settings.Clustering.KubernetesName}.*",
             _ => null,
         },
         Folder = settings.Grid.UsesDataDirectory ? Path.GetFullPath(settings.Grid.DataDirectory) : null,

@@ -1,4 +1,5 @@
 using System.Reflection;
+using Grid.Kubernetes;
 using Grid.OrleansProviders;
 using Grid.Server.Configuration;
 using Grid.Server.Stores;
@@ -103,6 +104,9 @@ internal static class SiloHost
             case ClusteringProvider.PostgreSql:
                 UsePostgreSql(silo, store.Connection, storage);
                 break;
+            case ClusteringProvider.Kubernetes:
+                UseKubernetes(silo, settings.Clustering.KubernetesName, storage);
+                break;
             case ClusteringProvider.Embedded:
                 silo.Configure<EmbeddedClusteringOptions>(settings.Host.ApplyTo);
                 silo.Configure<EmbeddedClusteringOptions>(options => options.Voters = settings.Clustering.Voters);
@@ -114,6 +118,9 @@ internal static class SiloHost
                 break;
         }
     }
+
+    /// <summary>A method of its own, so that only a silo with this store loads the Kubernetes client.</summary>
+    private static void UseKubernetes(ISiloBuilder silo, string name, string storage) => KubernetesStore.AddTo(silo.Services, name, storage);
 
     private static void UseRedis(ISiloBuilder silo, string connection, string storage)
     {

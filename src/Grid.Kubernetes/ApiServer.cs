@@ -1,0 +1,159 @@
+using System.Net;
+using System.Text.Json;
+using Grid.Silo.Metadata;
+using k8s;
+using k8s.Autorest;
+using k8s.Models;
+
+namespace Grid.Kubernetes;
+
+/// <summary>The contents of a ConfigMap or a Secret.</summary>
+/// <param name="Data">The binary values by key.</param>
+/// <param name="ResourceVersion">The API server's version of the object.</param>
+internal sealed record ApiObject(Dictionary<string, byte[]> Data, string ResourceVersion);
+
+/// <summary>Reads and writes the ConfigMaps and Secrets of one namespace.</summary>
+/// <remarks>
+/// Thread-safe. A call throws <see cref="UnauthorizedAccessException"/> if the role lacks a permission, and otherwise
+/// <see cref="IOException"/> or <see cref="TimeoutException"/>. After those two, a write may still be applied. The exceptions of the client
+/// library never leave this class, because they contain the request, which can be a Secret.
+/// </remarks>
+internal sealed class ApiServer : IDisposable
+{
+    /// <summary>The label of every object, whose value is the name of its store.</summary>
+    public const string Label = "grid.metadata";
+
+    /// <summary>All requests share one connection, so a silent one must be replaced before they have timed out many times.</summary>
+    private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(4);
+
+    private readonly RetryAfterHandler _retries;
+    private readonly k8s.Kubernetes _client;
+    private readonly string _namespace;
+
+    public ApiServer(KubernetesClientConfiguration configuration, TimeProvider time)
+    {
+        configuration.HttpClientTimeout = StoreAttempt.TimeMax;
+        configuration.FirstMessageHandlerSetup += static sockets =>
+        {
+            sockets.ConnectTimeout = ConnectionTimeout;
+            sockets.KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always;
+            sockets.KeepAlivePingDelay = 2 * ConnectionTimeout;
+            sockets.KeepAlivePingTimeout = ConnectionTimeout;
+        };
+        _namespace = configuration.Namespace;
+        _retries = new RetryAfterHandler(time);
+        _client = new k8s.Kubernetes(configuration, _retries);
+    }
+
+    /// <summary>Connects with the pod's service account. The client library reads the rotated token every minute.</summary>
+    /// <remarks>A kubeconfig file is never used: a silo on a developer's machine would join the cluster of its current context.</remarks>
+    /// <exception cref="OrleansConfigurationException">The process has no service account.</exception>
+    public static ApiServer OfPod(TimeProvider time) => KubernetesClientConfiguration.IsInCluster()
+        ? new ApiServer(KubernetesClientConfiguration.InClusterConfig(), time)
+        : throw new OrleansConfigurationException(
+            "The cluster metadata is in Kubernetes, but this process has no service account token. Run it in a pod with " +
+            "automountServiceAccountToken set to true, or use another metadata store outside Kubernetes.");
+
+    /// <summary>Returns the latest version of an object, or null if it doesn't exist.</summary>
+    public Task<ApiObject?> ReadAsync(ObjectName name, CancellationToken cancellation) =>
+        CallAsync("get", name, [HttpStatusCode.NotFound], () => name.IsSecret
+            ? FromAsync(_client.CoreV1.ReadNamespacedSecretAsync(name.Name, _namespace, cancellationToken: cancellation))
+            : FromAsync(_client.CoreV1.ReadNamespacedConfigMapAsync(name.Name, _namespace, cancellationToken: cancellation)),
+            cancellation);
+
+    /// <summary>Creates an object. Returns null if it exists.</summary>
+    public Task<ApiObject?> CreateAsync(ObjectName name, Dictionary<string, byte[]> data, CancellationToken cancellation)
+    {
+        V1ObjectMeta metadata = new() { Name = name.Name, Labels = new Dictionary<string, string> { [Label] = name.Store } };
+        return CallAsync("create", name, [HttpStatusCode.Conflict], () => name.IsSecret
+            ? FromAsync(_client.CoreV1.CreateNamespacedSecretAsync(
+                new V1Secret { Metadata = metadata, Data = data }, _namespace, cancellationToken: cancellation))
+            : FromAsync(_client.CoreV1.CreateNamespacedConfigMapAsync(
+                new V1ConfigMap { Metadata = metadata, BinaryData = data }, _namespace, cancellationToken: cancellation)),
+            cancellation);
+    }
+
+    /// <summary>Changes some values of an object, and keeps the rest of it, such as the annotations of other tools.</summary>
+    /// <param name="name">The object.</param>
+    /// <param name="changes">The new values. Null removes a key.</param>
+    /// <param name="resourceVersion">The version that the object must have, or null for any.</param>
+    /// <param name="cancellation">Cancels the call.</param>
+    /// <returns>Null if the object has another version, or doesn't exist.</returns>
+    public Task<ApiObject?> PatchAsync(
+        ObjectName name, Dictionary<string, byte[]?> changes, string? resourceVersion, CancellationToken cancellation)
+    {
+        Dictionary<string, object> body = new() { [name.IsSecret ? "data" : "binaryData"] = changes };
+        if (resourceVersion is not null)
+            body["metadata"] = new { resourceVersion };
+        V1Patch patch = new(JsonSerializer.Serialize(body), V1Patch.PatchType.MergePatch);
+        return CallAsync("patch", name, [HttpStatusCode.Conflict, HttpStatusCode.NotFound], () => name.IsSecret
+            ? FromAsync(_client.CoreV1.PatchNamespacedSecretAsync(patch, name.Name, _namespace, cancellationToken: cancellation))
+            : FromAsync(_client.CoreV1.PatchNamespacedConfigMapAsync(patch, name.Name, _namespace, cancellationToken: cancellation)),
+            cancellation);
+    }
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _retries.Dispose();
+    }
+
+    private static async Task<ApiObject> FromAsync(Task<V1Secret> call)
+    {
+        V1Secret secret = await call.ConfigureAwait(false);
+        return new ApiObject(secret.Data?.ToDictionary() ?? [], secret.ResourceVersion());
+    }
+
+    private static async Task<ApiObject> FromAsync(Task<V1ConfigMap> call)
+    {
+        V1ConfigMap map = await call.ConfigureAwait(false);
+        return new ApiObject(map.BinaryData?.ToDictionary() ?? [], map.ResourceVersion());
+    }
+
+    /// <summary>Returns the API server's explanation of an error. A proxy's error page has none.</summary>
+    private static string Explain(HttpResponseMessageWrapper response)
+    {
+        string status = $"{(int)response.StatusCode} {response.StatusCode}";
+        try
+        {
+            return KubernetesJson.Deserialize<V1Status>(response.Content)?.Message is { } message ? $"{status}, {message}" : status;
+        }
+        catch (JsonException)
+        {
+            return status;
+        }
+    }
+
+    /// <summary>Makes a call, and returns null if its status is one of <paramref name="expected"/>.</summary>
+    private async Task<ApiObject?> CallAsync(
+        string verb, ObjectName name, HttpStatusCode[] expected, Func<Task<ApiObject>> call, CancellationToken cancellation)
+    {
+        try
+        {
+            return await call().ConfigureAwait(false);
+        }
+        catch (HttpOperationException failure) when (expected.Contains(failure.Response.StatusCode))
+        {
+            return null;
+        }
+        catch (HttpOperationException failure) when (failure.Response.StatusCode == HttpStatusCode.Forbidden)
+        {
+            throw new UnauthorizedAccessException(
+                $"{Describe(Explain(failure.Response))}. Check the Role of the pod's service account, and the namespace's quota.");
+        }
+        catch (HttpOperationException failure)
+        {
+            throw new IOException(Describe(Explain(failure.Response)));
+        }
+        catch (HttpRequestException failure)
+        {
+            throw new IOException(Describe(failure.GetBaseException().Message));
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw new TimeoutException(Describe(_retries.IsThrottled ? "the API server is throttling requests" : "the request timed out"));
+        }
+
+        string Describe(string reason) => $"Failed to {verb} the {name} in the Kubernetes namespace {_namespace}: {reason}";
+    }
+}
