@@ -21,6 +21,10 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public ClusterState State => _context!.State;
 
+    public PodNetwork Network => _context!.Network;
+
+    public CoreDns Dns { get; } = new();
+
     /// <summary>The nodes, ordered by name.</summary>
     public IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.OrderBy(static node => node.Name, StringComparer.Ordinal)];
 
@@ -32,7 +36,8 @@ internal sealed class TestCluster : IAsyncDisposable
         ServiceProxy proxy = new(State, _tasks);
         _tasks.Repeat(SyncPeriod, _ => provisioner.SyncAsync());
         _tasks.Repeat(SyncPeriod, _ => proxy.SyncAsync());
-        _tasks.Start(new ClusterDns(State).RunAsync);
+        _tasks.Repeat(SyncPeriod, _ => _context.Tokens.SyncAsync());
+        Dns.Start();
         _tasks.Start(new KubeletServer(_context, _controlPlane.ServingCertificate).RunAsync);
         foreach (string zone in new[] { "zone-a", "zone-b", "zone-c" })
             await AddNodeAsync(zone);
@@ -43,6 +48,7 @@ internal sealed class TestCluster : IAsyncDisposable
         foreach (TestNode node in _nodes.Values)
             await node.DisposeAsync();
         await _tasks.DisposeAsync();
+        await Dns.DisposeAsync();
         await _controlPlane.DisposeAsync();
     }
 

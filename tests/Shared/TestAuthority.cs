@@ -51,14 +51,17 @@ internal sealed class TestAuthority
     /// <param name="days">The remaining validity in days. The certificate is backdated by ten days.</param>
     /// <param name="isSilo">False for a client-only certificate.</param>
     /// <param name="file">The file name, or null to use the subject name.</param>
+    /// <param name="address">An address of the subject besides the loopback address, or null.</param>
     /// <returns>The path of the file.</returns>
-    public string Issue(string name, int days = 100, bool isSilo = true, string? file = null)
+    public string Issue(string name, int days = 100, bool isSilo = true, string? file = null, IPAddress? address = null)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         CertificateRequest request = new($"CN={name}", key, HashAlgorithmName.SHA256);
         SubjectAlternativeNameBuilder names = new();
         names.AddDnsName(name);
         names.AddIpAddress(IPAddress.Loopback);
+        if (address is not null)
+            names.AddIpAddress(address);
         request.CertificateExtensions.Add(names.Build());
         OidCollection uses = new() { new Oid(ForClients) };
         if (isSilo)

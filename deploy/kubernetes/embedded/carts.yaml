@@ -1,5 +1,39 @@
-# An application with an embedded Grid cache (tests/samples/Grid.Carts), without volumes or an external store.
-# See src/docs/guides/existing-application.md.
+# An application with an embedded Grid cache (tests/samples/Grid.Carts), without volumes. The API server keeps its metadata.
+# See src/docs/operating/kubernetes-metadata.md.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: carts
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: carts
+rules:
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, create, patch]
+  # Kubernetes can't restrict 'create' to names.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [carts.users.0, carts.keyspaces.0]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: carts
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: carts
+subjects:
+  - kind: ServiceAccount
+    name: carts
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -21,7 +55,7 @@ spec:
         app.kubernetes.io/name: carts
     spec:
       terminationGracePeriodSeconds: 30
-      automountServiceAccountToken: false
+      serviceAccountName: carts
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
@@ -59,16 +93,16 @@ spec:
               value: "8080"
             - name: Logging__LogLevel__Microsoft
               value: Warning
+            - name: Logging__LogLevel__Orleans
+              value: Warning
             # Open requests end before the grace period does, so that the silo can record its exit.
             - name: DOTNET_SHUTDOWNTIMEOUTSECONDS
               value: "22"
-            - name: ConnectionStrings__grid
-              value: carts-silos:11111
+            # The example passes this to UseKubernetesMetadata().
+            - name: Carts__KubernetesName
+              value: carts
             - name: Grid__Profile
               value: Cache
-            # More than half of the first pods, so that two groups of them can't both accept data.
-            - name: Grid__BootstrapSilos
-              value: "2"
             # A shard whose copies have all vanished with their machines restarts empty.
             - name: Grid__RecoverUnattended
               value: "true"
@@ -131,20 +165,6 @@ spec:
       port: 80
       targetPort: http
 ---
-# The silos find each other by this name before they are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  name: carts-silos
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/name: carts
-  ports:
-    - name: silo
-      port: 11111
----
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
@@ -154,7 +174,7 @@ spec:
     apiVersion: apps/v1
     kind: Deployment
     name: carts
-  # With two pods, the crash of one can interrupt the cache until its successor has started.
+  # Any number works. With fewer than three pods, a shard has no second copy while one of them is down.
   minReplicas: 3
   maxReplicas: 6
   metrics:

@@ -8,6 +8,8 @@ internal sealed record AgentContext(ApiClient Api, ClusterState State, EventLog 
 {
     public PodNetwork Network { get; } = new();
 
+    public AccountTokens Tokens { get; } = new(Api, State);
+
     /// <summary>The latest container of each pod, by namespace and name. It remains after it exits, for its log.</summary>
     public ConcurrentDictionary<(string Namespace, string Pod), Container> Containers { get; } = [];
 }

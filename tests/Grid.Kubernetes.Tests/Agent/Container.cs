@@ -57,7 +57,7 @@ internal sealed class Container
     /// <summary>Completes with the exit code.</summary>
     public Task<int> Exit { get; }
 
-    /// <summary>Whether a test killed the process, so that its exit is not a problem.</summary>
+    /// <summary>Whether a test killed the process or cut it off, so that its exit is not a problem.</summary>
     public bool IsCrashed { get; private set; }
 
     private V1Container Spec => _pod.Spec.Containers[0];
@@ -83,6 +83,9 @@ internal sealed class Container
         IsCrashed = true;
         Signal(ProcessSignal.Kill);
     }
+
+    /// <summary>Allows the process to exit with an error, as a silo does when the others have declared it dead.</summary>
+    public void AllowExit() => IsCrashed = true;
 
     /// <summary>Describes a process that runs in this container, for <c>kubectl exec</c>.</summary>
     public ProcessStartInfo Exec(string[] command) =>

@@ -18,6 +18,8 @@ internal static partial class ContainerEnvironment
             ["HOME"] = "/home/app",
             ["DOTNET_ROOT"] = Container.DotnetRoot,
             ["DOTNET_RUNNING_IN_CONTAINER"] = "true",
+            ["KUBERNETES_SERVICE_HOST"] = $"{ControlPlaneProcesses.ServiceEndpoint.Address}",
+            ["KUBERNETES_SERVICE_PORT"] = $"{ControlPlaneProcesses.ServiceEndpoint.Port}",
         };
 
         // A cgroup would change the machine. This setting makes the runtime size its heap as it does under the same limit.

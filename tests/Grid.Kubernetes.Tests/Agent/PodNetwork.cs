@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Net;
+using Grid.Testing;
 
 namespace Grid.Kubernetes.Tests.Agent;
 
@@ -10,6 +12,9 @@ internal sealed record PodLink(IPAddress Address, string NamespaceFile, string N
 {
     /// <summary>Removes the link. Packets to the pod are then dropped, and its peers receive no reset.</summary>
     public Task RemoveAsync() => Command.RunAsync("ip", "link", "delete", Name);
+
+    /// <summary>Applies nftables rules in the pod's namespace.</summary>
+    public Task FilterAsync(string rules) => Command.RunAsync("nsenter", $"--net={NamespaceFile}", "nft", rules);
 }
 
 /// <summary>Connects pods to the bridge that <c>sandbox.sh</c> creates. No address is used twice.</summary>
@@ -25,7 +30,14 @@ internal sealed class PodNetwork
         nsenter --net="$1" sh -ec "ip address add $3/16 dev eth0; ip link set eth0 up; ip route add default via $4"
         """;
 
+    private readonly ConcurrentDictionary<PodLink, Sidecar?> _links = [];
     private int _count;
+
+    /// <summary>Whether new pods send all of their connections through a proxy, as in a service mesh.</summary>
+    public bool AddsSidecars { get; set; }
+
+    /// <summary>Returns the link of a pod's address.</summary>
+    public PodLink LinkOf(string address) => _links.Keys.Single(link => $"{link.Address}" == address);
 
     public async Task<PodLink> ConnectAsync()
     {
@@ -33,6 +45,24 @@ internal sealed class PodNetwork
         IPAddress address = new([10, 244, (byte)(1 + (number / 250)), (byte)(1 + (number % 250))]);
         PodLink link = new(address, Path.Combine(Sandbox.Work("networks"), $"{number}"), $"pod{number}");
         await Command.RunAsync("sh", "-ec", Script, "sh", link.NamespaceFile, link.Name, $"{address}", $"{BridgeAddress}");
+        _links[link] = null;
+        if (AddsSidecars)
+        {
+            await link.FilterAsync(Sidecar.RulesFor(address));
+            _links[link] = await Sidecar.StartAsync(link.NamespaceFile);
+        }
+
         return link;
+    }
+
+    /// <summary>Stops the sidecars, and adds no more.</summary>
+    public async Task RemoveSidecarsAsync()
+    {
+        AddsSidecars = false;
+        foreach ((PodLink link, Sidecar? sidecar) in _links)
+        {
+            _links[link] = null;
+            await (sidecar?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
     }
 }

@@ -6,7 +6,7 @@ using k8s.Models;
 namespace Grid.Kubernetes.Tests.Agent;
 
 /// <summary>The folders behind a pod's volumes.</summary>
-internal sealed partial class PodVolumes(V1Pod pod, ClusterState state)
+internal sealed partial class PodVolumes(V1Pod pod, ClusterState state, AccountTokens tokens)
 {
     private readonly Dictionary<string, string> _versions = [];
 
@@ -15,7 +15,7 @@ internal sealed partial class PodVolumes(V1Pod pod, ClusterState state)
         ? FindVolume(claim)!.Spec.Local.Path
         : Sandbox.Work("pods", pod.Uid(), "volumes", name);
 
-    /// <summary>Updates the files of ConfigMaps and secrets.</summary>
+    /// <summary>Updates the files of ConfigMaps, secrets and service accounts.</summary>
     /// <returns>The name of a volume whose source does not exist, or null.</returns>
     public string? Sync() => (pod.Spec.Volumes ?? []).Where(volume => !TrySync(volume)).ToArray().FirstOrDefault()?.Name;
 
@@ -52,6 +52,12 @@ internal sealed partial class PodVolumes(V1Pod pod, ClusterState state)
                 if (state.Secrets.Find(pod.Namespace(), source.SecretName) is not { } secret)
                     return source.Optional == true;
                 Write(volume.Name, secret.ResourceVersion(), secret.Data.Select(static file => (file.Key, file.Value)));
+                return true;
+            case { Projected.Sources: [{ ServiceAccountToken: not null }, { ConfigMap: { } authority }, { DownwardAPI: not null }] }:
+                if (tokens.Find(pod) is not { } token || state.ConfigMaps.Find(pod.Namespace(), authority.Name) is not { } root)
+                    return false;
+                (string Name, string Text)[] files = [("token", token.Text), ("ca.crt", root.Data["ca.crt"]), ("namespace", pod.Namespace())];
+                Write(volume.Name, $"{token.IssuedAt}", files.Select(static file => (file.Name, Encoding.UTF8.GetBytes(file.Text))));
                 return true;
             default:
                 throw new NotSupportedException($"The agent does not support the volume '{volume.Name}' of pod {pod.Name()}.");

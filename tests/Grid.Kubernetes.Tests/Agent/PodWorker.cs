@@ -15,7 +15,7 @@ internal sealed class PodWorker(V1Pod pod, AgentContext context)
     /// <summary>The time that a container gets after SIGTERM even if its grace period is over.</summary>
     private static readonly TimeSpan MinGracePeriod = TimeSpan.FromSeconds(2);
 
-    private readonly PodVolumes _volumes = new(pod, context.State);
+    private readonly PodVolumes _volumes = new(pod, context.State, context.Tokens);
     private readonly PodStatusWriter _status = new(pod, context);
     private readonly string _name = $"{pod.Namespace()}/{pod.Name()}";
     private Container? _container;

@@ -20,7 +20,7 @@ internal sealed class ServiceProxy(ClusterState state, BackgroundTasks tasks)
 
     private IEnumerable<(IPEndPoint Address, V1Service Service, string? Name)> Ports() =>
         from service in state.Services.All
-        where service.Spec.ClusterIP != "None" && service.Spec.Selector is not null
+        where service.Spec.ClusterIP != "None"
         from port in service.Spec.Ports
         select (new IPEndPoint(IPAddress.Parse(service.Spec.ClusterIP), port.Port), service, port.Name);
 
@@ -44,6 +44,8 @@ internal sealed class ServiceProxy(ClusterState state, BackgroundTasks tasks)
             from target in ready.Slice.Ports
             where target.Name == (port.Name ?? "")
             select new IPEndPoint(IPAddress.Parse(ready.Endpoint.Addresses[0]), target.Port!.Value);
+        if (address.Equals(ControlPlaneProcesses.ServiceEndpoint))
+            targets = [ControlPlaneProcesses.ServerEndpoint];
         using TcpClient incoming = client, outgoing = new() { NoDelay = true };
         incoming.NoDelay = true;
         if (targets.Shuffle().FirstOrDefault() is not { } chosen)

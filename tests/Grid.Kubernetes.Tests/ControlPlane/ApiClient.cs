@@ -48,6 +48,19 @@ internal sealed class ApiClient : IDisposable
     public Task<bool> DeleteAsync(string path, string uid) => SendAsync(
         HttpMethod.Delete, path, new V1DeleteOptions { GracePeriodSeconds = 0, Preconditions = new() { Uid = uid } }, "application/json");
 
+    /// <summary>Returns a new token of a pod's service account, which ends with the pod. Returns null if either is gone.</summary>
+    public async Task<string?> CreateTokenAsync(V1Pod pod)
+    {
+        V1BoundObjectReference owner = new() { ApiVersion = "v1", Kind = "Pod", Name = pod.Name(), Uid = pod.Uid() };
+        string request = KubernetesJson.Serialize(new { spec = new { boundObjectRef = owner } });
+        using StringContent body = new(request, Encoding.UTF8, "application/json");
+        using HttpResponseMessage response =
+            await _http.PostAsync($"/api/v1/namespaces/{pod.Namespace()}/serviceaccounts/{pod.Spec.ServiceAccountName}/token", body);
+        return response.IsSuccessStatusCode
+            ? KubernetesJson.Deserialize<Authenticationv1TokenRequest>(await response.Content.ReadAsStringAsync()).Status.Token
+            : null;
+    }
+
     /// <summary>Returns the objects of a collection, and then every change to them.</summary>
     public async IAsyncEnumerable<(bool IsDeleted, T Resource)> WatchAsync<T>(
         string collection, [EnumeratorCancellation] CancellationToken stop)

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using Grid.Harness.Processes;
 using Grid.Testing;
@@ -7,6 +8,12 @@ namespace Grid.Kubernetes.Tests.ControlPlane;
 /// <summary>Runs etcd, the API server, the controller manager and the scheduler on the sandbox's loopback interface.</summary>
 internal sealed class ControlPlaneProcesses : IAsyncDisposable
 {
+    /// <summary>The address of the service <c>kubernetes</c>, at which pods reach the API server.</summary>
+    public static readonly IPEndPoint ServiceEndpoint = IPEndPoint.Parse("10.96.0.1:443");
+
+    /// <summary>The address at which the API server listens.</summary>
+    public static readonly IPEndPoint ServerEndpoint = IPEndPoint.Parse("127.0.0.1:6443");
+
     private const string Etcd = "http://127.0.0.1:2379";
     private const string Server = "https://127.0.0.1:6443";
 
@@ -18,7 +25,7 @@ internal sealed class ControlPlaneProcesses : IAsyncDisposable
     public ControlPlaneProcesses()
     {
         _authority = new TestAuthority(_folder);
-        ServingCertificate = _authority.Issue("localhost");
+        ServingCertificate = _authority.Issue("localhost", address: ServiceEndpoint.Address);
         Api = new ApiClient(new Uri(Server), _authority.Root, _token);
     }
 

@@ -1,73 +1,58 @@
 using System.Net;
-using Grid.Kubernetes.Tests.ControlPlane;
-using k8s.Models;
 using Xunit;
 
 namespace Grid.Kubernetes.Tests.Scenarios;
 
-/// <summary>Scenarios for the example application, which embeds a cache and runs as a Deployment.</summary>
-public sealed class EmbeddedApplicationTests(Installation installation) : Scenario(installation)
+/// <summary>Planned operations on the example application.</summary>
+public sealed class EmbeddedApplicationTests(Installation installation) : CartsScenario(installation)
 {
-    private const string Kubectl = $"kubectl -n {Namespace}";
-
-    /// <summary>Each request has a connection of its own, so that the service chooses a ready pod for it.</summary>
-    private static readonly HttpClient Http = new(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.Zero })
+    [Fact]
+    public async Task Bootstrap_restart_evict_and_return_from_zero_with_one_pod()
     {
-        BaseAddress = new Uri($"http://carts.{Namespace}/carts/"),
-    };
+        await DeployAsync();
+        using HttpResponseMessage stream =
+            await Http.GetAsync($"http://carts.{Namespace}/events", HttpCompletionOption.ResponseHeadersRead, Token);
+        await WhileWritingAsync(async () =>
+        {
+            await RolloutAsync($"{Kubectl} rollout restart deployment/carts");
+            string node = Pods[0].Spec.NodeName;
+            await Shell.RunAsync($"kubectl drain {node} --timeout 4m", $"kubectl uncordon {node}");
+            await WaitForPodsAsync(3);
+        });
 
-    private static CancellationToken Token => TestContext.Current.CancellationToken;
-
-    private V1Pod[] Pods => [.. Cluster.State.Pods.In(Namespace)];
+        (await Http.PutAsync($"{Service}/carts/old/product", null, Token)).EnsureSuccessStatusCode().Dispose();
+        await Shell.RunAsync($"{Kubectl} delete hpa carts", $"{Kubectl} scale deployment/carts --replicas 0");
+        await WaitForPodsAsync(0);
+        await Shell.RunAsync($"{Kubectl} scale deployment/carts --replicas 1");
+        await WaitForPodsAsync(1);
+        using HttpResponseMessage read = await Http.GetAsync($"{Service}/carts/old", Token);
+        Assert.Equal(HttpStatusCode.NotFound, read.StatusCode);
+        await WhileWritingAsync(() => RolloutAsync($"{Kubectl} rollout restart deployment/carts"));
+    }
 
     [Fact]
-    public async Task Bootstrap_restart_evict_and_return_from_zero()
+    public async Task Move_the_metadata_to_the_pods_and_back()
     {
-        await Installation.ResetAsync();
-        await Shell.RunAsync(
-            $"kubectl create namespace {Namespace}",
-            $"kubectl label namespace {Namespace} pod-security.kubernetes.io/enforce=restricted",
-            $"{Kubectl} apply -f deploy/kubernetes/embedded/carts.yaml");
-        await WaitForPodsAsync(3);
-
-        using HttpResponseMessage stream = await Http.GetAsync("/events", HttpCompletionOption.ResponseHeadersRead, Token);
-        Task operations = RestartAndEvictAsync();
-        int written = 0;
-        while (!operations.IsCompleted)
+        await DeployAsync(() =>
         {
-            await WriteAsync(written++);
-            await Task.Delay(TimeSpan.FromMilliseconds(50), Token);
-        }
+            // Four rollouts would otherwise take seven minutes.
+            Shell.Edit(Manifest, "minReadySeconds: 30", "minReadySeconds: 1");
+            return Shell.RunAsync(
+                $"{Kubectl} create service clusterip carts-silos --clusterip None --tcp 11111",
+                $"{Kubectl} set selector service/carts-silos app.kubernetes.io/name=carts",
+                $"{Kubectl} patch service/carts-silos -p '{{\"spec\": {{\"publishNotReadyAddresses\": true}}}}'");
+        });
+        await WhileWritingAsync(async () =>
+        {
+            await SetAsync("ConnectionStrings__grid=carts-silos:11111 Carts__MetadataMove=ToEmbedded");
+            await MoveAsync();
+            await SetAsync("Carts__MetadataMove=FromEmbedded");
+            await MoveAsync();
+            await SetAsync("Carts__MetadataMove- ConnectionStrings__grid-");
+        });
 
-        await operations;
-        for (int cart = 0; cart < written; cart++)
-            Assert.Equal($"product-{cart}", await Http.GetStringAsync($"{cart}", Token));
+        Task SetAsync(string variables) => RolloutAsync($"{Kubectl} set env deployment/carts {variables}");
 
-        await Shell.RunAsync($"{Kubectl} scale deployment/carts --replicas 0");
-        await WaitForPodsAsync(0);
-        await Shell.RunAsync($"{Kubectl} scale deployment/carts --replicas 3");
-        await WaitForPodsAsync(3);
-        using HttpResponseMessage read = await Http.GetAsync("0", Token);
-        Assert.Equal(HttpStatusCode.NotFound, read.StatusCode);
-        await WriteAsync(0);
+        Task MoveAsync() => Shell.RunAsync($"grid records move --gateway {Pods[0].Status.PodIP}:30000");
     }
-
-    private static async Task WriteAsync(int cart)
-    {
-        using HttpResponseMessage response = await Http.PutAsync($"{cart}/product-{cart}", null, Token);
-        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
-    }
-
-    private async Task RestartAndEvictAsync()
-    {
-        await Shell.RunAsync($"{Kubectl} rollout restart deployment/carts", $"{Kubectl} rollout status deployment/carts --timeout 4m");
-        await WaitForPodsAsync(3);
-        string node = Pods[0].Spec.NodeName;
-        await Shell.RunAsync($"kubectl drain {node} --timeout 4m", $"kubectl uncordon {node}");
-        await WaitForPodsAsync(3);
-    }
-
-    private Task WaitForPodsAsync(int count) => Wait.UntilAsync(
-        $"{count} pods are ready",
-        () => Pods is var pods && pods.Length == count && pods.All(static pod => pod.IsReady() && !pod.IsTerminating()));
 }

@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 #if GRID
 using Grid.Client;
+using Grid.Kubernetes;
 using Grid.Silo;
+using Orleans.Configuration;
 #endif
 using StackExchange.Redis;
 
@@ -18,6 +20,12 @@ builder.UseOrleans(silo =>
 #endif
     }
 #if GRID
+    else if (builder.Configuration["Carts:KubernetesName"] is { } name)
+    {
+        silo.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "grid");
+        silo.UseKubernetesMetadata(name, builder.Configuration.GetValue<MetadataMove>("Carts:MetadataMove"));
+    }
+
     silo.AddGrid(grid => grid.ShardCount = 12);
     silo.Services.AddHealthChecks().AddGrid(tags: ["ready"]).AddGridLiveness(tags: ["live"]);
 #endif
@@ -40,6 +48,13 @@ app.MapGet("/carts/{id}", async (string id) =>
 IKeyspace<string, bool> checkouts = app.Services.GetRequiredService<IGrid>().GetKeyspace<string, bool>("checkouts");
 app.MapPut("/checkouts/{id}", async (string id) =>
     (await checkouts.SetAsync(id, true, SetOptions.IfAbsent)).Applied ? Results.Ok() : Results.Conflict());
+
+// One request at a time can pay for a cart. The payment provider rejects a token that is lower than one that it has seen.
+app.MapPost("/payments/{id}", async (string id, IGrid grid, CancellationToken aborted) =>
+{
+    await using HeldLock? held = await grid.GetLock($"payment-{id}", TimeSpan.FromSeconds(2)).TryAcquireAsync(TimeSpan.Zero, aborted);
+    return held is null ? Results.Conflict() : Results.Ok(held.Token);
+});
 #endif
 await app.RunAsync();
 

@@ -4,9 +4,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Orleans.Configuration;
 
-namespace Grid.Cluster.Tests.Embedding.Pods;
+namespace Grid.Testing;
 
 /// <summary>The proxy of a service mesh. It accepts every outgoing connection of its pod, and only then tries the destination.</summary>
 /// <remarks>It runs in the test's process, with sockets in the pod's network namespace.</remarks>
@@ -39,23 +38,31 @@ internal sealed partial class Sidecar : IAsyncDisposable
         _accepting = AcceptAsync(listener);
     }
 
-    /// <param name="namespaceName">The pod's name for <c>ip netns</c>.</param>
-    /// <param name="firewall">The pod's firewall.</param>
-    public static async Task<Sidecar> StartAsync(string namespaceName, PodFirewall firewall)
+    /// <summary>Returns the nftables rules that redirect the connections of a pod to its sidecar.</summary>
+    public static string RulesFor(IPAddress pod) => $$"""
+        table ip mesh {
+            chain outgoing {
+                type nat hook output priority -100
+                meta mark {{Mark}} return
+                ip daddr != { {{IPAddress.Loopback}}, {{pod}} } ip protocol tcp redirect to :{{Port}}
+            }
+        }
+        """;
+
+    /// <summary>Starts the sidecar in the network namespace of a file.</summary>
+    public static async Task<Sidecar> StartAsync(string namespaceFile)
     {
-        await firewall.RedirectAsync(Port, Mark);
-        string namespaceFile = $"/run/netns/{namespaceName}";
         Socket listener = await CreateSocketAsync(namespaceFile);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, Port));
         listener.Listen();
         return new Sidecar(namespaceFile, listener);
     }
 
-    /// <summary>Connects to an address as the pod would, and fails the test unless the connection is accepted.</summary>
-    public async Task AssertAcceptsAsync(IPAddress destination)
+    /// <summary>Connects to an address as the pod would, and completes when the connection is accepted.</summary>
+    public async Task ConnectAsync(IPEndPoint destination)
     {
         using Socket socket = await CreateSocketAsync(_namespaceFile);
-        await Until.OverAsync("the sidecar accepts a connection", socket.ConnectAsync(destination, EndpointOptions.DEFAULT_SILO_PORT));
+        await socket.ConnectAsync(destination);
     }
 
     public async ValueTask DisposeAsync()
