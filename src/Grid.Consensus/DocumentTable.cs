@@ -86,7 +86,7 @@ internal abstract class DocumentTable : IMembershipTable
     /// <summary>Changes the rows if the table is still the one that <paramref name="next"/> was derived from.</summary>
     protected abstract Task<bool> ChangeAsync(TableVersion next, RowChange change, CancellationToken cancellation);
 
-    /// <summary>Returns the time of a row's last change as Orleans computes it. For a dead silo, this is the last vote against it.</summary>
+    /// <summary>Returns the time of a row's last change as Orleans computes it. For a dead silo, that is its last vote.</summary>
     private static DateTime LastUpdate(MembershipEntry entry) =>
         (entry.SuspectTimes ?? []).Select(static vote => vote.Item2).Append(entry.StartTime).Append(entry.IAmAliveTime).Max();
 

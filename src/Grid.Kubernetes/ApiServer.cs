@@ -35,6 +35,11 @@ internal sealed class ApiServer : IDisposable
         configuration.HttpClientTimeout = StoreAttempt.TimeMax;
         configuration.FirstMessageHandlerSetup += static sockets =>
         {
+            // .NET ignores the address ranges in NO_PROXY, by which clusters exempt their services.
+            sockets.UseProxy = false;
+
+            // An application that traces its HTTP calls would otherwise record every poll.
+            sockets.ActivityHeadersPropagator = null;
             sockets.ConnectTimeout = ConnectionTimeout;
             sockets.KeepAlivePingPolicy = HttpKeepAlivePingPolicy.Always;
             sockets.KeepAlivePingDelay = 2 * ConnectionTimeout;
@@ -48,11 +53,12 @@ internal sealed class ApiServer : IDisposable
     /// <summary>Connects with the pod's service account. The client library reads the rotated token every minute.</summary>
     /// <remarks>A kubeconfig file is never used: a silo on a developer's machine would join the cluster of its current context.</remarks>
     /// <exception cref="OrleansConfigurationException">The process has no service account.</exception>
-    public static ApiServer OfPod(TimeProvider time) => KubernetesClientConfiguration.IsInCluster()
-        ? new ApiServer(KubernetesClientConfiguration.InClusterConfig(), time)
-        : throw new OrleansConfigurationException(
-            "The cluster metadata is in Kubernetes, but this process has no service account token. Run it in a pod with " +
-            "automountServiceAccountToken set to true, or use another metadata store outside Kubernetes.");
+    public static ApiServer OfPod(TimeProvider time) =>
+        KubernetesClientConfiguration.IsInCluster() && KubernetesClientConfiguration.InClusterConfig() is { Namespace.Length: > 0 } pod
+            ? new ApiServer(pod, time)
+            : throw new OrleansConfigurationException(
+                "The cluster metadata is in Kubernetes, but this process has no service account token. Run it in a pod with " +
+                "automountServiceAccountToken set to true, or use another metadata store outside Kubernetes.");
 
     /// <summary>Returns the latest version of an object, or null if it doesn't exist.</summary>
     public Task<ApiObject?> ReadAsync(ObjectName name, CancellationToken cancellation) =>

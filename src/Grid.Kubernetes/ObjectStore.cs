@@ -47,9 +47,10 @@ internal sealed class ObjectStore(ApiServer api)
                 return null;
             string nextTag = Guid.NewGuid().ToString("N");
             Dictionary<string, byte[]> data = new() { [ValueKey] = next.Value, [TagKey] = Encoding.ASCII.GetBytes(nextTag) };
+            IEnumerable<string> removed = stored.Heartbeats.Keys.Except(next.Heartbeats);
             Task<ApiObject?> write = found is null
                 ? api.CreateAsync(name, data, cancellation)
-                : api.PatchAsync(name, WithRemovals(data, stored.Heartbeats.Keys.Except(next.Heartbeats)), found.ResourceVersion, cancellation);
+                : api.PatchAsync(name, WithRemovals(data, removed), found.ResourceVersion, cancellation);
             if (await write.ConfigureAwait(false) is not null)
                 return nextTag;
         }

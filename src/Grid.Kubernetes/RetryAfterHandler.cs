@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Grid.Kubernetes;
 
-/// <summary>Repeats a request that the API server has throttled, and holds back all of the silo's requests for as long as it asks.</summary>
+/// <summary>Repeats a throttled request, and holds back the silo's other requests for as long as the API server asks.</summary>
 /// <remarks>Thread-safe. The request's own timeout limits the repetitions.</remarks>
 internal sealed class RetryAfterHandler(TimeProvider time) : DelegatingHandler
 {

@@ -85,7 +85,8 @@ internal sealed class FakeApiServer : IAsyncDisposable
         }
 
         JsonObject? request = http.Request.Method == "GET" ? null : (await JsonNode.ParseAsync(http.Request.Body))!.AsObject();
-        (int status, JsonObject? body) = Handle(http.Request.Method, http.Request.Path.Value!["/api/v1/namespaces/test/".Length..], request);
+        string path = http.Request.Path.Value!["/api/v1/namespaces/test/".Length..];
+        (int status, JsonObject? body) = Handle(http.Request.Method, path, request);
         http.Response.StatusCode = status;
         await http.Response.WriteAsync(body?.ToJsonString() ?? "{}");
     }
@@ -98,7 +99,8 @@ internal sealed class FakeApiServer : IAsyncDisposable
                 return (StatusCodes.Status409Conflict, null);
             if (!_objects.TryGetValue(path, out JsonObject? stored))
                 return (StatusCodes.Status404NotFound, null);
-            if (request?["metadata"]?["resourceVersion"] is { } expected && !JsonNode.DeepEquals(expected, stored["metadata"]!["resourceVersion"]))
+            JsonNode? expected = request?["metadata"]?["resourceVersion"];
+            if (expected is not null && !JsonNode.DeepEquals(expected, stored["metadata"]!["resourceVersion"]))
                 return (StatusCodes.Status409Conflict, null);
             if (request is not null)
             {

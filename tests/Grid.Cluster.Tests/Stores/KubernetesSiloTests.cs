@@ -48,7 +48,8 @@ public sealed class KubernetesSiloTests
     [InlineData("shop\n")]
     [InlineData("-shop")]
     public void An_invalid_name_is_refused(string name) => Assert.Contains(
-        "lowercase letters", Assert.Throws<ArgumentException>(() => CreateBuilder().UseOrleans(silo => silo.UseKubernetesMetadata(name))).Message);
+        "lowercase letters",
+        Assert.Throws<ArgumentException>(() => CreateBuilder().UseOrleans(silo => silo.UseKubernetesMetadata(name))).Message);
 
     [Fact]
     public void A_call_after_AddGrid_is_refused() => Assert.Contains("before AddGrid()", Assert.Throws<InvalidOperationException>(
@@ -58,7 +59,8 @@ public sealed class KubernetesSiloTests
     public void A_process_outside_a_pod_is_refused()
     {
         Assert.SkipWhen(k8s.KubernetesClientConfiguration.IsInCluster(), "The tests run in a pod.");
-        OrleansConfigurationException failure = Assert.Throws<OrleansConfigurationException>(static () => ApiServer.OfPod(TimeProvider.System));
+        OrleansConfigurationException failure =
+            Assert.Throws<OrleansConfigurationException>(static () => ApiServer.OfPod(TimeProvider.System));
         Assert.Contains("no service account token", failure.Message);
     }
 

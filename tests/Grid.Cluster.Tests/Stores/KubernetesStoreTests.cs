@@ -89,7 +89,8 @@ public sealed class KubernetesStoreTests : IAsyncLifetime
     {
         KubernetesMembershipTable table = CreateTable();
         DateTime start = new(2030, 1, 1, 0, 0, 0, DateTimeKind.Utc);
-        MembershipEntry row = new() { SiloAddress = SiloAddress.New(IPAddress.IPv6Loopback, 1, 7), Status = SiloStatus.Active, StartTime = start };
+        SiloAddress silo = SiloAddress.New(IPAddress.IPv6Loopback, 1, 7);
+        MembershipEntry row = new() { SiloAddress = silo, Status = SiloStatus.Active, StartTime = start };
         Assert.True(await table.InsertRowAsync(row, (await table.ReadAllAsync(Token)).Version.Next(), Token));
         TableVersion version = (await table.ReadAllAsync(Token)).Version;
 

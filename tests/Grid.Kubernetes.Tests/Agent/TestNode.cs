@@ -21,13 +21,11 @@ internal sealed class TestNode(string name, string zone, AgentContext context) :
         context.Log.Write($"{name} is powered on in {zone}");
         Dictionary<string, string> labels = new() { [ZoneLabel] = zone, ["kubernetes.io/hostname"] = name, ["kubernetes.io/os"] = "linux" };
         await context.Api.CreateAsync("/api/v1/nodes", new V1Node { Metadata = new() { Name = name, Labels = labels } });
-        await context.Api.CreateAsync(Leases, new V1Lease { Metadata = new() { Name = name }, Spec = new() { HolderIdentity = name } });
-        await WriteStatusAsync();
+        await SendHeartbeatAsync();
 
         HashSet<string> known = [];
         BackgroundTasks tasks = _running = new BackgroundTasks(context.Log.AddProblem);
-        tasks.Repeat(TimeSpan.FromSeconds(2), _ => context.Api.PatchAsync(
-            $"{Leases}/{name}", new { spec = new { renewTime = $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}" } }));
+        tasks.Repeat(TimeSpan.FromSeconds(2), _ => SendHeartbeatAsync());
         tasks.Repeat(TimeSpan.FromMilliseconds(100), _ =>
         {
             foreach (V1Pod pod in context.State.Pods.All.Where(pod => pod.Spec.NodeName == name && known.Add(pod.Uid())))
@@ -47,6 +45,15 @@ internal sealed class TestNode(string name, string zone, AgentContext context) :
     }
 
     public async ValueTask DisposeAsync() => await PowerOffAsync();
+
+    /// <summary>Also writes the status, because the node controller marks a node as not ready after late heartbeats.</summary>
+    private async Task SendHeartbeatAsync()
+    {
+        string renewTime = $"{DateTime.UtcNow:yyyy-MM-ddTHH:mm:ss.ffffffZ}";
+        if (!await context.Api.PatchAsync($"{Leases}/{name}", new { spec = new { renewTime } }))
+            await context.Api.CreateAsync(Leases, new V1Lease { Metadata = new() { Name = name }, Spec = new() { HolderIdentity = name } });
+        await WriteStatusAsync();
+    }
 
     private Task<bool> WriteStatusAsync()
     {
