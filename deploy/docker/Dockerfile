@@ -3,7 +3,8 @@
 # The build only restores and publishes. Tests run the same steps without a container engine.
 
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0-noble AS build
-ARG TARGETARCH=amd64
+# The builder sets this. A default would replace its value.
+ARG TARGETARCH
 WORKDIR /source
 
 # Copy the restore inputs first, so that packages are downloaded again only when these files change.

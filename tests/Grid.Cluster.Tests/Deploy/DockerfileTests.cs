@@ -44,6 +44,22 @@ public sealed class DockerfileTests
         Assert.True(User > 0);
     }
 
+    /// <summary>A default would replace the builder's value, while the final stage gets the target's base image.</summary>
+    [Fact]
+    public void The_builder_chooses_the_architecture() =>
+        Assert.Equal(["TARGETARCH"], All.Where(static instruction => instruction.Name == "ARG").Select(static argument => argument.Text));
+
+    [Fact]
+    public async Task The_build_rejects_an_architecture_that_it_has_no_program_for()
+    {
+        string[] arguments =
+            ["msbuild", "src/Grid.Server", "-t:CollectPackageReferences", "-p:ImageArchitecture=s390x", "-nodeReuse:false"];
+        await using ChildProcess restore = ChildProcess.Start("dotnet", arguments, ConfigurationPagesTests.Root());
+
+        Assert.Equal(1, await restore.ExitAsync(TimeSpan.FromMinutes(2)));
+        Assert.Contains("but not s390x", restore.Output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_dependencies_of_a_restore_are_created_before_it()
     {
