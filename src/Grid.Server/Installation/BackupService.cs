@@ -112,7 +112,7 @@ internal static class BackupService
             stop_grace_period: {ClusterFiles.StopSeconds}s
             env_file: [./{Name}/{EnvironmentFile}]
             ports: ["127.0.0.1:{backup.MetricsPort}:{backup.MetricsPort}"]
-            volumes: ["./{Name}:/etc/grid:ro"{ComposeVolume(backup)}]
+            volumes: [/tmp, "./{Name}:/etc/grid:ro"{ComposeVolume(backup)}]
         """;
 
     /// <summary>Docker would create a missing directory for root, and the containers could not write to it.</summary>

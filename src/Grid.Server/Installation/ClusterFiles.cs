@@ -129,7 +129,10 @@ internal sealed class ClusterFiles(ClusterPlan plan, string root, NewFiles files
         files.Write(administrator, "token", token);
         for (int silo = 0; silo < plan.Hosts.Count; silo++)
             WriteServer(silo, hash, token);
-        ClusterManifest manifest = new(plan.Runner, ClusterManifest.OwnProgramFor(plan.Runner), plan.Ports.Http);
+        ClusterManifest manifest = new(plan.Runner, ClusterManifest.OwnProgramFor(plan.Runner), plan.Ports.Http)
+        {
+            Project = plan.Runner == SiloRunner.Compose ? _installation : null,
+        };
         ClusterDirectory cluster = new(root, manifest, ClusterDirectory.ReadSilos(root));
         if (plan.Backup is { } backup)
         {

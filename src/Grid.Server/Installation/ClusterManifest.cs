@@ -22,6 +22,10 @@ internal sealed record ClusterManifest(SiloRunner Runner, string Program, int Fi
     /// <summary>The continuous backup, or null if there is none.</summary>
     public PlannedBackup? Backup { get; init; }
 
+    /// <summary>The Compose project. If null, Compose uses the directory's name, as for the clusters from before version 0.9.0.</summary>
+    /// <remarks>It never changes, because Compose would no longer find the cluster's containers, network and volumes.</remarks>
+    public string? Project { get; init; }
+
     /// <summary>Returns the <see cref="Program"/> that is this tool.</summary>
     public static string OwnProgramFor(SiloRunner runner) =>
         runner == SiloRunner.Compose ? ServiceFiles.Image : Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);

@@ -37,6 +37,8 @@ internal static partial class ServiceFiles
         StateDirectoryMode=0700
         NoNewPrivileges=true
         PrivateTmp=true
+        # Snapshots on disk can be as large as the data, and /tmp is often in memory.
+        Environment=TMPDIR=/var/tmp
         ProtectHome=true
         # To write outside {ClusterFiles.DataPath}, add ReadWritePaths.
         ProtectSystem=strict
@@ -59,28 +61,29 @@ internal static partial class ServiceFiles
                 restart: unless-stopped
                 stop_grace_period: {ClusterFiles.StopSeconds}s
                 ports: [{string.Join(", ", PublishedPortsOf(cluster, silo))}]
-                volumes: ["./silos/{silo.Host}:/etc/grid:ro", "./data/{silo.Host}:{ClusterFiles.DataPath}"]
+                volumes: [/tmp, "./silos/{silo.Host}:/etc/grid:ro", "./data/{silo.Host}:{ClusterFiles.DataPath}"]
             """);
         PlannedBackup? backup = cluster.Manifest.Backup;
         if (backup is not null)
             services = services.Append(BackupService.ComposeService(backup));
         string image = $"${{GRID_IMAGE:-{cluster.Manifest.Program}}}";
+        string project = cluster.Manifest.Project is { } name ? $"name: {name}\n" : "";
         string published = string.Join(',', cluster.Silos.Select(silo => $"127.0.0.1:{cluster.PublishedPortOf(silo, silo.Ports.Gateway)}"));
         return $"""
             # 'grid cluster' regenerates this file. Put your changes and your own services into compose.override.yaml.
             # Applications on this project's network connect to {cluster.Gateways},
             # and those on this machine to {published}.
-            x-container: &container
+            {project}x-container: &container
               image: {image}
               pull_policy: never
               # The owner of the private keys.
               user: "{user}"
               read_only: true
-              tmpfs: [/tmp]
               cap_drop: [ALL]
               ulimits:
                 nofile: 65536
 
+            # Each /tmp is a volume and not in memory, because snapshots, restores and exports can be as large as the data.
             services:
             {string.Join('\n', services)}
               # Runs a grid command as the administrator: docker compose run --rm {ClusterFiles.Administrator} status
@@ -89,7 +92,7 @@ internal static partial class ServiceFiles
                 profiles: [tools]
                 command: [status]
                 working_dir: /etc/grid
-                volumes: ["./{ClusterFiles.Administrator}:/etc/grid:ro", "./files:/files"{BackupService.ComposeVolume(backup)}]
+                volumes: [/tmp, "./{ClusterFiles.Administrator}:/etc/grid:ro", "./files:/files"{BackupService.ComposeVolume(backup)}]
                 env_file: [{(backup is null ? "" : $"./{BackupService.Name}/{BackupService.EnvironmentFile}")}]
             """;
     }

@@ -29,7 +29,8 @@ internal sealed class ComposeHost(Docker docker, ClusterDirectory cluster, Plann
 
     public Task<ServiceLog> ReadLogAsync() => docker.ReadLogAsync(Silo.Host);
 
-    public Task UninstallAsync() => docker.ComposeAsync($"remove {Silo.Host}", "rm", "--stop", "--force", Silo.Host);
+    /// <summary>Removes the container with its volume of temporary files. The data is in a mounted directory, which stays.</summary>
+    public Task UninstallAsync() => docker.ComposeAsync($"remove {Silo.Host}", "rm", "--stop", "--force", "--volumes", Silo.Host);
 
     public async Task<Func<Task<ServiceLog>>> RestartBackupAsync(PlannedBackup backup)
     {
