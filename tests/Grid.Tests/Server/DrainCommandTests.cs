@@ -9,7 +9,7 @@ using SiloStatus = Grid.Client.Contracts.Operator.SiloStatus;
 
 namespace Grid.Tests.Server;
 
-/// <summary>Tests the detection that a draining silo is empty.</summary>
+/// <summary>Tests the detection that a draining silo is empty, and the dry run.</summary>
 public sealed class DrainCommandTests
 {
     private const string Drained = "127.0.0.1:11111@1";
@@ -52,6 +52,39 @@ public sealed class DrainCommandTests
         reported.Enqueue(holding with { Silos = [holding.Silos[1]], Shards = [holding.Shards[0] with { Copies = [] }] });
         CommandException ended = await Assert.ThrowsAsync<CommandException>(() => DrainCommand.WaitAsync(grid, Drained, "silo-0", new VirtualTime(), TestContext.Current.CancellationToken));
         Assert.StartsWith("silo-0 left the cluster", ended.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0, Other, "the memory of silo-0, silo-1 was not checked")]
+    [InlineData(1 << 20, null, "the size of shard 0 is unknown")]
+    public async Task A_dry_run_waits_for_the_sizes_and_fails_without_them(long capacityBytes, string? primary, string reason)
+    {
+        ClusterStatus incomplete = Sized(capacityBytes, primary);
+        Assert.Equal(ExitCode.Done, await CheckAsync(incomplete, Sized(1 << 20, Other)));
+
+        CommandException failure = await Assert.ThrowsAsync<CommandException>(() => CheckAsync(incomplete, incomplete));
+        Assert.Equal(ExitCode.Failed, failure.ExitCode);
+        Assert.Contains(reason, failure.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Runs a dry run that has time for two statuses.</summary>
+    private static Task<int> CheckAsync(ClusterStatus first, ClusterStatus second)
+    {
+        IGridOperatorGrain grid = DispatchProxy.Create<IGridOperatorGrain, ScriptedGrid>();
+        ((ScriptedGrid)(object)grid).Reported.Enqueue(first);
+        ((ScriptedGrid)(object)grid).Reported.Enqueue(second);
+        FakeTimeProvider time = new() { AutoAdvanceAmount = TimeSpan.FromSeconds(20) };
+        return DrainCommand.CheckAsync(grid, ["silo-0"], TimeSpan.FromSeconds(30), time, TestContext.Current.CancellationToken);
+    }
+
+    private static ClusterStatus Sized(long capacityBytes, string? primary)
+    {
+        ClusterStatus status = Status(answers: true, holds: true);
+        return status with
+        {
+            Silos = [.. status.Silos.Select(silo => silo with { CapacityBytes = capacityBytes })],
+            Shards = [status.Shards[0] with { Primary = primary }],
+        };
     }
 
     private static ClusterStatus Status(bool answers, bool holds) => new()

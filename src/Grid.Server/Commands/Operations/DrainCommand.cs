@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Grid.Client;
 using Grid.Client.Contracts.Operator;
 using Grid.Server.Clusters;
 using Grid.Server.Commands.BackingStores;
@@ -32,9 +31,13 @@ internal static class DrainCommand
         Option<bool> noWait = new("--no-wait") { Description = "Return without waiting for the drain to finish." };
         Option<bool> force =
             new("--force") { Description = "Drain it even if the others cannot take all of its copies, or a disk is failing." };
-        Option<bool> dryRun =
-            new("--dry-run") { Description = "Only check the consequences. Exits with code 4 if the drain would be refused." };
-        Option<bool> ifReachable = new("--if-reachable") { Description = "With --dry-run, succeed if the cluster cannot be checked." };
+        Option<bool> dryRun = new("--dry-run")
+        {
+            Description = "Only check the consequences. Exits with code 4 if the drain would be refused, and fails if it cannot check.",
+        };
+
+        // The Helm chart of version 0.8.0 passes this option. It has no effect, because a check that could not run must fail.
+        Option<bool> ifReachable = new("--if-reachable") { Hidden = true };
         ConnectOptions connect = new();
         Command drain = new("drain",
             "Hand over a silo's primaries and move its copies to other silos. The silo stays in the cluster, holding no copies, until it " +
@@ -43,20 +46,17 @@ internal static class DrainCommand
         connect.AddTo(drain);
         drain.Validators.Add(result =>
         {
-            if (!result.GetValue(dryRun) && (result.GetResult(silos)?.Tokens.Count > 1 || result.GetValue(ifReachable)))
-                result.AddError("Several silos and --if-reachable require --dry-run.");
+            if (!result.GetValue(dryRun) && result.GetResult(silos)?.Tokens.Count > 1)
+                result.AddError("Several silos require --dry-run.");
             if (result.GetValue(dryRun) && (result.GetValue(cancel) || result.GetValue(force)))
                 result.AddError("--dry-run cannot be combined with --cancel or --force.");
         });
         drain.SetAction(async (parsed, cancellation) =>
         {
-            if (parsed.GetValue(dryRun))
-            {
-                Task<ClusterConnection> connecting = connect.OpenAsync(parsed, cancellation);
-                return await CheckAsync(connecting, parsed.GetValue(silos)!, parsed.GetValue(ifReachable), cancellation);
-            }
-
             await using ClusterConnection cluster = await connect.OpenAsync(parsed, cancellation);
+            if (parsed.GetValue(dryRun))
+                return await CheckAsync(cluster.Operator, parsed.GetValue(silos)!, cluster.Plan.Timeout, TimeProvider.System, cancellation);
+
             ClusterStatus status = await cluster.Operator.AskStatusAsync(cancellation);
             string address = SiloNames.Find(status, parsed.GetValue(silos)![0]);
             string name = SiloNames.Of(status, address);
@@ -131,30 +131,35 @@ internal static class DrainCommand
     }
 
     /// <summary>Checks a drain without starting it. A silo that is not in the cluster has no copies to move.</summary>
-    private static async Task<int> CheckAsync(
-        Task<ClusterConnection> connecting, string[] silos, bool ifReachable, CancellationToken cancellation)
+    /// <exception cref="CommandException">The drain would be refused, or the cluster's memory is still unknown at the timeout.</exception>
+    internal static async Task<int> CheckAsync(
+        IGridOperatorGrain grid, string[] silos, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
     {
-        ClusterStatus status;
-        try
+        for (long began = time.GetTimestamp(); ;)
         {
-            await using ClusterConnection cluster = await connecting;
-            status = await cluster.Operator.AskStatusAsync(cancellation);
-        }
-        catch (Exception failure) when (ifReachable && failure is CommandException or GridException)
-        {
-            Terminal.Note($"warning: the cluster was not checked: {failure.Message}");
-            return ExitCode.Done;
-        }
+            ClusterStatus status = await grid.AskStatusAsync(cancellation);
+            string[] members = [.. silos.Where(silo => SiloNames.IsKnown(status, silo))];
+            if (Preflight.CheckLeave(status, [.. members.Select(silo => SiloNames.Find(status, silo))]) is { } harm)
+                throw new CommandException(ExitCode.No, $"the drain would be refused: {harm}.");
+            if (FindUnchecked(status) is not { } unknown)
+            {
+                foreach (string absent in silos.Except(members))
+                    Terminal.Note($"warning: '{absent}' is not in the cluster.");
+                await Console.Out.WriteLineAsync("No check objects to the drain. Nothing was changed.", CancellationToken.None);
+                return ExitCode.Done;
+            }
 
-        string[] members = [.. silos.Where(silo => SiloNames.IsKnown(status, silo))];
-        foreach (string absent in silos.Except(members))
-            Terminal.Note($"warning: '{absent}' is not in the cluster.");
-        UncheckedMemory.Warn(status, Terminal.Note);
-        if (Preflight.CheckLeave(status, [.. members.Select(silo => SiloNames.Find(status, silo))]) is { } harm)
-            throw new CommandException(ExitCode.No, $"the drain would be refused: {harm}.");
-        await Console.Out.WriteLineAsync("No check objects to the drain. Nothing was changed.", CancellationToken.None);
-        return ExitCode.Done;
+            if (time.GetElapsedTime(began) > timeout)
+                throw new CommandException(ExitCode.Failed, $"failed to check the drain: {unknown}. Run 'grid status' for details.");
+            await Task.Delay(Pause, cancellation);
+        }
     }
+
+    /// <summary>Returns why a status cannot show whether the data fits, or null. Only a primary reports its shard's size.</summary>
+    private static string? FindUnchecked(ClusterStatus status) => Preflight.FindUncheckedMemory(status)
+        ?? (status.Shards.FirstOrDefault(static shard => shard.Primary is null) is { } offline
+            ? $"the size of shard {offline.Shard} is unknown, because it has no primary"
+            : null);
 
     /// <summary>
     /// Returns the cluster status once the silo has reported its copies or has left. A silo that does not respond within a second appears
