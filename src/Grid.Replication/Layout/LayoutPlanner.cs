@@ -40,8 +40,8 @@ public static class LayoutPlanner
         HashSet<string> succeeded = [.. silos
             .Where(static silo => silo.Draining && silo.Standing.State.Tenure != SiloTenure.Starting)
             .Select(static silo => silo.Silo)];
-        for (int shard = 0; shard < present.Count; shard++)
-            Fill(copies, shard, wanted, isSuccession: present[shard].Copies.Any(succeeded.Contains));
+        foreach ((int shard, int count) in OrderVacancies(present, wanted))
+            Fill(copies, shard, count, isSuccession: present[shard].Copies.Any(succeeded.Contains));
         if (balance)
         {
             Spread(copies);
@@ -86,6 +86,14 @@ public static class LayoutPlanner
             copies.Add(best, shard);
         }
     }
+
+    /// <summary>Returns the numbers of copies to give to the shards, in order.</summary>
+    /// <remarks>Memory can run out, so each shard that needs some gets its second copy before any gets its third.</remarks>
+    private static IEnumerable<(int Shard, int Count)> OrderVacancies(IReadOnlyList<ShardPlaces> present, int wanted) =>
+        from count in Enumerable.Range(1, wanted)
+        from shard in Enumerable.Range(0, present.Count)
+        where count == wanted || present[shard].Size.NonEvictableBytes > 0
+        select (shard, count);
 
     private static void Fill(LayoutGrid copies, int shard, int wanted, bool isSuccession)
     {

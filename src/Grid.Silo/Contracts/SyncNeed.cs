@@ -4,10 +4,10 @@ namespace Grid.Silo.Contracts;
 [GenerateSerializer, Alias("Grid.SyncPurpose")]
 internal enum SyncPurpose
 {
-    /// <summary>A move, or an additional copy. It must leave memory for writes.</summary>
+    /// <summary>A move, or a copy that the shard can do without. It must leave memory for writes.</summary>
     Optional = 0,
 
-    /// <summary>The replacement of a lost copy. It may exceed <c>Grid:MemoryMax</c>, but must fit the heap.</summary>
+    /// <summary>The replacement of a lost copy that the shard needs. It may exceed <c>Grid:MemoryMax</c>, but must fit the heap.</summary>
     LostCopy = 1,
 
     /// <summary>All copies are on silos that are leaving. The sync is always attempted.</summary>

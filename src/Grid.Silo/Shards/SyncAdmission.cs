@@ -50,7 +50,7 @@ internal sealed partial class SyncAdmission(
         int copies = inSync.Union(hosted.Primary?.Wanted?.Where(siloFacts.Standings.Demoted.Contains) ?? []).Count();
         SyncPurpose purpose = inSync.Length == 0 ? SyncPurpose.Optional
             : inSync.All(siloFacts.Standings.Vacating.Contains) ? SyncPurpose.LastCopy
-            : isForced || copies <= Math.Min(_initialReplicas, settings.Current.Replicas) ? SyncPurpose.LostCopy
+            : isForced || IsLossCritical(copies) ? SyncPurpose.LostCopy
             : SyncPurpose.Optional;
         return new SyncNeed(bytes, purpose);
     }
@@ -85,6 +85,15 @@ internal sealed partial class SyncAdmission(
     }
 
     private static string SubjectOf(int shard) => shard.ToString("D4", CultureInfo.InvariantCulture);
+
+    /// <summary>Returns whether a shard has lost so many copies that it rejects writes, or would not survive another failure.</summary>
+    /// <remarks>Only then is a replacement worth filling a silo, which stops the writes of every shard that has a copy there.</remarks>
+    private bool IsLossCritical(int copies)
+    {
+        GridOptions options = settings.Current;
+        bool hasLostCopy = copies <= Math.Min(_initialReplicas, options.Replicas);
+        return hasLostCopy && copies <= Math.Max(options.MinInSync, 1);
+    }
 
     private string? FindProblem(int shard, SyncNeed need)
     {

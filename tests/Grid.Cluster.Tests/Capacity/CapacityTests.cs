@@ -44,7 +44,27 @@ public sealed class CapacityTests
     }
 
     [Fact]
-    public async Task Lost_copies_are_restored_above_the_limit()
+    public async Task Writes_continue_after_a_scale_in_that_leaves_no_room_for_every_third_copy()
+    {
+        await using GridCluster cluster = await StartAsync(4, shards: 12, static options =>
+        {
+            options.Replicas = 2;
+            options.Rebalance = true;
+            options.ReplicaTimeoutMs = 20_000;
+            options.DrainMs = 1000;
+        });
+        await FillEvenlyAsync(cluster, mebibytes: 17);
+
+        await cluster.StopAsync(cluster.Silos[3]);
+
+        await ExpectConditionAsync(cluster, "sync.memory", "of the silo's 16 MiB are free");
+        await FillAsync(cluster, "later", mebibytes: 0.1);
+        Assert.Equal(2, (await cluster.StatusAsync()).Shards.Min(static shard => shard.InSync.Count));
+        await cluster.ChangeAsync(copies: 3, static options => options.MemoryMax = "64MiB");
+    }
+
+    [Fact]
+    public async Task The_second_copy_of_a_shard_is_restored_above_the_limit()
     {
         await using GridCluster cluster = await StartAsync(3, shards: 12, static options => options.Rebalance = true);
         await FillEvenlyAsync(cluster, mebibytes: 17);
@@ -185,7 +205,7 @@ public sealed class CapacityTests
     {
         await Until.AnswersAsync("the copies are spread evenly", async () =>
             await cluster.StatusAsync() is { Rebalance: { State: "Settled", Left: 0 } } now && now.Silos.All(silo =>
-                now.Shards.Count(shard => shard.InSync.Contains(silo.Address)) == 2 * now.Shards.Count / now.Silos.Count));
+                now.Shards.Count(shard => shard.InSync.Contains(silo.Address)) == (now.Replicas + 1) * now.Shards.Count / now.Silos.Count));
 
         // On a busy machine, the logs of replicas that lag can take the rest of the memory for a moment.
         await Until.AnswersAsync(

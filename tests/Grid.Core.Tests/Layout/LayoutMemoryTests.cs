@@ -72,6 +72,18 @@ public sealed class LayoutMemoryTests
         Assert.Equal(0, CountOn("s0", drained));
     }
 
+    /// <summary>A shard with one copy would get its second one even above the limit, which stops writes.</summary>
+    [Fact]
+    public void Without_room_for_all_copies_each_shard_gets_a_second_before_any_gets_a_third()
+    {
+        LayoutSilo[] silos = [.. Enumerable.Range(0, 6).Select(static i => Silo(i, 560))];
+        ShardPlaces[] layout = PlanWithoutMemory([.. Enumerable.Repeat(new CopySize(10, 10), 64)], replicas: 2, silos);
+
+        ShardPlaces[] scaledIn = Plan(layout, replicas: 2, silos[..3]);
+
+        Assert.Equal([2, 3], scaledIn.Select(static shard => shard.Copies.Count).Distinct().Order());
+    }
+
     private static LayoutSilo Silo(int number, long capacity) => new($"s{number}", "", 100, Draining: false) { CapacityBytes = capacity };
 
     private static int CountOn(string silo, ShardPlaces[] layout) => layout.Count(shard => shard.Copies.Contains(silo));
