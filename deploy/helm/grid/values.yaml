@@ -18,7 +18,7 @@ image:
 
 # The number of silos. Ignored if autoscaling is enabled.
 replicas: 3
-# Lowers replicas even if the remaining silos cannot take the data, or a disk is failing.
+# Lowers replicas even if the remaining silos cannot take the data, a disk is failing, or the cluster cannot be checked.
 forceScaleIn: false
 # The memory request and limit of each silo, in Mi, Gi or Ti. At least 512Mi. For three silos, allow 1.5 times the data; see
 # "Sizing" in deploy/README.md.
@@ -87,7 +87,7 @@ tls:
 users:
   # A secret with the keys "name" and "password-hash" that defines the first administrator. Clients must then authenticate.
   administratorSecret: ""
-  # A secret with the keys "name" and "password" for the backup, restore and test pods. If empty, they use the silos' certificate.
+  # A secret with the keys "name" and "password" for the backup, restore, scale-in and test pods. If empty, they use the silos' certificate.
   jobSecret: ""
   # Further users, by name. A job adds and changes them as the administrator, whose secret then also needs the key "password".
   #   shop:
@@ -171,7 +171,10 @@ autoscaling:
   initialReplicas: ""
   # The target memory use. The rest is headroom for the data of lost silos and for loading copies.
   memoryPercent: 50
-  # The target throughput of each silo. Needs a Prometheus adapter. If empty, only memory counts.
+  # The target share of settings.Grid.MemoryMax that data fills, unless it can be evicted. The autoscaler removes no silo that is needed
+  # to stay within it. At most 55, because the only silo of a zone holds far more than the average. Needs a Prometheus adapter.
+  dataPercent: 50
+  # The target throughput of each silo. Needs a Prometheus adapter. If empty, throughput does not count.
   operationsPerSecond: 100k
 
 monitoring:

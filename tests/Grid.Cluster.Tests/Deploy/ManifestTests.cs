@@ -77,6 +77,17 @@ public sealed class ManifestTests
         Assert.DoesNotContain(built.Container.Env, static variable => variable.Name == "DOTNET_GCHeapHardLimit");
     }
 
+    /// <summary>Snapshots on disk, restores and exports are as large as the data, and the kubelet evicts a pod at the limit.</summary>
+    [Fact]
+    public async Task The_temporary_files_of_a_silo_have_no_size_limit()
+    {
+        Kustomized built = await BuildAsync("base", "");
+        string name = built.Container.VolumeMounts.Single(static mount => mount.MountPath == "/tmp").Name;
+        V1EmptyDirVolumeSource volume = built.Pod.Spec.Volumes.Single(volume => volume.Name == name).EmptyDir;
+        Assert.Null(volume.SizeLimit);
+        Assert.Null(volume.Medium);
+    }
+
     [Theory]
     [InlineData("continuous-backup")]
     [InlineData("remote-backup")]

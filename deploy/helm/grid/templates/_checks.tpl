@@ -120,6 +120,8 @@
   {{- $risk = printf "Volumes of %s can fill up, because a silo needs twice its memory of %s. Raise disk.size" $disk $v.memory -}}
 {{- else if and $v.autoscaling.enabled (le $silos (add1 $grid.Replicas)) -}}
   {{- $risk = "The autoscaler could remove the last spare silo. Raise autoscaling.minReplicas above the number of copies" -}}
+{{- else if and $v.autoscaling.enabled (not $v.autoscaling.dataPercent) -}}
+  {{- $risk = "The autoscaler could remove a silo whose data does not fit on the others. Set autoscaling.dataPercent=50" -}}
 {{- end -}}
 {{- if and $risk (not $v.allowUnsafe) -}}
   {{- fail (printf "%s, or set allowUnsafe=true to accept the risk." $risk) -}}

@@ -53,9 +53,9 @@ securityContext:
 - name: configuration
   configMap:
     name: {{ include "grid.name" . }}-settings
+{{- /* Snapshots on disk, restores, imports and exports write files as large as the data. A size limit would evict the pod. */}}
 - name: temporary
-  emptyDir:
-    sizeLimit: 256Mi
+  emptyDir: {}
 {{- if .Values.tls.enabled }}
 - name: certificates
   secret:
@@ -102,8 +102,8 @@ securityContext:
 
 {{/*
 The template of a pod that runs one grid command against the cluster. Takes a dict with root, component and args, and optionally claim,
-usesStore (the credentials for object storage), isService (restarts and metrics), needsScratch (unlimited temporary files), userSecret
-(instead of users.jobSecret), and further volumes and mounts.
+usesStore (the credentials for object storage), isService (restarts and metrics), userSecret (instead of users.jobSecret), and further
+volumes and mounts.
 */}}
 {{- define "grid.commandPod" -}}
 {{- $ := .root -}}
@@ -141,10 +141,6 @@ containers:
           name: {{ quote $.Values.backup.credentialsSecret }}
     {{- end }}
     env:
-      {{- if .needsScratch }}
-      - name: TMPDIR
-        value: /var/tmp
-      {{- end }}
       {{- include "grid.tlsVariables" $ | indent 6 }}
       {{- include "grid.storeVariables" $ | indent 6 }}
       {{- $user := .userSecret | default $.Values.users.jobSecret }}
@@ -158,10 +154,6 @@ containers:
         memory: {{ $.Values.backup.memory }}
     volumeMounts:
       {{- include "grid.volumeMounts" $ | nindent 6 }}
-      {{- if .needsScratch }}
-      - name: scratch
-        mountPath: /var/tmp
-      {{- end }}
       {{- if .claim }}
       - name: backups
         mountPath: /var/backups/grid
@@ -171,10 +163,6 @@ containers:
       {{- end }}
 volumes:
   {{- include "grid.volumes" $ | nindent 2 }}
-  {{- if .needsScratch }}
-  - name: scratch
-    emptyDir: {}
-  {{- end }}
   {{- with .claim }}
   - name: backups
     persistentVolumeClaim:

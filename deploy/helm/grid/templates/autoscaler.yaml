@@ -18,6 +18,15 @@ spec:
         target:
           type: Utilization
           averageUtilization: {{ int .memoryPercent }}
+    {{- with .dataPercent }}
+    - type: Pods
+      pods:
+        metric:
+          name: grid_silo_data_utilization
+        target:
+          type: AverageValue
+          averageValue: {{ mul . 10 }}m
+    {{- end }}
     {{- with .operationsPerSecond }}
     - type: Pods
       pods:

@@ -33,7 +33,7 @@ spec:
       - action: FailJob
         onExitCodes: {operator: In, values: [4]}
   template:
-    {{- $pod := dict "root" $ "component" "restore" "args" $args "claim" .existingClaim "usesStore" .location "needsScratch" true }}
+    {{- $pod := dict "root" $ "component" "restore" "args" $args "claim" .existingClaim "usesStore" .location }}
     {{- include "grid.commandPod" $pod | nindent 4 }}
 {{- end }}
 {{- end }}

@@ -1,13 +1,14 @@
 {{- $installed := dig "spec" "replicas" 0 (include "grid.installed" . | fromJson) | int }}
-{{- /* An image before version 0.8.0 has no dry run. */}}
-{{- $isEarlierImage := regexMatch "^0\\.[0-7]\\." (toString .Values.image.tag) }}
-{{- if and (not .Values.autoscaling.enabled) (lt (int .Values.replicas) $installed) (not .Values.forceScaleIn) (not $isEarlierImage) }}
+{{- if and (not .Values.autoscaling.enabled) (lt (int .Values.replicas) $installed) (not .Values.forceScaleIn) }}
+{{- if regexMatch `^v?0\.[1-7]\.` (toString .Values.image.tag) }}
+{{- fail "An image before version 0.8.0 cannot check a scale-in. If the remaining silos can take the data, set forceScaleIn=true." }}
+{{- end }}
 {{- $args := list "drain" }}
 {{- range untilStep (int .Values.replicas) $installed 1 }}
 {{- $args = append $args (printf "%s-%d" (include "grid.name" $) .) }}
 {{- end }}
-{{- $args = concat $args (list "--dry-run" "--if-reachable" "--timeout" "30") }}
-# Fails the upgrade, before it changes anything, if the remaining silos cannot take the data. The log of its pod has the reason.
+{{- $args = concat $args (list "--dry-run" "--timeout" "30") }}
+# Fails the upgrade, before it changes anything, unless it confirms that the remaining silos can take the data. Its log has the reason.
 apiVersion: batch/v1
 kind: Job
 metadata:
