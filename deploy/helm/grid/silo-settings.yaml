@@ -37,6 +37,7 @@ Clustering:FirstSilo: restart
 Clustering:Silos: restart
 Clustering:Voters: restart
 Clustering:ConnectionString: secret
+Clustering:KubernetesName: restart
 Clustering:Next: restart
 Clustering:NextConnectionString: secret
 Grid:PendingConnectionsMax: reload

@@ -109,11 +109,13 @@ resp:
   discovery: false
 
 metadataStore:
-  # Embedded (the silos store the cluster metadata), Redis or PostgreSql.
+  # Embedded (the silos store the cluster metadata), Kubernetes, Redis or PostgreSql.
+  # With Kubernetes, the API server stores it in ConfigMaps and secrets with the label grid.metadata=NAME, which 'helm uninstall' keeps.
+  # The silos can then change every ConfigMap and create secrets in their namespace, so give the release a namespace of its own.
   provider: Embedded
   # For Redis and PostgreSql: a secret with the key "connection-string".
   secretName: ""
-  # The target of 'grid records move'.
+  # The target of 'grid records move': None, or one of the providers above.
   next:
     provider: None
     secretName: ""
@@ -211,10 +213,15 @@ networkPolicy:
   # private ranges, and GKE's range for services. Narrow them to the nameserver in a pod's /etc/resolv.conf.
   # Add IPv6 ranges only on an IPv6 cluster: Azure Network Policy Manager ignores a whole policy that has one.
   dnsCidrs: [169.254.0.0/16, 10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16, 100.64.0.0/10, 34.118.224.0/20]
-  # The addresses and ports of an external metadata store.
+  # The addresses and ports of Redis or PostgreSQL as the metadata store.
   store:
     cidrs: [0.0.0.0/0]
     ports: [6379, 6380, 5432]
+  # The addresses and ports of the API server as the metadata store. Narrow them to those of 'kubectl -n default get endpointslice
+  # kubernetes'. Cilium does not match nodes by address, so it also needs a policy of its own for the entity kube-apiserver.
+  apiServer:
+    cidrs: [0.0.0.0/0]
+    ports: [443, 6443]
   # Allows connections to the source of 'grid follow': Redis without and with TLS, Sentinel, or the gateway of another Grid.
   follow:
     enabled: false

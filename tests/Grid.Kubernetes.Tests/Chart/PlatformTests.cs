@@ -101,7 +101,7 @@ public sealed class PlatformTests
         string[] added =
         [
             "fixedUser", "users.declared", "users.prune", "autoscaling.initialReplicas", "networkPolicy.dnsCidrs",
-            "monitoring.prometheusRule",
+            "monitoring.prometheusRule", "networkPolicy.apiServer", "autoscaling.dataPercent",
         ];
         Manifests chart = await Manifests.RenderAsync("--set", string.Join(',', added.Select(static value => $"{value}=null")));
         Assert.True(JsonNode.DeepEquals((await Manifests.RenderAsync()).StatefulSet, chart.StatefulSet));

@@ -31,6 +31,35 @@ public sealed class UpgradeCheckTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_metadata_moves_to_the_API_server_and_back_only_through_the_next_store()
+    {
+        await ApplyAsync("replicas=3");
+        await AssertRejectedAsync("metadataStore.provider=Kubernetes", "is in the Embedded store");
+        await ApplyAsync("metadataStore.next.provider=Kubernetes");
+        await ApplyAsync("metadataStore.provider=Kubernetes");
+        await AssertRejectedAsync("metadataStore.provider=Embedded", "is in the Kubernetes store");
+        await ApplyAsync("metadataStore.provider=Kubernetes,metadataStore.next.provider=Embedded");
+        await ApplyAsync("metadataStore.provider=Embedded");
+    }
+
+    [Fact]
+    public async Task A_scale_in_that_cannot_be_checked_fails_unless_it_is_forced()
+    {
+        await ApplyAsync("replicas=4");
+        await AssertRejectedAsync("replicas=3,image.tag=0.7.0", "cannot check a scale-in");
+
+        // Without the node selector, the job runs, and finds no silo.
+        CommandResult result =
+            await Command.TryRunAsync("helm", "-n", _namespace, "upgrade", "grid", Manifests.Chart, "--set", "replicas=3");
+        Assert.Contains("pre-upgrade hooks failed", result.Errors);
+        Assert.Contains("--gateway", await Command.RunAsync("kubectl", "-n", _namespace, "logs", "job/grid-scale-in"));
+        Assert.Equal("4", await ReplicasAsync());
+
+        await ApplyAsync("replicas=3,forceScaleIn=true");
+        Assert.Equal("3", await ReplicasAsync());
+    }
+
+    [Fact]
     public async Task With_an_autoscaler_an_upgrade_keeps_the_current_size()
     {
         await ApplyAsync("autoscaling.enabled=true");

@@ -129,6 +129,7 @@ public sealed class ValuesTests
     [InlineData("settings.Grid.MinInSync=3", "every write would be rejected")]
     [InlineData("autoscaling.enabled=true,autoscaling.maxReplicas=5", "less than autoscaling.minReplicas")]
     [InlineData("autoscaling.enabled=true,autoscaling.initialReplicas=3", "initialReplicas must be between")]
+    [InlineData("autoscaling.dataPercent=60", "/dataPercent")]
     [InlineData("monitoring.prometheusRule.enabled=true", "Set monitoring.podMonitor.enabled")]
     [InlineData($"{Everything},monitoring.prometheusRule.alerts.GridFailovers=false", "GridFailovers is not a shipped alert")]
     [InlineData("users.declared.shop.grants={orders=data}", "Set users.administratorSecret")]
@@ -141,6 +142,10 @@ public sealed class ValuesTests
     [InlineData("metadataStore.provider=Redis", "Set metadataStore.secretName")]
     [InlineData("metadataStore.next.provider=PostgreSql", "Set metadataStore.next.secretName")]
     [InlineData("metadataStore.secretName=store", "would be ignored")]
+    [InlineData("metadataStore.provider=Kubernetes,metadataStore.secretName=store", "would be ignored")]
+    [InlineData("metadataStore.next.provider=Kubernetes,image.tag=0.8.0", "needs an image of version 0.9.0")]
+    [InlineData("metadataStore.provider=Kubernetes,networkPolicy.apiServer=null", "Set networkPolicy.apiServer")]
+    [InlineData("settings.Clustering.KubernetesName=other", "The chart sets settings.Clustering.KubernetesName")]
     [InlineData("tls.secretName=certificates", "nothing would be encrypted")]
     [InlineData("networkPolicy.enabled=false", "every pod could read and write")]
     [InlineData("users.administratorSecret=anna", "Users need TLS")]
@@ -163,6 +168,7 @@ public sealed class ValuesTests
     [InlineData("disk.enabled=false", "Without disks")]
     [InlineData("disk.size=7Gi", "Volumes of 7Gi can fill up")]
     [InlineData("autoscaling.enabled=true,autoscaling.minReplicas=3", "last spare silo")]
+    [InlineData("autoscaling.enabled=true,autoscaling.dataPercent=", "whose data does not fit")]
     public async Task Unsafe_values_need_consent(string values, string message)
     {
         await AssertRejectedAsync(values, message);
@@ -263,6 +269,16 @@ public sealed class ValuesTests
 
         static string InstanceOf(JsonObject item) => Assert.Single(
             Manifests.Descendants(item).Select(static part => (string?)part["app.kubernetes.io/instance"]).OfType<string>().Distinct());
+    }
+
+    [Fact]
+    public async Task No_pod_is_evicted_for_its_temporary_files()
+    {
+        Manifests chart = await Manifests.RenderAsync("--set", Everything);
+        JsonObject[] volumes =
+            [.. chart.Objects.Values.SelectMany(Manifests.Descendants).Select(static part => part["emptyDir"]).OfType<JsonObject>()];
+        Assert.NotEmpty(volumes);
+        Assert.All(volumes, Assert.Empty);
     }
 
     [Fact]

@@ -74,7 +74,7 @@ internal sealed class Components(Manifests plain)
         return
         [
             Component("autoscaling", """
-                Scales by memory and throughput. Each change moves data, so it is slow. See "Autoscaling" in deploy/kubernetes/README.md.
+                Scales by memory, data and throughput. It is slow, because data moves. See "Autoscaling" in deploy/kubernetes/README.md.
                 It removes the StatefulSet's replicas field, so list it last and do not set that field in an overlay patch.
                 """)
                 .Resource("autoscaler.yaml", autoscaling.After.Objects["HorizontalPodAutoscaler/grid"])

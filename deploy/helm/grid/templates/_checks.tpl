@@ -41,6 +41,13 @@
     {{- fail (printf "%s.secretName would be ignored. Set %s.provider to Redis or PostgreSql." $path $path) -}}
   {{- end -}}
 {{- end -}}
+{{- if include "grid.usesApiServer" . -}}
+  {{- if regexMatch `^v?0\.[1-8]\.` (toString $v.image.tag) -}}
+    {{- fail "The Kubernetes metadata store needs an image of version 0.9.0 or later." -}}
+  {{- else if and $v.networkPolicy.enabled (not $v.networkPolicy.apiServer) -}}
+    {{- fail "The silos could not reach the API server. Set networkPolicy.apiServer, or upgrade with --reset-then-reuse-values." -}}
+  {{- end -}}
+{{- end -}}
 {{- if and (not $v.tls.enabled) (or $v.tls.secretName $v.tls.issuerRef) -}}
   {{- fail "tls.secretName or tls.issuerRef is set, but nothing would be encrypted. Set tls.enabled=true, or remove the value." -}}
 {{- end -}}
@@ -133,7 +140,7 @@
 {{- $catalog := .Files.Get "silo-settings.yaml" | fromYaml -}}
 {{- $owners := dict
   "Silo:Name" "" "Silo:Address" "" "Silo:Zone" "" "Silo:SiloPort" "" "Silo:GatewayPort" "" "Silo:HttpPort" "" "Silo:HttpAddress" ""
-  "Clustering:Silos" "" "Clustering:FirstSilo" "" "Security:Name" "" "Grid:Profile" "profile"
+  "Clustering:Silos" "" "Clustering:FirstSilo" "" "Clustering:KubernetesName" "" "Security:Name" "" "Grid:Profile" "profile"
   "Silo:StopGraceSeconds" "drainSeconds" "Grid:DrainMs" "drainSeconds" "Grid:BootstrapSilos" "replicas" "Grid:DataDirectory" "disk.enabled"
   "Grid:RespPort" "resp.enabled" "Grid:RespAddress" "resp.enabled" "Security:Certificate" "tls.enabled" "Security:Encryption" "tls.mode"
   "Grid:RespClusterPort" "resp.discovery" "Grid:RespSentinelPort" "resp.discovery"

@@ -97,6 +97,13 @@ therefore get it alike, without a lookup.
 {{- dig "Grid" "Installation" (printf "%s.%s" (include "grid.name" .) .Release.Namespace) .Values.settings | default "" -}}
 {{- end -}}
 
+{{/* Not empty if the API server is the metadata store, or the target of a move. */}}
+{{- define "grid.usesApiServer" -}}
+{{- if has "Kubernetes" (list .Values.metadataStore.provider .Values.metadataStore.next.provider) -}}
+true
+{{- end -}}
+{{- end -}}
+
 {{/* silo.json: the user's settings and the derived ones. */}}
 {{- define "grid.settings" -}}
 {{- $name := include "grid.name" . -}}
@@ -105,6 +112,9 @@ therefore get it alike, without a lookup.
 {{- $clustering := dict "Provider" $store.provider -}}
 {{- if ne $store.next.provider "None" -}}
   {{- $_ := set $clustering "Next" $store.next.provider -}}
+{{- end -}}
+{{- if include "grid.usesApiServer" . -}}
+  {{- $_ := set $clustering "KubernetesName" $name -}}
 {{- end -}}
 {{- /* The first pod bootstraps the cluster after a majority of the seeds confirm that none exists. The last name resolves to all pods. */ -}}
 {{- $seeds := list -}}

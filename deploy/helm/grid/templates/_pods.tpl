@@ -1,6 +1,5 @@
 {{/* The fields that all pods share. They meet the restricted Pod Security level. */}}
 {{- define "grid.pod" -}}
-automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
@@ -127,6 +126,7 @@ restartPolicy: {{ if .isService }}Always{{ else }}Never{{ end }}
 {{- if and .usesStore $.Values.backup.serviceAccount }}
 serviceAccountName: {{ quote $.Values.backup.serviceAccount }}
 {{- end }}
+automountServiceAccountToken: false
 {{ include "grid.pod" $ }}
 containers:
   - name: {{ .component }}

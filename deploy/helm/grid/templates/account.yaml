@@ -1,6 +1,39 @@
-# A silo never calls the Kubernetes API, so it needs no token.
+{{- $name := include "grid.name" . -}}
+# The silos' pods request a token only if the API server stores the cluster metadata.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "grid.metadata" (list . "") | nindent 2 }}
 automountServiceAccountToken: false
+{{- if include "grid.usesApiServer" . }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  {{- include "grid.metadata" (list . "") | nindent 2 }}
+rules:
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, create, update]
+  # Kubernetes cannot limit this verb to names.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ $name }}.users, {{ $name }}.keyspaces]
+    verbs: [get, update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  {{- include "grid.metadata" (list . "") | nindent 2 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ quote $name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ quote $name }}
+    namespace: {{ quote .Release.Namespace }}
+{{- end }}

@@ -1,3 +1,14 @@
+{{- /* Takes a dict with cidrs and ports. */}}
+{{- define "grid.egressRule" -}}
+- to:
+    {{- range .cidrs }}
+    - ipBlock: {cidr: {{ quote . }}}
+    {{- end }}
+  ports:
+    {{- range .ports }}
+    - port: {{ int . }}
+    {{- end }}
+{{- end }}
 {{- with .Values.networkPolicy }}
 {{- if .enabled }}
 {{- $store := $.Values.metadataStore }}
@@ -71,14 +82,11 @@ spec:
       ports: [{port: 4317}, {port: 4318}]
     {{- if or $store.secretName $store.next.secretName }}
     # The metadata store.
-    - to:
-        {{- range .store.cidrs }}
-        - ipBlock: {cidr: {{ quote . }}}
-        {{- end }}
-      ports:
-        {{- range .store.ports }}
-        - port: {{ int . }}
-        {{- end }}
+    {{- include "grid.egressRule" .store | nindent 4 }}
+    {{- end }}
+    {{- if include "grid.usesApiServer" $ }}
+    # The API server.
+    {{- include "grid.egressRule" .apiServer | nindent 4 }}
     {{- end }}
     {{- if dig "follow" "enabled" false . }}
     # The sources of 'grid follow'.

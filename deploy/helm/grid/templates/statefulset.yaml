@@ -30,6 +30,7 @@ spec:
       annotations: {{ mergeOverwrite $annotations .Values.podAnnotations (dict "checksum/settings" (include "grid.restartChecksum" .)) | toJson }}
     spec:
       serviceAccountName: {{ quote $name }}
+      automountServiceAccountToken: {{ not (empty (include "grid.usesApiServer" .)) }}
       {{- include "grid.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ add .Values.preStopSeconds (include "grid.stopSeconds" .) }}
       {{- with .Values.affinity }}

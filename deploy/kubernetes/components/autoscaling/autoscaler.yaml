@@ -20,6 +20,13 @@ spec:
     - type: Pods
       pods:
         metric:
+          name: grid_silo_data_utilization
+        target:
+          type: AverageValue
+          averageValue: 500m
+    - type: Pods
+      pods:
+        metric:
           name: grid_operations_per_second
         target:
           type: AverageValue

@@ -79,8 +79,7 @@ spec:
           configMap:
             name: grid-settings
         - name: temporary
-          emptyDir:
-            sizeLimit: 256Mi
+          emptyDir: {}
         - name: backups
           persistentVolumeClaim:
             claimName: grid-backups

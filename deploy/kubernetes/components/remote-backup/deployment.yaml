@@ -87,5 +87,4 @@ spec:
           configMap:
             name: grid-settings
         - name: temporary
-          emptyDir:
-            sizeLimit: 256Mi
+          emptyDir: {}
