@@ -25,7 +25,8 @@ internal sealed partial class ClusterWatch(
     private const int QuietMs = 5000;
 
     /// <summary>
-    /// The poll interval for the embedded store and a <see cref="SharedStore"/>, which lose data only when an operator renews or empties them.
+    /// The poll interval for the embedded store and a <see cref="SharedStore"/>, which lose data only when an operator renews or
+    /// empties them.
     /// </summary>
     private const int SeldomMs = 5000;
 

@@ -120,7 +120,8 @@ internal static class SiloHost
     }
 
     /// <summary>A method of its own, so that only a silo with this store loads the Kubernetes client.</summary>
-    private static void UseKubernetes(ISiloBuilder silo, string name, string storage) => KubernetesStore.AddTo(silo.Services, name, storage);
+    private static void UseKubernetes(ISiloBuilder silo, string name, string storage) =>
+        KubernetesStore.AddTo(silo.Services, name, storage);
 
     private static void UseRedis(ISiloBuilder silo, string connection, string storage)
     {

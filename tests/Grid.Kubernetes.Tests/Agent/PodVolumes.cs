@@ -56,7 +56,8 @@ internal sealed partial class PodVolumes(V1Pod pod, ClusterState state, AccountT
             case { Projected.Sources: [{ ServiceAccountToken: not null }, { ConfigMap: { } authority }, { DownwardAPI: not null }] }:
                 if (tokens.Find(pod) is not { } token || state.ConfigMaps.Find(pod.Namespace(), authority.Name) is not { } root)
                     return false;
-                (string Name, string Text)[] files = [("token", token.Text), ("ca.crt", root.Data["ca.crt"]), ("namespace", pod.Namespace())];
+                (string Name, string Text)[] files =
+                    [("token", token.Text), ("ca.crt", root.Data["ca.crt"]), ("namespace", pod.Namespace())];
                 Write(volume.Name, $"{token.IssuedAt}", files.Select(static file => (file.Name, Encoding.UTF8.GetBytes(file.Text))));
                 return true;
             default:

@@ -37,9 +37,10 @@ public sealed class KubernetesStoreTests
         AssertEqual(
             """
             [
-              {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get", "create", "update"]},
+              {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get", "create", "patch"]},
               {"apiGroups": [""], "resources": ["secrets"], "verbs": ["create"]},
-              {"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["shop.users", "shop.keyspaces"], "verbs": ["get", "update"]}
+              {"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["shop.users.0", "shop.keyspaces.0"],
+               "verbs": ["get", "patch"]}
             ]
             """,
             role["rules"]);

@@ -40,7 +40,8 @@ internal sealed class PaymentLoad : IAsyncDisposable
         from history in _grants.GroupBy(static grant => grant.Lock)
         from earlier in history
         from later in history
-        where !ReferenceEquals(earlier, later) && (later.Token == earlier.Token || (later.Began > earlier.Ended && later.Token < earlier.Token))
+        where !ReferenceEquals(earlier, later)
+        where later.Token == earlier.Token || (later.Began > earlier.Ended && later.Token < earlier.Token)
         select $"{later} followed {earlier}";
 
     public async ValueTask DisposeAsync()

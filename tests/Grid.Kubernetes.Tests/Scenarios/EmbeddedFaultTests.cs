@@ -20,6 +20,8 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
     /// <summary>Long enough for one side to declare the other dead, and to restart its shards.</summary>
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(45);
 
+    private static IPAddress ApiAddress => ControlPlaneProcesses.ServiceEndpoint.Address;
+
     private Container[] Running => [.. Cluster.RunningIn(Namespace)];
 
     [Fact]
@@ -59,7 +61,7 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
             await WithPaymentsAsync(async () =>
             {
                 await PartitionAsync("Partition into halves that both reach the API server", []);
-                await PartitionAsync("Cut half of the pods off, also from the API server", [$"{ControlPlaneProcesses.ServiceEndpoint.Address}"]);
+                await PartitionAsync("Cut half of the pods off, also from the API server", [$"{ApiAddress}"]);
             });
         }
         finally
@@ -100,7 +102,7 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
             table ip outage {
                 chain incoming {
                     type filter hook input priority 0
-                    ip daddr {{ControlPlaneProcesses.ServiceEndpoint.Address}} ip protocol tcp {{verdict}}
+                    ip daddr {{ApiAddress}} ip protocol tcp {{verdict}}
                 }
             }
             """);
@@ -113,6 +115,8 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
             await Command.RunAsync("nft", "delete table ip outage");
         }
     }
+
+    private static bool HasLogged(Container pod, string text) => File.ReadAllText(pod.LogFile).Contains(text, StringComparison.Ordinal);
 
     private static async Task<bool> ServesAsync(Container pod)
     {
@@ -130,7 +134,7 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
         }
     }
 
-    [GeneratedRegex("""^apiserver_request_total\{.*resource="(configmaps|secrets)".*verb="(GET|PATCH|POST)".* (?<count>\d+)$""", RegexOptions.Multiline)]
+    [GeneratedRegex("""apiserver_request_total\{.*resource="(configmaps|secrets)".*verb="(GET|PATCH|POST)".* (?<count>\d+)""")]
     private static partial Regex RequestCounter();
 
     private async Task WithPaymentsAsync(Func<Task> faults)
@@ -210,7 +214,7 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
         await Shell.RunAsync($"kubectl apply -f {flowControl}");
         await Task.Delay(FaultTime, Token);
         await Shell.RunAsync($"kubectl delete -f {flowControl}");
-        Assert.Contains(Running, static pod => File.ReadAllText(pod.LogFile).Contains("the API server is throttling requests"));
+        Assert.Contains(Running, static pod => HasLogged(pod, "the API server is throttling requests"));
     }
 
     /// <summary>A new service account invalidates the tokens of the old one. The same processes must continue with new tokens.</summary>
@@ -218,7 +222,7 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
     {
         Container[] before = Running;
         await Shell.RunAsync($"{Kubectl} delete serviceaccount carts", $"{Kubectl} create serviceaccount carts");
-        await Wait.UntilAsync("a token is rejected", () => before.Any(static pod => File.ReadAllText(pod.LogFile).Contains("401 Unauthorized")));
+        await Wait.UntilAsync("a token is rejected", () => before.Any(static pod => HasLogged(pod, "401 Unauthorized")));
         KeyValuePair<string, byte[]>[] rejected = Heartbeats();
         Assert.Equal(before.Length, rejected.Length);
         await Wait.UntilAsync(

@@ -1,3 +1,4 @@
+using Grid.Silo.Keyspaces;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
 using Orleans.Storage;
@@ -62,6 +63,26 @@ public sealed class MovingStorageTests
             await Assert.ThrowsAsync<InconsistentStateException>(() => reader.WriteStateAsync(Name, Id, new GrainState<ShardRecordState>(new ShardRecordState()), CancellationToken.None));
             await next.ReadStateAsync(Name, Id, state);
             Assert.Equal(2, state.State.Version);
+        });
+    }
+
+    [Fact]
+    public void An_unchanged_record_replaces_its_marker_when_it_moves_back()
+    {
+        Turns turns = new(1);
+        MemoryStorage first = new(turns), second = new(turns);
+        MovingStorage away = new(first, new NextRecords("Redis", "Embedded", null!, new(() => second)));
+        MovingStorage back = new(second, new NextRecords("Embedded", "Redis", null!, new(() => first)));
+        turns.Run(async () =>
+        {
+            GrainState<KeyspacesState> state = new(new KeyspacesState { Version = 1, Keyspaces = { ["carts"] = new() } });
+            await away.WriteStateAsync("keyspaces", Id, state, default);
+            Assert.True(await away.MoveAsync<KeyspacesState>("keyspaces", Id, default));
+            Assert.True(await back.MoveAsync<KeyspacesState>("keyspaces", Id, default));
+
+            GrainState<KeyspacesState> returned = new();
+            await new MovingStorage(first, null).ReadStateAsync("keyspaces", Id, returned, default);
+            Assert.Equal(["carts"], returned.State!.Keyspaces.Keys);
         });
     }
 

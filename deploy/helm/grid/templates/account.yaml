@@ -14,15 +14,15 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, create, update]
+    verbs: [get, create, patch]
   # Kubernetes cannot limit this verb to names.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
   - apiGroups: [""]
     resources: [secrets]
-    resourceNames: [{{ $name }}.users, {{ $name }}.keyspaces]
-    verbs: [get, update]
+    resourceNames: [{{ $name }}.users.0, {{ $name }}.keyspaces.0]
+    verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -79,7 +79,8 @@ internal sealed class MovingStorage(IGrainStorage present, NextRecords? next) : 
                 return false;
             try
             {
-                if (!there.RecordExists || there.State is not { } copy || !record.IsSameAs(copy))
+                // A store that the record has left before still has its marker, which can have the record's version.
+                if (!there.RecordExists || there.State is not { Mark: null } copy || !record.IsSameAs(copy))
                 {
                     there.State = record;
                     await next.Storage.WriteStateAsync(stateName, grainId, there, cancellation).ConfigureAwait(false);
