@@ -21,4 +21,22 @@ public sealed class LocalReads(RunningGrid running)
 
         Assert.Equal(4.20m, price);
     }
+
+    [Fact]
+    public async Task A_leased_read_follows_a_write()
+    {
+        IGrid grid = running.Grid;
+
+        #region leased-cache
+        await grid.ConfigureKeyspaceAsync("catalog", new KeyspaceSettings { LeasedCache = true });
+
+        IKeyspace<string, decimal> catalog = grid.GetKeyspace<string, decimal>("catalog");
+        await catalog.SetAsync("tea", 4.20m);
+        decimal before = (await catalog.GetAsync("tea")).Value;             // Repeated reads come from this process's memory.
+        await catalog.SetAsync("tea", 4.50m);                               // Returns when every process has dropped the key.
+        decimal after = (await catalog.GetAsync("tea")).Value;              // 4.50, in every process.
+        #endregion
+
+        Assert.Equal((4.20m, 4.50m), (before, after));
+    }
 }

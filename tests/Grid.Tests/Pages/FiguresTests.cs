@@ -160,7 +160,7 @@ public sealed class FiguresTests
             """;
         string benchmarks = MarkedBlock.Replace(string.Join('\n', Page.Read(FigurePages.Benchmarks).Lines), "large-sync", Table);
 
-        Assert.Contains(", s | 1,250 | 500 | 2.50 |", Summary.Of(benchmarks));
+        Assert.Contains(" | 1,250 | 500 | 2.50 | Redis |", Summary.Of(benchmarks));
     }
 
     [Fact]

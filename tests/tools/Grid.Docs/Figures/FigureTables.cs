@@ -84,9 +84,9 @@ internal static class FigureTables
         Table<JsonElement> table = new(
             ApplicationSetup(reports.Single()),
             ("Six embedded", rounds.Of("six")),
-            ("With leases", rounds.Of("six-leased")),
+            ("Six embedded, leased", rounds.Of("six-leased")),
             ("Three clients", rounds.Of("clients")),
-            ("With leases", rounds.Of("clients-leased")),
+            ("Three clients, leased", rounds.Of("clients-leased")),
             ("Valkey", rounds.Of("valkey")))
         {
             Ratios = [("Six with leases / Valkey", 1, 4), ("Clients with leases / Valkey", 3, 4)],

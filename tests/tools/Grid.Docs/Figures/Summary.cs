@@ -7,35 +7,46 @@ internal static class Summary
 {
     public const string Block = "summary";
 
-    /// <summary>Each row's label, and the block, the row and the two columns that it quotes.</summary>
-    private static readonly (string Label, string Block, string Row, string Grid, string Peer)[] Rows =
+    private const string FarHosts = "Hosts 2 ms apart, no TLS";
+    private const string Loopback = "Loopback, TLS";
+    private const string SlowLink = "1 Gbit/s, TLS";
+    private const string Embedded = "Grid, embedded";
+    private const string InSync = "Until the replicas are in sync, s";
+
+    private static readonly Figure[] Figures =
     [
-        ("A web page that reads ten entries, embedded: p50, ms", "page", "Ten reads: p50, ms", "Grid, embedded", "Valkey"),
-        ("The same: CPU of all instances, % of a core", "page", "Ten reads: CPU, % of a core", "Grid, embedded", "Valkey"),
-        ("A grain call that writes its state, embedded: p50, ms", "placement", "p50, ms", "Grid", "Valkey"),
-        ("Rolling restart of that application, s", "deployment", "Rolling restart, s", "Grid, embedded", "Valkey"),
-        ("Pipelined gets with `valkey-benchmark`, thousand/s", "same-client", "GET, 10 x 25", "Grid, Redis port", "Valkey"),
-        ("Pipelined sets with `valkey-benchmark`, thousand/s", "same-client", "SET, 10 x 25", "Grid, Redis port", "Valkey"),
-        ("2,000 remote calls/s: servers' CPU, % of a core", "everyday", "2,000 calls/s: CPU, % of a core", "Grid, TLS", "Valkey, TLS"),
-        ("Memory of a server with 200 MB of data, MiB", "everyday", "Memory per server, MiB", "Grid, TLS", "Valkey, TLS"),
-        ("Full sync of 208 MB to two new replicas, s", "sync", "Until the replicas are in sync, s", "Grid, new silos", "Redis"),
-        ("Full sync of 2 GB to two new replicas, s", "large-sync", "Until the replicas are in sync, s", "Grid, new silos", "Redis"),
+        new("A web page that makes ten reads in turn, embedded: p50, ms", FarHosts, "page", "Ten reads: p50, ms", Embedded),
+        new("The same: p99, ms", FarHosts, "page", "Ten reads: p99, ms", Embedded),
+        new("The same: CPU of all instances, % of a core", FarHosts, "page", "Ten reads: CPU, % of a core", Embedded),
+        new("That page in clients with the leased cache: p50, ms", FarHosts, "instances", "Ten reads: p50, ms", "Three clients, leased"),
+        new("A grain call that writes its state, embedded: p50, ms", FarHosts, "placement", "p50, ms", "Grid"),
+        new("Rolling restart of that application, s", FarHosts, "deployment", "Rolling restart, s", Embedded),
+        new("Pipelined gets, `valkey-benchmark`, thousand/s", Loopback, "same-client", "GET, 10 x 25", "Grid, Redis port", IsRate: true),
+        new("Pipelined sets, `valkey-benchmark`, thousand/s", Loopback, "same-client", "SET, 10 x 25", "Grid, Redis port", IsRate: true),
+        new("2,000 remote calls/s: p99, ms", Loopback, "everyday", "2,000 calls/s: p99, ms", "Grid, TLS", "Valkey, TLS"),
+        new("The same: servers' CPU, % of a core", Loopback, "everyday", "2,000 calls/s: CPU, % of a core", "Grid, TLS", "Valkey, TLS"),
+        new("Memory of a server with 200 MB of data, MiB", Loopback, "everyday", "Memory per server, MiB", "Grid, TLS", "Valkey, TLS"),
+        new("Full sync of 208 MB to two new replicas, s", SlowLink, "sync", InSync, "Grid, new silos", "Redis"),
+        new("Full sync of 2 GB to two new replicas, s", SlowLink, "large-sync", InSync, "Grid, new silos", "Redis"),
     ];
 
     /// <exception cref="InvalidDataException">The page lacks a figure.</exception>
     public static string Of(string benchmarks) => string.Join(
         '\n',
         [
-            "| Three copies, two cores | Grid | Valkey or Redis | Ratio |",
-            "| --- | --- | --- | --- |",
-            .. Rows.Select(row =>
-            {
-                string table = MarkedBlock.Read(benchmarks, row.Block);
-                string grid = FindMedian(table, row.Row, row.Grid);
-                string peer = FindMedian(table, row.Row, row.Peer);
-                return FormattableString.Invariant($"| {row.Label} | {grid} | {peer} | {Parse(grid) / Parse(peer):0.00} |");
-            }),
+            "| Three copies, two cores | Network | Grid | Valkey or Redis | Ratio | Better |",
+            "| --- | --- | --- | --- | --- | --- |",
+            .. Figures.Select(figure => Describe(figure, MarkedBlock.Read(benchmarks, figure.Block))),
         ]);
+
+    private static string Describe(Figure figure, string table)
+    {
+        string grid = FindMedian(table, figure.Row, figure.Grid);
+        string peer = FindMedian(table, figure.Row, figure.Peer);
+        double ratio = Parse(grid) / Parse(peer);
+        string better = ratio > 1 == figure.IsRate ? "**Grid**" : figure.Peer.Split(',')[0];
+        return FormattableString.Invariant($"| {figure.Label} | {figure.Network} | {grid} | {peer} | {ratio:0.00} | {better} |");
+    }
 
     private static string FindMedian(string table, string row, string column)
     {
@@ -47,4 +58,8 @@ internal static class Summary
     }
 
     private static double Parse(string number) => double.Parse(number, NumberStyles.Number, CultureInfo.InvariantCulture);
+
+    /// <summary>A row of the summary, with the block, the row and the two columns that it quotes. A higher rate is better.</summary>
+    private sealed record Figure(
+        string Label, string Network, string Block, string Row, string Grid, string Peer = "Valkey", bool IsRate = false);
 }
