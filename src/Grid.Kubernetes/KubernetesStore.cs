@@ -1,4 +1,4 @@
-using Grid.Silo.Metadata;
+using Grid.Silo.Membership;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Storage;

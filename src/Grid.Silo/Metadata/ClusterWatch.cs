@@ -5,6 +5,7 @@ using Grid.Node.Copies;
 using Grid.Node.Time;
 using Grid.Replication.Consensus;
 using Grid.Silo.Events;
+using Grid.Silo.Membership;
 using Grid.Silo.Metadata.Migration;
 using Grid.Silo.Records;
 using Microsoft.Extensions.DependencyInjection;

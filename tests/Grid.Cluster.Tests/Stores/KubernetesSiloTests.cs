@@ -1,9 +1,13 @@
+using System.Net;
+using System.Net.Sockets;
 using Grid.Client;
 using Grid.Cluster.Tests.Embedding;
 using Grid.Kubernetes;
 using Grid.Silo;
+using Grid.Silo.Membership;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Xunit;
 
@@ -38,6 +42,34 @@ public sealed class KubernetesSiloTests
 
         await Until.TrueAsync(() => !required.Except(server.Paths).Any(), () => $"only these exist: {string.Join(", ", server.Paths)}");
         Assert.Equal("tea", (await grid.GetKeyspace<string, string>("carts").GetAsync("a", cancellationToken: Token)).Value);
+        await host.StopAsync(Token);
+    }
+
+    /// <summary>Without <see cref="SharedStore"/>, the silo treats the table like that of any Orleans provider.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_silo_joins_after_the_loss_of_a_member_that_had_no_copies(bool isSharedStore)
+    {
+        await using FakeApiServer server = await FakeApiServer.StartAsync();
+        using TcpListener silent = new(IPAddress.Loopback, 0);
+        silent.Start();
+        HostApplicationBuilder builder = CreateBuilder();
+        builder.Services.AddSingleton(_ => server.Connect());
+        builder.UseOrleans(static silo => silo.UseKubernetesMetadata("shop"));
+        builder.AddGrid(static grid => grid.MaxPauseMs = 1000);
+        if (!isSharedStore)
+            builder.Services.RemoveAll<SharedStore>();
+        using IHost host = builder.Build();
+        IMembershipTable table = ActivatorUtilities.CreateInstance<KubernetesMembershipTable>(host.Services);
+        DateTime lostAt = DateTime.UtcNow.AddHours(-1);
+        SiloAddress lost = SiloAddress.New((IPEndPoint)silent.LocalEndpoint, 1);
+        MembershipEntry row = new() { SiloAddress = lost, Status = SiloStatus.Active, StartTime = lostAt, IAmAliveTime = lostAt };
+        Assert.True(await table.InsertRowAsync(row, (await table.ReadAllAsync(Token)).Version.Next(), Token));
+
+        await Until.OverAsync("the silo joins", host.StartAsync(Token));
+
+        Assert.Equal(SiloStatus.Dead, (await table.ReadAllAsync(Token)).TryGet(lost)!.Item1.Status);
         await host.StopAsync(Token);
     }
 

@@ -48,6 +48,9 @@ public sealed class KubernetesStoreTests
         AssertEqual("""[{"kind": "ServiceAccount", "name": "shop", "namespace": "data"}]""", binding["subjects"]);
         Assert.Equal("shop", (string?)chart.Pod["spec"]!["serviceAccountName"]);
         Assert.All([role, binding], static item => Assert.Equal("data", (string?)item["metadata"]!["namespace"]));
+        Assert.All(
+            [role, binding, chart.Objects["ServiceAccount/shop"]],
+            static item => Assert.Equal("keep", (string?)item["metadata"]!["annotations"]!["helm.sh/resource-policy"]));
     }
 
     [Fact]

@@ -186,9 +186,12 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
             }
             """);
         await Task.Delay(FaultTime, Token);
-        bool[] serve = await Task.WhenAll(Running.Select(ServesAsync));
+        await Wait.UntilAsync("exactly one half serves", async () =>
+        {
+            int serving = (await Task.WhenAll(Running.Select(ServesAsync))).Count(static serves => serves);
+            return serving == far.Length ? null : $"{serving} pods do.";
+        });
         await FilterAsync("delete table ip isolation");
-        Assert.Equal(2, serve.Count(static serves => serves));
         await RecoverAsync(fault, before.Length);
 
         Task FilterAsync(string rules) => Task.WhenAll(far.Select(pod => Cluster.Network.LinkOf(pod).FilterAsync(rules)));

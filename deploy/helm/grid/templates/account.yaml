@@ -1,9 +1,17 @@
+{{- /* Pods still call the API server while they stop, after an uninstall or the upgrade that ends a move. */}}
+{{- define "grid.outlivesPods" }}
+{{- if include "grid.usesApiServer" . }}
+  annotations:
+    helm.sh/resource-policy: keep
+{{- end }}
+{{- end }}
 {{- $name := include "grid.name" . -}}
 # The silos' pods request a token only if the API server stores the cluster metadata.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "grid.metadata" (list . "") | nindent 2 }}
+  {{- include "grid.outlivesPods" . }}
 automountServiceAccountToken: false
 {{- if include "grid.usesApiServer" . }}
 ---
@@ -11,6 +19,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   {{- include "grid.metadata" (list . "") | nindent 2 }}
+  {{- include "grid.outlivesPods" . }}
 rules:
   - apiGroups: [""]
     resources: [configmaps]
@@ -28,6 +37,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   {{- include "grid.metadata" (list . "") | nindent 2 }}
+  {{- include "grid.outlivesPods" . }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

@@ -84,8 +84,9 @@ spec:
     # The metadata store.
     {{- include "grid.egressRule" .store | nindent 4 }}
     {{- end }}
-    {{- if include "grid.usesApiServer" $ }}
-    # The API server.
+    {{- $hadToken := dig "spec" "template" "spec" "automountServiceAccountToken" false (include "grid.installed" $ | fromJson) }}
+    {{- if or (include "grid.usesApiServer" $) $hadToken }}
+    # The API server, which the previous pods need until a move has ended.
     {{- include "grid.egressRule" .apiServer | nindent 4 }}
     {{- end }}
     {{- if dig "follow" "enabled" false . }}

@@ -10,8 +10,9 @@ namespace Grid.Silo.Membership.Peers;
 /// per probe period, which would add 5 to 20 s to every restart after several silos have crashed.
 /// </summary>
 /// <remarks>
-/// An unreachable silo without copies may be a healthy one without Grid, whose heartbeats are much rarer than Grid's. It is left to
-/// Orleans and to the application's options. The check also exchanges which silos hold no data, before this one counts as a member.
+/// In the table of an Orleans provider, an unreachable silo without copies may be a healthy one without Grid, whose heartbeats are much
+/// rarer than Grid's. It is left to Orleans and to the application's options. The check also exchanges which silos hold no data, before
+/// this one counts as a member.
 /// </remarks>
 internal sealed partial class JoinCheck(
     SiloMembership membership,
@@ -24,7 +25,8 @@ internal sealed partial class JoinCheck(
     ILogger<JoinCheck> logger,
     ExcludedSilos excluded,
     ICopyHolders? holders = null,
-    RegisterNode? embeddedStore = null) : ILifecycleParticipant<ISiloLifecycle>
+    RegisterNode? embeddedStore = null,
+    SharedStore? sharedStore = null) : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
@@ -62,7 +64,7 @@ internal sealed partial class JoinCheck(
             if (!isLogged)
                 LogWaiting(silent);
             isLogged = true;
-            if (holders is not null && embeddedStore is null)
+            if (holders is not null && embeddedStore is null && sharedStore is null)
             {
                 withGrid ??= await holders.ReadAsync().WaitAsync(cancellation).ConfigureAwait(false);
                 foreach (string silo in silent.Except(withGrid))

@@ -31,7 +31,7 @@ internal sealed class LiveVoteFilter(
 
     /// <summary>
     /// Wraps the currently registered membership table. Writes to the rows of this silo and its predecessors at the same address are always
-    /// allowed.
+    /// allowed, as are Orleans' votes against the silos that <see cref="JoinCheck"/> has left to it.
     /// </summary>
     /// <returns>False if no table is registered.</returns>
     public static bool AddTo(IServiceCollection services)
@@ -57,7 +57,9 @@ internal sealed class LiveVoteFilter(
             bool holdsData = provider.GetRequiredService<IOptions<GridOptions>>().Value.HoldsData;
             return new LiveVoteFilter(
                 holdsData ? table(provider) : new DatalessRow(table(provider), own),
-                silo => silo.Endpoint.Equals(own.Value.Endpoint) || suspicions.Value.MayDeclareDead(silo.ToParsableString()),
+                silo => silo.Endpoint.Equals(own.Value.Endpoint)
+                    || excluded.Unknown.Contains(silo)
+                    || suspicions.Value.MayDeclareDead(silo.ToParsableString()),
                 signs,
                 new FreshVotes(time, provider.GetRequiredService<IOptions<GridOptions>>().Value.VoteTime),
                 shared);
