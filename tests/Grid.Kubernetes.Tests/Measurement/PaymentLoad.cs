@@ -16,7 +16,7 @@ internal sealed class PaymentLoad : IAsyncDisposable
     /// <summary>Enough to use nearly all of the example's shards.</summary>
     private const int Locks = 24;
 
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(3) };
     private readonly ConcurrentQueue<Grant> _grants = [];

@@ -123,9 +123,9 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
         using CancellationTokenSource timeout = new(TimeSpan.FromSeconds(3));
         try
         {
+            (await Http.GetAsync($"http://{pod.Address}:8080/ready", timeout.Token)).EnsureSuccessStatusCode().Dispose();
             HttpResponseMessage[] responses = await Task.WhenAll(Enumerable.Range(0, ProbeKeys)
-                .Select(key => Http.PutAsync($"http://{pod.Address}:8080/carts/probe-{key}/product", null, timeout.Token))
-                .Append(Http.GetAsync($"http://{pod.Address}:8080/ready", timeout.Token)));
+                .Select(key => Http.PutAsync($"http://{pod.Address}:8080/carts/probe-{key}/product", null, timeout.Token)));
             return Array.TrueForAll(responses, static response => response.StatusCode == HttpStatusCode.OK);
         }
         catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
@@ -146,7 +146,7 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
         Assert.Empty(load.FindViolations().Take(10));
     }
 
-    /// <summary>Waits until all pods serve every shard. Each has a minute from the end of the fault, or from its own later start.</summary>
+    /// <summary>Waits until all pods serve every shard. Each has a minute from the end of the fault, or from its later creation.</summary>
     private async Task RecoverAsync(string fault, int pods)
     {
         DateTime ended = DateTime.UtcNow;
@@ -167,8 +167,9 @@ public sealed partial class EmbeddedFaultTests(Installation installation) : Cart
         {
             if (!await ServesAsync(pod))
                 return;
+            DateTime created = Pods.Single(stored => stored.Status.PodIP == pod.Address).CreationTimestamp()!.Value;
             lock (served)
-                served[pod] = DateTime.UtcNow - (pod.StartedAt > ended ? pod.StartedAt : ended);
+                served[pod] = DateTime.UtcNow - (created > ended ? created : ended);
         }
     }
 
