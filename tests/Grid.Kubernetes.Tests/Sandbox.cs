@@ -19,6 +19,9 @@ internal static class Sandbox
     public static string Work(params string[] names) =>
         Directory.CreateDirectory(Path.Combine([Read("GRID_KUBERNETES_WORK"), .. names])).FullName;
 
+    /// <summary>Returns the path of a part of the virtual machine or its images, which <c>Kubelet/prepare</c> provides.</summary>
+    public static string GuestPart(string name) => Repository.PathOf($"artifacts/kubernetes/guest/{name}");
+
     /// <summary>Returns the path of a file that is kept after the run.</summary>
     public static string Log(string name) => Path.Combine(Read("GRID_KUBERNETES_LOGS"), name);
 

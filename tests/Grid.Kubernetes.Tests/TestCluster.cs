@@ -19,21 +19,29 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public EventLog Log { get; } = new();
 
+    public ApiClient Api => _controlPlane.Api;
+
     public ClusterState State => _context!.State;
 
     /// <summary>The nodes, ordered by name.</summary>
     public IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.OrderBy(static node => node.Name, StringComparer.Ordinal)];
 
-    public async ValueTask InitializeAsync()
+    /// <summary>Starts the control plane, DNS and the addresses of services.</summary>
+    public async Task StartWithoutNodesAsync()
     {
         await _controlPlane.StartAsync();
         _context = new AgentContext(_controlPlane.Api, new ClusterState(_controlPlane.Api, _tasks), Log);
-        VolumeProvisioner provisioner = new(_context, node => _nodes.GetValueOrDefault(node)?.Zone);
         ServiceProxy proxy = new(State, _tasks);
-        _tasks.Repeat(SyncPeriod, _ => provisioner.SyncAsync());
         _tasks.Repeat(SyncPeriod, _ => proxy.SyncAsync());
         _tasks.Start(new ClusterDns(State).RunAsync);
-        _tasks.Start(new KubeletServer(_context, _controlPlane.ServingCertificate).RunAsync);
+    }
+
+    public async ValueTask InitializeAsync()
+    {
+        await StartWithoutNodesAsync();
+        VolumeProvisioner provisioner = new(_context!, node => _nodes.GetValueOrDefault(node)?.Zone);
+        _tasks.Repeat(SyncPeriod, _ => provisioner.SyncAsync());
+        _tasks.Start(new KubeletServer(_context!, _controlPlane.ServingCertificate).RunAsync);
         foreach (string zone in new[] { "zone-a", "zone-b", "zone-c" })
             await AddNodeAsync(zone);
     }

@@ -12,12 +12,12 @@ internal static class Wait
     public static Task UntilAsync(string goal, Func<bool> condition) => UntilAsync(goal, () => Task.FromResult(condition() ? null : ""));
 
     /// <summary>Waits until <paramref name="findObstacle"/> returns null. The exception for a timeout includes its last result.</summary>
-    public static async Task UntilAsync(string goal, Func<Task<string?>> findObstacle)
+    public static async Task UntilAsync(string goal, Func<Task<string?>> findObstacle, TimeSpan? timeout = null)
     {
         long start = Stopwatch.GetTimestamp();
         while (await findObstacle() is { } problem)
         {
-            if (Stopwatch.GetElapsedTime(start) > Timeout)
+            if (Stopwatch.GetElapsedTime(start) > (timeout ?? Timeout))
                 throw new TimeoutException($"Timed out waiting until {goal}. {problem}");
             await Task.Delay(Period);
         }

@@ -4,7 +4,7 @@ using Grid.Testing;
 
 namespace Grid.Kubernetes.Tests.ControlPlane;
 
-/// <summary>Runs etcd, the API server, the controller manager and the scheduler on the sandbox's loopback interface.</summary>
+/// <summary>Runs etcd, the API server, the controller manager and the scheduler in the sandbox.</summary>
 internal sealed class ControlPlaneProcesses : IAsyncDisposable
 {
     private const string Etcd = "http://127.0.0.1:2379";
@@ -35,7 +35,7 @@ internal sealed class ControlPlaneProcesses : IAsyncDisposable
 
         Start("etcd", $"--data-dir={_folder}/etcd", $"--listen-client-urls={Etcd}", $"--advertise-client-urls={Etcd}");
         LoggedProcess server = Start(
-            "kube-apiserver", $"--etcd-servers={Etcd}", "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
+            "kube-apiserver", $"--etcd-servers={Etcd}", "--bind-address=0.0.0.0", "--advertise-address=127.0.0.1",
             "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
             $"--tls-cert-file={ServingCertificate}", $"--tls-private-key-file={ServingCertificate}",
             $"--token-auth-file={tokens}", "--authorization-mode=RBAC", "--service-account-issuer=https://kubernetes.default.svc",

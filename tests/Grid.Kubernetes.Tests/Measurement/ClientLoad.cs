@@ -25,11 +25,9 @@ internal sealed class ClientLoad : IAsyncDisposable
     public const string StoredKeyspace = "stored";
 
     private const int StoredEntries = 2000;
-    private const int Shards = 64;
     private const int ReadAttempts = 3;
 
-    private static readonly ChaosOptions Mix = new() { Outstanding = 8, Rate = 80, Keys = 128, Folder = "" };
-    private static readonly TimeSpan ProbePause = TimeSpan.FromSeconds(1);
+    private static readonly ChaosOptions Mix = new() { Outstanding = 8, Keys = 128, Folder = "" };
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMinutes(1);
     private static readonly CallOptions Unmeasured = new() { Timeout = TimeSpan.FromMinutes(1) };
 
@@ -40,21 +38,21 @@ internal sealed class ClientLoad : IAsyncDisposable
     private readonly WriteProbe _probe;
     private long _startUs;
 
-    private ClientLoad(HarnessClient client, string run)
+    private ClientLoad(HarnessClient client, string run, LoadLevel level)
     {
         (_client, _run) = (client, run);
-        _mixed = new MixedLoad([client], run, Mix, new RoundPlan(), _clock);
-        _probe = new WriteProbe([client], Shards, ProbePause, _clock);
+        _mixed = new MixedLoad([client], run, Mix with { Rate = level.MixedCallsPerSecond }, new RoundPlan(), _clock);
+        _probe = new WriteProbe([client], level.Shards, level.ProbePause, _clock);
     }
 
     /// <summary>Starts the load, and waits until the client has reached every shard.</summary>
-    public static async Task<ClientLoad> StartAsync(HarnessClient client)
+    public static async Task<ClientLoad> StartAsync(HarnessClient client, LoadLevel? level = null)
     {
         string run = $"run-{DateTime.UtcNow:HHmmssfff}";
         KeyValuePair<string, string>[] entries =
             [.. Enumerable.Range(0, StoredEntries).Select(key => KeyValuePair.Create($"{key}", $"{run} {key}"))];
         await client.Grid.GetKeyspace<string, string>(StoredKeyspace).SetManyAsync(entries, options: Unmeasured);
-        ClientLoad load = new(client, run);
+        ClientLoad load = new(client, run, level ?? LoadLevel.Default);
         await load.UntilEveryShardIsWrittenAsync();
         load._startUs = load._clock.NowUs;
         return load;
