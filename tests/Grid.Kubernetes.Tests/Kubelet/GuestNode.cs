@@ -21,10 +21,10 @@ internal sealed class GuestNode : IAsyncDisposable
     public async Task StartAsync(ApiClient api)
     {
         string folder = Sandbox.Work("guest"), script = Repository.PathOf("tests/Grid.Kubernetes.Tests/Kubelet/boot-guest");
-        await new ImageArchive().WriteAsync(Path.Combine(folder, "images.tar"));
+        await new ImageArchive(Sandbox.Work("guest", "images")).WriteAsync();
         StreamWriter log = new(Sandbox.Log("guest.log")) { AutoFlush = true };
         LoggedProcess machine = _machine = LoggedProcess.Start(["bash", script, Sandbox.GuestPart("root")], log, folder, talks: true);
-        await Wait.UntilAsync("the node is ready", FindObstacleAsync, 2 * Timeout);
+        await Wait.UntilAsync("the node is ready", FindObstacleAsync, Timeout);
         for (int volume = 0; volume < Volumes; volume++)
             await AddVolumeAsync(api, $"{Name}-{volume}");
 

@@ -1,4 +1,6 @@
+using System.Formats.Tar;
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using Grid.Kubernetes.Tests.Agent;
 
@@ -6,9 +8,14 @@ namespace Grid.Kubernetes.Tests.Kubelet;
 
 /// <summary>
 /// Builds the node's images as one archive in the OCI layout. In place of the official base image, they have Debian's libraries and a
-/// .NET runtime, and likewise no shell. Layers are not compressed, because the emulated CPU would have to decompress them.
+/// .NET runtime, and likewise no shell.
 /// </summary>
-internal sealed class ImageArchive
+/// <remarks>
+/// The emulated CPU would need more than five minutes to hash and unpack the layers. So the archive's layers have only a file with the
+/// name of a folder, and <c>guest/init</c> links that folder's files into containerd's snapshot of the layer.
+/// </remarks>
+/// <param name="folder">Receives the archive and the folders of the layers.</param>
+internal sealed class ImageArchive(string folder)
 {
     /// <summary>The repository of Grid's image.</summary>
     public const string GridRepository = "grid.test/grid";
@@ -20,14 +27,14 @@ internal sealed class ImageArchive
 
     private readonly string _layout = Sandbox.Work("images");
     private readonly string _blobs = Sandbox.Work("images", "blobs", "sha256");
+    private int _layers;
 
-    /// <summary>Writes the archive.</summary>
-    public async Task WriteAsync(string file)
+    public async Task WriteAsync()
     {
-        Blob libraries = await AddLayerAsync(Sandbox.GuestPart("libraries"), "", "."), users = await AddUsersAsync();
-        Blob[] current = [libraries, users, await AddRuntimeAsync(Container.DotnetRoot)];
-        Blob[] previous = [libraries, users, await AddRuntimeAsync(Sandbox.GuestPart("previous-runtime/lib/dotnet"))];
-        Blob pause = await AddLayerAsync(Sandbox.GuestPart("root/usr/bin"), "", "./catatonit");
+        Blob libraries = await AddBaseAsync();
+        Blob[] current = [libraries, await AddRuntimeAsync(Container.DotnetRoot)];
+        Blob[] previous = [libraries, await AddRuntimeAsync(Sandbox.GuestPart("previous-runtime/lib/dotnet"))];
+        Blob pause = await AddLayerAsync(Sandbox.GuestPart("root/usr/bin/catatonit"), "cp \"$0\" .");
         ImageDefinition grid = ImageDefinition.ReadDockerfile(), carts = grid with { Entrypoint = ["/app/carts"], Cmd = [] };
         object[] manifests =
         [
@@ -38,36 +45,38 @@ internal sealed class ImageArchive
         ];
         await File.WriteAllTextAsync($"{_layout}/index.json", JsonSerializer.Serialize(new { schemaVersion = 2, manifests }));
         await File.WriteAllTextAsync($"{_layout}/oci-layout", """{"imageLayoutVersion":"1.0.0"}""");
-        await Command.RunAsync("tar", "--create", "--file", file, "--directory", _layout, "oci-layout", "index.json", "blobs");
-        Directory.Delete(_layout, recursive: true);
+        await TarFile.CreateFromDirectoryAsync(_layout, Path.Combine(folder, "images.tar"), includeBaseDirectory: false);
     }
 
-    private Task<Blob> AddProgramAsync(string build) => AddLayerAsync(build, "/app", ".");
+    private Task<Blob> AddProgramAsync(string build) => AddLayerAsync(build, "mkdir app; cp -r \"$0\"/. app");
 
-    private Task<Blob> AddRuntimeAsync(string root) => AddLayerAsync(root, "/usr/share/dotnet", "./dotnet", "./host", "./shared");
+    private Task<Blob> AddRuntimeAsync(string root) =>
+        AddLayerAsync(root, "mkdir -p usr/share/dotnet; cp -r \"$0/dotnet\" \"$0/host\" \"$0/shared\" usr/share/dotnet");
 
-    /// <summary>Adds the base image's user, and the folders that it can write.</summary>
-    private async Task<Blob> AddUsersAsync()
+    /// <summary>Adds the libraries, the base image's user, and the folders that it can write.</summary>
+    private Task<Blob> AddBaseAsync() => AddLayerAsync(Sandbox.GuestPart("libraries"), """
+        cp -r "$0"/* .
+        mkdir -p etc home/app
+        mkdir -m 1777 tmp
+        printf 'root:x:0:0::/root:/sbin/nologin\napp:x:1654:1654::/home/app:/bin/false\n' >etc/passwd
+        printf 'root:x:0:\napp:x:1654:\n' >etc/group
+        chown 1654:1654 home/app
+        """);
+
+    /// <summary>Adds a layer with the files that a script creates. The script gets <paramref name="source"/> as <c>$0</c>.</summary>
+    private async Task<Blob> AddLayerAsync(string source, string script)
     {
-        string folder = Sandbox.Work("image-users");
-        await Command.RunAsync("sh", "-ec", """
-            cd "$0"
-            mkdir -p etc home/app
-            mkdir -m 1777 tmp
-            printf 'root:x:0:0::/root:/sbin/nologin\napp:x:1654:1654::/home/app:/bin/false\n' >etc/passwd
-            printf 'root:x:0:\napp:x:1654:\n' >etc/group
-            chown 1654:1654 home/app
-            """, folder);
-        return await AddLayerAsync(folder, "", ".");
-    }
+        string name = $"{++_layers}", files = Directory.CreateDirectory(Path.Combine(folder, "layers", name)).FullName;
+        await Command.RunAsync("sh", "-ec", $"umask 022; cd \"$1\"\n{script}\nchmod -R a+rX .", source, files);
 
-    /// <summary>Adds a layer that has the <paramref name="entries"/> of a folder at the path <paramref name="target"/>.</summary>
-    private async Task<Blob> AddLayerAsync(string folder, string target, params string[] entries)
-    {
-        string file = Path.Combine(_layout, "layer");
-        await Command.RunAsync(
-            ["tar", "--create", "--file", file, "--directory", folder, "--mode=a+rX", $@"--transform=s,^\.,.{target},S", .. entries]);
-        return AddBlob(file, $"{MediaType}.layer.v1.tar");
+        using MemoryStream layer = new();
+        await using (TarWriter writer = new(layer, leaveOpen: true))
+        {
+            using MemoryStream marker = new(Encoding.UTF8.GetBytes(name));
+            await writer.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, "layer") { DataStream = marker });
+        }
+
+        return AddBlob($"{MediaType}.layer.v1.tar", layer.ToArray());
     }
 
     /// <summary>Adds an image, and returns its entry for the index.</summary>
@@ -81,19 +90,12 @@ internal sealed class ImageArchive
         return new { mediaType = manifest.MediaType, digest = manifest.Digest, size = manifest.Size, annotations };
     }
 
-    private Blob AddJson(string kind, string json)
-    {
-        string file = Path.Combine(_layout, kind);
-        File.WriteAllText(file, json);
-        return AddBlob(file, $"{MediaType}.{kind}.v1+json");
-    }
+    private Blob AddJson(string kind, string json) => AddBlob($"{MediaType}.{kind}.v1+json", Encoding.UTF8.GetBytes(json));
 
-    /// <summary>Moves a file to the name of its hash.</summary>
-    private Blob AddBlob(string file, string mediaType)
+    private Blob AddBlob(string mediaType, byte[] content)
     {
-        using FileStream content = File.OpenRead(file);
         string hash = Convert.ToHexStringLower(SHA256.HashData(content));
-        File.Move(file, Path.Combine(_blobs, hash), overwrite: true);
+        File.WriteAllBytes(Path.Combine(_blobs, hash), content);
         return new Blob(mediaType, $"sha256:{hash}", content.Length);
     }
 
