@@ -23,6 +23,10 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public ClusterState State => _context!.State;
 
+    public PodNetwork Network => _context!.Network;
+
+    public CoreDns Dns { get; } = new();
+
     /// <summary>The nodes, ordered by name.</summary>
     public IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.OrderBy(static node => node.Name, StringComparer.Ordinal)];
 
@@ -33,7 +37,7 @@ internal sealed class TestCluster : IAsyncDisposable
         _context = new AgentContext(_controlPlane.Api, new ClusterState(_controlPlane.Api, _tasks), Log);
         ServiceProxy proxy = new(State, _tasks);
         _tasks.Repeat(SyncPeriod, _ => proxy.SyncAsync());
-        _tasks.Start(new ClusterDns(State).RunAsync);
+        Dns.Start();
     }
 
     public async ValueTask InitializeAsync()
@@ -41,6 +45,7 @@ internal sealed class TestCluster : IAsyncDisposable
         await StartWithoutNodesAsync();
         VolumeProvisioner provisioner = new(_context!, node => _nodes.GetValueOrDefault(node)?.Zone);
         _tasks.Repeat(SyncPeriod, _ => provisioner.SyncAsync());
+        _tasks.Repeat(SyncPeriod, _ => _context!.Tokens.SyncAsync());
         _tasks.Start(new KubeletServer(_context!, _controlPlane.ServingCertificate).RunAsync);
         foreach (string zone in new[] { "zone-a", "zone-b", "zone-c" })
             await AddNodeAsync(zone);
@@ -51,6 +56,7 @@ internal sealed class TestCluster : IAsyncDisposable
         foreach (TestNode node in _nodes.Values)
             await node.DisposeAsync();
         await _tasks.DisposeAsync();
+        await Dns.DisposeAsync();
         await _controlPlane.DisposeAsync();
     }
 
