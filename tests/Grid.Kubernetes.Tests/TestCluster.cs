@@ -31,9 +31,9 @@ internal sealed class TestCluster : IAsyncDisposable
     public IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.OrderBy(static node => node.Name, StringComparer.Ordinal)];
 
     /// <summary>Starts the control plane, DNS and the addresses of services.</summary>
-    public async Task StartWithoutNodesAsync()
+    public async Task StartWithoutNodesAsync(TimeSpan nodeTimeout)
     {
-        await _controlPlane.StartAsync();
+        await _controlPlane.StartAsync(nodeTimeout);
         _context = new AgentContext(_controlPlane.Api, new ClusterState(_controlPlane.Api, _tasks), Log);
         ServiceProxy proxy = new(State, _tasks);
         _tasks.Repeat(SyncPeriod, _ => proxy.SyncAsync());
@@ -42,7 +42,7 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public async ValueTask InitializeAsync()
     {
-        await StartWithoutNodesAsync();
+        await StartWithoutNodesAsync(nodeTimeout: TimeSpan.FromSeconds(15));
         VolumeProvisioner provisioner = new(_context!, node => _nodes.GetValueOrDefault(node)?.Zone);
         _tasks.Repeat(SyncPeriod, _ => provisioner.SyncAsync());
         _tasks.Repeat(SyncPeriod, _ => _context!.Tokens.SyncAsync());

@@ -34,7 +34,8 @@ internal sealed class ControlPlaneProcesses : IAsyncDisposable
     /// <summary>The path of a file with a certificate for 127.0.0.1 and its key.</summary>
     public string ServingCertificate { get; }
 
-    public async Task StartAsync()
+    /// <summary>Starts the processes. A node without a heartbeat for <paramref name="nodeTimeout"/> is marked as not ready.</summary>
+    public async Task StartAsync(TimeSpan nodeTimeout)
     {
         string tokens = Path.Combine(_folder, "tokens.csv"), accountKey = _authority.MakeWithoutAuthority("service-accounts");
         await File.WriteAllTextAsync(tokens, $"{_token},admin,admin,system:masters\n");
@@ -60,7 +61,7 @@ internal sealed class ControlPlaneProcesses : IAsyncDisposable
         Start("kube-controller-manager",
         [
             .. common, $"--root-ca-file={_authority.Root}", $"--flex-volume-plugin-dir={_folder}/plugins", "--kube-api-qps=100",
-            "--node-monitor-grace-period=15s", "--node-monitor-period=1s", "--pvclaimbinder-sync-period=2s",
+            $"--node-monitor-grace-period={nodeTimeout.TotalSeconds}s", "--node-monitor-period=1s", "--pvclaimbinder-sync-period=2s",
         ]);
         await Command.RunAsync("kubectl", "apply", "-f", Repository.PathOf("tests/Grid.Kubernetes.Tests/ControlPlane/cluster.yaml"));
     }

@@ -18,22 +18,21 @@ namespace Grid.Kubernetes.Tests.Kubelet;
 [Trait("Node", "Kubelet")]
 public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(kubelet)
 {
-    private const string HelmUpgrade = "helm -n grid upgrade grid deploy/helm/grid --reset-then-reuse-values --wait --timeout 9m";
+    private const string HelmUpgrade = "helm -n grid upgrade grid deploy/helm/grid --reset-then-reuse-values --timeout 9m";
 
     /// <summary>About ten calls per second. The number of shards is that of <c>values.yaml</c>.</summary>
     private static readonly LoadLevel Load = new(Shards: 6, MixedCallsPerSecond: 4, ProbePause: TimeSpan.FromSeconds(2));
 
     [Fact]
-    public async Task Install_test_kill_delete_and_scale()
+    public async Task Install_kill_delete_scale_and_test()
     {
         await InstallAsync(ImageArchive.CurrentTag);
-        Assert.Contains("Succeeded", await Shell.RunAsync("helm -n grid test grid --logs --timeout 9m"));
-        Assert.Contains("no such file", (await Shell.TryRunAsync("kubectl -n grid exec grid-0 -- /bin/sh -c true")).Errors);
-
         await UnderLoadAsync("Kill a container", Disruption.Unplanned, 3, () => KillAsync("grid-2"));
         await UnderLoadAsync("Delete a pod", Disruption.Planned, 3, () => DeleteAsync("grid-0"));
         await UnderLoadAsync("Scale from 3 to 4", Disruption.Planned, 4, () => Shell.RunAsync($"{HelmUpgrade} --set replicas=4"));
         await UnderLoadAsync("Scale from 4 to 3", Disruption.Planned, 3, () => Shell.RunAsync($"{HelmUpgrade} --set replicas=3"));
+        Assert.Contains("Succeeded", await Shell.RunAsync("helm -n grid test grid --logs --timeout 9m"));
+        Assert.Contains("no such file", (await Shell.TryRunAsync("kubectl -n grid exec grid-0 -- /bin/sh -c true")).Errors);
     }
 
     [Fact]
@@ -43,7 +42,7 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
         Assert.Equal(Container.PreviousTag, await VersionAsync());
         await UnderLoadAsync($"Upgrade from {Container.PreviousTag}", Disruption.Planned, 3, async () =>
         {
-            await Shell.RunAsync($"{HelmUpgrade} --set image.tag={ImageArchive.CurrentTag} --wait=hookOnly");
+            await Shell.RunAsync($"{HelmUpgrade} --set image.tag={ImageArchive.CurrentTag}");
             for (int silo = 2; silo >= 0; silo--)
                 await UntilAsync($"grid-{silo} is updated", () => IsUpdated($"grid-{silo}"));
         });
@@ -71,9 +70,13 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
 
     private V1Pod? Find(string name) => Cluster.State.Pods.Find(Namespace, name);
 
-    private Task<string> InstallAsync(string tag) => Shell.RunAsync(
-        $"helm -n grid install grid deploy/helm/grid --set image.repository={ImageArchive.GridRepository},image.tag={tag} "
-        + $"-f '{Repository.PathOf("tests/Grid.Kubernetes.Tests/Kubelet/values.yaml")}' --wait --timeout 9m");
+    private async Task InstallAsync(string tag)
+    {
+        string values = Repository.PathOf("tests/Grid.Kubernetes.Tests/Kubelet/values.yaml");
+        string image = $"image.repository={ImageArchive.GridRepository},image.tag={tag}";
+        await Shell.RunAsync($"helm -n grid install grid deploy/helm/grid -f '{values}' --set {image}");
+        await UntilAsync("the pods are ready", () => Installation.FindPendingRollout(3) is null);
+    }
 
     private async Task KillAsync(string name)
     {

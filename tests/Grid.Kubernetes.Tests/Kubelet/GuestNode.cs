@@ -8,7 +8,7 @@ namespace Grid.Kubernetes.Tests.Kubelet;
 internal sealed class GuestNode : IAsyncDisposable
 {
     /// <summary>The timeout for anything that the emulated CPU does.</summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(15);
 
     private const string Name = "guest";
 

@@ -19,7 +19,7 @@ public sealed class KubeletInstallation : ICollectionFixture<KubeletInstallation
     public async ValueTask InitializeAsync()
     {
         TestCluster cluster = Installation.Cluster;
-        await cluster.StartWithoutNodesAsync();
+        await cluster.StartWithoutNodesAsync(nodeTimeout: GuestNode.Timeout);
         _recorder = new ContainerRecorder(cluster.Api, cluster.Log);
         cluster.Log.Write("The virtual machine is starting");
         await Node.StartAsync(cluster.Api);

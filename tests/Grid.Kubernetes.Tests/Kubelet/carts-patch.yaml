@@ -12,6 +12,13 @@ spec:
           resources:
             requests:
               cpu: 100m
+          startupProbe:
+            periodSeconds: 10
+          livenessProbe:
+            timeoutSeconds: 30
+          readinessProbe:
+            periodSeconds: 10
+            timeoutSeconds: 10
           env:
             - {name: DOTNET_SHUTDOWNTIMEOUTSECONDS, value: "120"}
             - {name: Grid__DrainMs, value: "90000"}

@@ -14,6 +14,9 @@ authentication:
 authorization:
   mode: AlwaysAllow
 
-# The lease is renewed four times in this period. The controller manager waits only 15 seconds for a renewal.
-nodeLeaseDurationSeconds: 12
+# Periodic work takes the emulated CPU from the pods.
+nodeLeaseDurationSeconds: 240
+nodeStatusUpdateFrequency: 1m
+containerLogMonitorInterval: 10m
+cpuManagerReconcilePeriod: 10m
 runtimeRequestTimeout: 10m
