@@ -122,7 +122,8 @@ internal sealed class Container
         return
         [
             "setpriv", $"--reuid={security.RunAsUser}", $"--regid={group}",
-            $"--groups={security.FsGroup ?? group}", "--no-new-privs", "env", "--chdir=/app", "--default-signal", .. command,
+            $"--groups={security.FsGroup ?? group}", "--no-new-privs", "--bounding-set=-all",
+            "env", "--chdir=/app", "--default-signal", .. command,
         ];
     }
 
@@ -130,7 +131,8 @@ internal sealed class Container
     private void WriteRoot(string folder, PodVolumes volumes)
     {
         string root = Path.Combine(folder, "root"), etc = Directory.CreateDirectory($"{root}/etc").FullName, domain = "svc.cluster.local";
-        File.WriteAllText($"{etc}/hosts", $"127.0.0.1 localhost\n{Address} {_pod.Name()}\n");
+        string fullName = _pod.Spec.Subdomain is { } subdomain ? $"{_pod.Name()}.{subdomain}.{_pod.Namespace()}.{domain} " : "";
+        File.WriteAllText($"{etc}/hosts", $"127.0.0.1 localhost\n::1 localhost\n{Address} {fullName}{_pod.Name()}\n");
         File.WriteAllText($"{etc}/nsswitch.conf", "hosts: files dns\n");
         File.WriteAllText(
             $"{etc}/resolv.conf",
