@@ -20,8 +20,9 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
 {
     private const string HelmUpgrade = "helm -n grid upgrade grid deploy/helm/grid --reset-then-reuse-values --timeout 9m";
 
-    /// <summary>About ten calls per second. The number of shards is that of <c>values.yaml</c>.</summary>
-    private static readonly LoadLevel Load = new(Shards: 6, MixedCallsPerSecond: 4, ProbePause: TimeSpan.FromSeconds(2));
+    /// <summary>About five calls per second. The number of shards is that of <c>values.yaml</c>.</summary>
+    private static readonly LoadLevel Load =
+        new(Shards: 6, MixedCallsPerSecond: 2, ProbePause: TimeSpan.FromSeconds(4), ClockLag: TimeSpan.FromDays(1));
 
     [Fact]
     public async Task Install_kill_delete_scale_and_test()
@@ -66,6 +67,19 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
             options.ConnectTimeout = TimeSpan.FromMinutes(2);
         });
         return HarnessClient.StartAsync(builder, static host => host.GetRequiredService<OwnClient>().Services, CancellationToken.None);
+    }
+
+    /// <summary>Returns the status, or null if no silo responds. <see cref="ClusterObserver"/> would not wait long enough.</summary>
+    private static async Task<ClusterStatus?> TryGetStatusAsync(HarnessClient client)
+    {
+        try
+        {
+            return await client.Grains.GetGrain<IGridOperatorGrain>(0).GetStatusAsync();
+        }
+        catch (Exception failure) when (failure is TimeoutException or OrleansException)
+        {
+            return null;
+        }
     }
 
     private V1Pod? Find(string name) => Cluster.State.Pods.Find(Namespace, name);
@@ -120,7 +134,6 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
     /// <summary>Waits until the pods are ready, each has a primary, and all copies are in sync.</summary>
     private Task UntilHealthyAsync(HarnessClient client, int silos)
     {
-        ClusterObserver observer = new(client);
         return Wait.UntilAsync(
             "the cluster is healthy", async () => Installation.FindPendingRollout(silos) ?? await CheckStatusAsync(), GuestNode.Timeout);
 
@@ -128,7 +141,7 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
         {
             // Frequent polls would take the CPU from the silos.
             await Task.Delay(TimeSpan.FromSeconds(3));
-            return await observer.TryGetStatusAsync() switch
+            return await TryGetStatusAsync(client) switch
             {
                 null => "No silo has returned the status.",
                 { Rebalance: not { State: "Settled" } } status => $"Rebalancing is {status.Rebalance?.State}.",

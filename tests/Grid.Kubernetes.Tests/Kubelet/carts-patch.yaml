@@ -21,8 +21,9 @@ spec:
             timeoutSeconds: 10
           env:
             - {name: DOTNET_SHUTDOWNTIMEOUTSECONDS, value: "120"}
+            - {name: Logging__LogLevel__Orleans, value: Error}
             - {name: Grid__DrainMs, value: "90000"}
-            - {name: Grid__LeaseMs, value: "10000"}
+            - {name: Grid__LeaseMs, value: "5000"}
             - {name: Grid__PollTimeoutMs, value: "5000"}
             - {name: Grid__ProbeTimeoutMs, value: "10000"}
             - {name: Grid__ReplicaTimeoutMs, value: "20000"}

@@ -4,9 +4,13 @@ memory: 1Gi
 disk:
   storageClass: guest
 settings:
+  # Orleans warns of every slow task, and the warnings would use more CPU time than the tasks.
+  Logging:
+    LogLevel:
+      Orleans: Error
   Grid:
     ShardCount: 6
-    LeaseMs: 10000
+    LeaseMs: 5000
     PollTimeoutMs: 5000
     ProbeTimeoutMs: 10000
     ReplicaTimeoutMs: 20000

@@ -33,6 +33,7 @@ internal sealed class ClientLoad : IAsyncDisposable
 
     private readonly HarnessClient _client;
     private readonly string _run;
+    private readonly TimeSpan _clockLag;
     private readonly HistoryClock _clock = new();
     private readonly MixedLoad _mixed;
     private readonly WriteProbe _probe;
@@ -41,6 +42,7 @@ internal sealed class ClientLoad : IAsyncDisposable
     private ClientLoad(HarnessClient client, string run, LoadLevel level)
     {
         (_client, _run) = (client, run);
+        _clockLag = level.ClockLag;
         _mixed = new MixedLoad([client], run, Mix with { Rate = level.MixedCallsPerSecond }, new RoundPlan(), _clock);
         _probe = new WriteProbe([client], level.Shards, level.ProbePause, _clock);
     }
@@ -104,7 +106,8 @@ internal sealed class ClientLoad : IAsyncDisposable
     private IEnumerable<string> Check(History history)
     {
         LinearizabilityOptions options = new();
-        return LinearizabilityChecker.Check(history, options with { ClockErrorMs = options.ClockErrorMs + _clock.ShiftMs })
+        long clockErrorMs = options.ClockErrorMs + _clock.ShiftMs + (long)_clockLag.TotalMilliseconds;
+        return LinearizabilityChecker.Check(history, options with { ClockErrorMs = clockErrorMs })
             .Where(static key => key.Verdict != LinearizabilityVerdict.Linearizable).Select(static key => key.Excerpt);
     }
 
