@@ -150,6 +150,6 @@ public sealed class ChartTests(KubeletInstallation kubelet) : KubeletScenario(ku
             };
         }
 
-        bool IsGone(string silo) => !Installation.Silos.Any(pod => silo.StartsWith($"S{pod.Status.PodIP}:", StringComparison.Ordinal));
+        bool IsGone(string silo) => !Installation.Silos.Any(pod => silo.StartsWith($"{pod.Status.PodIP}:", StringComparison.Ordinal));
     }
 }
