@@ -38,7 +38,7 @@ internal sealed class GuestNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends SIGKILL to a container's process, as the kernel does when it runs out of memory. Does not wait for the exit.</summary>
+    /// <summary>Sends SIGKILL to a container's process, as the out-of-memory killer does. Does not wait for the exit.</summary>
     public Task KillAsync(V1ContainerStatus container) =>
         SendAsync($"ctr --namespace k8s.io tasks kill --signal KILL {container.ContainerID.Split("://")[1]}");
 
