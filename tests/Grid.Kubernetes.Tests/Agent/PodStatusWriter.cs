@@ -23,8 +23,8 @@ internal sealed class PodStatusWriter(V1Pod pod, AgentContext context)
         WriteAsync(
             "Running", container.Address, new() { Running = new() { StartedAt = container.StartedAt } }, probes.IsStarted, probes.IsReady);
 
-    public Task WriteEndedAsync(Container container, int exitCode) => WriteAsync(
-        exitCode == 0 ? "Succeeded" : "Failed",
+    public Task WriteEndedAsync(string phase, Container container, int exitCode) => WriteAsync(
+        phase,
         container.Address,
         new() { Terminated = new() { ExitCode = exitCode, StartedAt = container.StartedAt, FinishedAt = DateTime.UtcNow } },
         isStarted: false,

@@ -66,11 +66,13 @@ internal sealed class PodWorker(V1Pod pod, AgentContext context)
                 context.Log.AddProblem($"{_name} exited with code {exitCode}. See {container.LogFile}.");
             if (IsDeleted || pod.Spec.RestartPolicy == "Never")
             {
-                await _status.WriteEndedAsync(container, exitCode);
+                await _status.WriteEndedAsync(exitCode == 0 ? "Succeeded" : "Failed", container, exitCode);
                 return;
             }
 
-            await _status.WriteWaitingAsync("Running", link, "CrashLoopBackOff");
+            await _status.WriteEndedAsync("Running", container, exitCode);
+            if (backoff > TimeSpan.Zero)
+                await _status.WriteWaitingAsync("Running", link, "CrashLoopBackOff");
             for (Stopwatch waited = Stopwatch.StartNew(); waited.Elapsed < backoff && !IsDeleted;)
                 await Task.Delay(Period, powerLoss);
             backoff = TimeSpan.FromTicks(Math.Clamp(2 * backoff.Ticks, FirstBackoff.Ticks, MaxBackoff.Ticks));
