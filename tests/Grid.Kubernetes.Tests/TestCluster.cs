@@ -19,6 +19,8 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public EventLog Log { get; } = new();
 
+    public ApiClient Api => _controlPlane.Api;
+
     public ClusterState State => _context!.State;
 
     public PodNetwork Network => _context!.Network;
@@ -28,17 +30,23 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>The nodes, ordered by name.</summary>
     public IReadOnlyList<TestNode> Nodes => [.. _nodes.Values.OrderBy(static node => node.Name, StringComparer.Ordinal)];
 
+    /// <summary>Starts the control plane, DNS and the addresses of services.</summary>
+    public async Task StartWithoutNodesAsync(TimeSpan nodeTimeout)
+    {
+        await _controlPlane.StartAsync(nodeTimeout);
+        _context = new AgentContext(_controlPlane.Api, new ClusterState(_controlPlane.Api, _tasks), Log);
+        ServiceProxy proxy = new(State, _tasks);
+        _tasks.Repeat(SyncPeriod, _ => proxy.SyncAsync());
+        Dns.Start();
+    }
+
     public async ValueTask InitializeAsync()
     {
-        await _controlPlane.StartAsync();
-        _context = new AgentContext(_controlPlane.Api, new ClusterState(_controlPlane.Api, _tasks), Log);
-        VolumeProvisioner provisioner = new(_context, node => _nodes.GetValueOrDefault(node)?.Zone);
-        ServiceProxy proxy = new(State, _tasks);
+        await StartWithoutNodesAsync(nodeTimeout: TimeSpan.FromSeconds(15));
+        VolumeProvisioner provisioner = new(_context!, node => _nodes.GetValueOrDefault(node)?.Zone);
         _tasks.Repeat(SyncPeriod, _ => provisioner.SyncAsync());
-        _tasks.Repeat(SyncPeriod, _ => proxy.SyncAsync());
-        _tasks.Repeat(SyncPeriod, _ => _context.Tokens.SyncAsync());
-        Dns.Start();
-        _tasks.Start(new KubeletServer(_context, _controlPlane.ServingCertificate).RunAsync);
+        _tasks.Repeat(SyncPeriod, _ => _context!.Tokens.SyncAsync());
+        _tasks.Start(new KubeletServer(_context!, _controlPlane.ServingCertificate).RunAsync);
         foreach (string zone in new[] { "zone-a", "zone-b", "zone-c" })
             await AddNodeAsync(zone);
     }
