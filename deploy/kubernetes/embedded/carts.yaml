@@ -95,6 +95,8 @@ spec:
               value: Warning
             - name: Logging__LogLevel__Orleans
               value: Warning
+            - name: Logging__LogLevel__Polly
+              value: Warning
             # Open requests end before the grace period does, so that the silo can record its exit.
             - name: DOTNET_SHUTDOWNTIMEOUTSECONDS
               value: "22"

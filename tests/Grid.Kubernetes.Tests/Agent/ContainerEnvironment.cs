@@ -16,6 +16,7 @@ internal static partial class ContainerEnvironment
         {
             ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin",
             ["HOME"] = "/home/app",
+            ["HOSTNAME"] = pod.Name(),
             ["DOTNET_ROOT"] = Container.DotnetRoot,
             ["DOTNET_RUNNING_IN_CONTAINER"] = "true",
             ["KUBERNETES_SERVICE_HOST"] = $"{ControlPlaneProcesses.ServiceEndpoint.Address}",

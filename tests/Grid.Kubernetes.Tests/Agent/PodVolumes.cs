@@ -19,14 +19,15 @@ internal sealed partial class PodVolumes(V1Pod pod, ClusterState state, AccountT
     /// <returns>The name of a volume whose source does not exist, or null.</returns>
     public string? Sync() => (pod.Spec.Volumes ?? []).Where(volume => !TrySync(volume)).ToArray().FirstOrDefault()?.Name;
 
-    /// <summary>Makes the volumes writable: an empty directory for every user, and a claim for the pod's <c>fsGroup</c>.</summary>
+    /// <summary>Opens empty directories to every user, and gives them and the writable claims to the pod's <c>fsGroup</c>.</summary>
     public async Task SetOwnershipAsync()
     {
         foreach (V1Volume volume in pod.Spec.Volumes ?? [])
         {
             if (volume.EmptyDir is not null)
                 await Command.RunAsync("chmod", "777", FolderOf(volume.Name));
-            if (volume.PersistentVolumeClaim is { ReadOnlyProperty: not true } && pod.Spec.SecurityContext?.FsGroup is { } group)
+            bool isWritable = volume.EmptyDir is not null || volume.PersistentVolumeClaim is { ReadOnlyProperty: not true };
+            if (isWritable && pod.Spec.SecurityContext?.FsGroup is { } group)
                 await Command.RunAsync(
                     "sh", "-ec", $"chgrp -R {group} \"$0\"; chmod -R g+rwX \"$0\"; chmod g+s \"$0\"", FolderOf(volume.Name));
         }

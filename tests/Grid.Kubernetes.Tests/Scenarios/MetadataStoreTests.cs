@@ -1,5 +1,4 @@
 using Grid.Kubernetes.Tests.Measurement;
-using k8s;
 using k8s.Models;
 using Xunit;
 
