@@ -21,7 +21,7 @@ internal sealed record ApiObject(Dictionary<string, byte[]> Data, string Resourc
 internal sealed class ApiServer : IDisposable
 {
     /// <summary>The label of every object, whose value is the name of its store.</summary>
-    public const string Label = "grid.metadata";
+    private const string Label = "grid.metadata";
 
     /// <summary>All requests share one connection, so a silent one must be replaced before they have timed out many times.</summary>
     private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(4);
@@ -70,7 +70,7 @@ internal sealed class ApiServer : IDisposable
     /// <summary>Creates an object. Returns null if it exists.</summary>
     public Task<ApiObject?> CreateAsync(ObjectName name, Dictionary<string, byte[]> data, CancellationToken cancellation)
     {
-        V1ObjectMeta metadata = new() { Name = name.Name, Labels = new Dictionary<string, string> { [Label] = name.Store } };
+        V1ObjectMeta metadata = new() { Name = name.Name, Labels = LabelsOf(name) };
         return CallAsync("create", name, [HttpStatusCode.Conflict], () => name.IsSecret
             ? FromAsync(_client.CoreV1.CreateNamespacedSecretAsync(
                 new V1Secret { Metadata = metadata, Data = data }, _namespace, cancellationToken: cancellation))
@@ -88,9 +88,11 @@ internal sealed class ApiServer : IDisposable
     public Task<ApiObject?> PatchAsync(
         ObjectName name, Dictionary<string, byte[]?> changes, string? resourceVersion, CancellationToken cancellation)
     {
-        Dictionary<string, object> body = new() { [name.IsSecret ? "data" : "binaryData"] = changes };
+        // An object that an operator has created may lack the label.
+        Dictionary<string, object> metadata = new() { ["labels"] = LabelsOf(name) };
         if (resourceVersion is not null)
-            body["metadata"] = new { resourceVersion };
+            metadata["resourceVersion"] = resourceVersion;
+        Dictionary<string, object> body = new() { ["metadata"] = metadata, [name.IsSecret ? "data" : "binaryData"] = changes };
         V1Patch patch = new(JsonSerializer.Serialize(body), V1Patch.PatchType.MergePatch);
         return CallAsync("patch", name, [HttpStatusCode.Conflict, HttpStatusCode.NotFound], () => name.IsSecret
             ? FromAsync(_client.CoreV1.PatchNamespacedSecretAsync(patch, name.Name, _namespace, cancellationToken: cancellation))
@@ -103,6 +105,8 @@ internal sealed class ApiServer : IDisposable
         _client.Dispose();
         _retries.Dispose();
     }
+
+    private static Dictionary<string, string> LabelsOf(ObjectName name) => new() { [Label] = name.Store };
 
     private static async Task<ApiObject> FromAsync(Task<V1Secret> call)
     {
@@ -146,6 +150,10 @@ internal sealed class ApiServer : IDisposable
         {
             throw new UnauthorizedAccessException(
                 $"{Describe(Explain(failure.Response))}. Check the Role of the pod's service account, and the namespace's quota.");
+        }
+        catch (HttpOperationException failure) when (failure.Response.StatusCode == HttpStatusCode.Unauthorized)
+        {
+            throw new IOException(Describe("401 Unauthorized. If the pod's service account has been replaced, replace the pod."));
         }
         catch (HttpOperationException failure)
         {

@@ -58,7 +58,7 @@ internal sealed partial class KubernetesMembershipTable(
     protected override async Task<MembershipDocument> ReadAsync(CancellationToken cancellation)
     {
         StoredObject stored = await store.ReadAsync(_name, cancellation).ConfigureAwait(false);
-        MembershipRows rows = MembershipRows.Parse(stored.Value);
+        MembershipRows rows = RowsOf(stored);
         return new MembershipDocument(
             rows,
             stored.Tag,
@@ -67,14 +67,28 @@ internal sealed partial class KubernetesMembershipTable(
 
     protected override async Task<bool> ChangeAsync(TableVersion next, RowChange change, CancellationToken cancellation)
     {
-        return await store.TryWriteAsync(_name, next.VersionEtag, Change, cancellation).ConfigureAwait(false) is not null;
+        try
+        {
+            return await store.TryWriteAsync(_name, next.VersionEtag, Change, cancellation).ConfigureAwait(false) is not null;
+        }
+        catch (UnauthorizedAccessException denied)
+        {
+            // Orleans retries for five minutes before it logs anything.
+            LogDenied(denied.Message);
+            throw;
+        }
 
-        StoredChange? Change(StoredObject stored) => change(MembershipRows.Parse(stored.Value).Rows) is { } rows
+        StoredChange? Change(StoredObject stored) => change(RowsOf(stored).Rows) is { } rows
             ? new StoredChange(
                 new MembershipRows { Version = next.Version, Rows = rows }.ToBytes(),
                 rows.Where(static row => row.Status != nameof(SiloStatus.Dead)).Select(static row => ObjectStore.HeartbeatKey(row.Silo)))
             : null;
     }
+
+    private MembershipRows RowsOf(StoredObject stored) => ObjectStore.Decode(_name, () => MembershipRows.Parse(stored.Value));
+
+    [LoggerMessage(EventId = 2247, Level = LogLevel.Error, Message = "The silo can't change the membership: {Reason}")]
+    private partial void LogDenied(string reason);
 
     [LoggerMessage(EventId = 2246, Level = LogLevel.Warning, Message = "Waiting up to {Seconds} s for the API server: {Reason}")]
     private partial void LogWaiting(double seconds, string reason);

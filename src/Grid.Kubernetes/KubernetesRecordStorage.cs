@@ -8,11 +8,12 @@ internal sealed class KubernetesRecordStorage(ObjectStore store, ObjectNames nam
 {
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        StoredObject stored = await store.ReadAsync(NameOf(stateName, grainId), cancellationToken).ConfigureAwait(false);
+        ObjectName name = NameOf(stateName, grainId);
+        StoredObject stored = await store.ReadAsync(name, cancellationToken).ConfigureAwait(false);
         grainState.ETag = stored.Tag.Length > 0 ? stored.Tag : null;
         grainState.RecordExists = stored.Value is not null;
         if (stored.Value is { } value)
-            grainState.State = serializer.Deserialize<T>(new BinaryData(value));
+            grainState.State = ObjectStore.Decode(name, () => serializer.Deserialize<T>(new BinaryData(value)));
     }
 
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)

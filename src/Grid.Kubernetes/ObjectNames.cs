@@ -30,9 +30,11 @@ internal sealed partial class ObjectNames(string store)
         ? null
         : $"is '{store}'; expected up to {MaxLength} lowercase letters, digits and hyphens, with a letter or digit at each end";
 
-    public ObjectName OfMembers(string clusterId) => OfRecord("members", clusterId);
+    public ObjectName OfMembers(string clusterId) => new(store, $"{store}.members.{Escape(clusterId)}", IsSecret: false);
 
-    public ObjectName OfRecord(string kind, string key) => new(store, $"{store}.{Escape(kind)}.{Escape(key)}", SecretKinds.Contains(kind));
+    /// <summary>The key of a second cache, as in a blue/green deployment, ends with an at sign and its cluster ID.</summary>
+    public ObjectName OfRecord(string kind, string key) =>
+        new(store, string.Join('.', key.Split('@', 2).Select(Escape).Prepend(kind).Prepend(store)), SecretKinds.Contains(kind));
 
     private static bool IsValid(string part) => part.Length <= MaxLength && ValidPart().IsMatch(part);
 

@@ -27,6 +27,22 @@ internal sealed class ObjectStore(ApiServer api)
     /// <summary>Returns a silo's key in an object, which can't contain the colons and the at sign of its address.</summary>
     public static string HeartbeatKey(string silo) => HeartbeatPrefix + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(silo));
 
+    /// <summary>Deserializes the value of an object.</summary>
+    /// <exception cref="InvalidDataException">The value is corrupt.</exception>
+    public static T Decode<T>(ObjectName name, Func<T> deserialize)
+    {
+        try
+        {
+            return deserialize();
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            // The application chooses the serializer, whose message can quote a secret.
+            throw new InvalidDataException(
+                $"The {name} is corrupt ({failure.GetType().Name}). Restore it, or delete it so that the running silos write it back.");
+        }
+    }
+
     public async Task<StoredObject> ReadAsync(ObjectName name, CancellationToken cancellation) =>
         Parse(await api.ReadAsync(name, cancellation).ConfigureAwait(false));
 
@@ -77,7 +93,7 @@ internal sealed class ObjectStore(ApiServer api)
             data.GetValueOrDefault(ValueKey),
             Encoding.ASCII.GetString(data.GetValueOrDefault(TagKey, [])),
             data.Where(static entry => entry.Key.StartsWith(HeartbeatPrefix, StringComparison.Ordinal))
-                .ToDictionary(static entry => entry.Key, static entry => long.Parse(entry.Value, provider: null)));
+                .ToDictionary(static entry => entry.Key, static entry => long.TryParse(entry.Value, out long ticks) ? ticks : 0));
     }
 }
 

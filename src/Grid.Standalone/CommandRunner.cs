@@ -54,6 +54,12 @@ internal static class CommandRunner
         {
             return ExitCode.BrokenPipe;
         }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // A silo also reports the errors of its metadata store in this way.
+            await ReportAsync($"{failure.Message.TrimEnd('.')}.{OutcomeOf(failure)}");
+            return ExitCode.Failed;
+        }
         catch (OperationCanceledException interrupted)
         {
             await Console.Error.WriteLineAsync($"grid: interrupted.{OutcomeOf(interrupted)}");

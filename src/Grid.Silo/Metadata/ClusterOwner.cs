@@ -22,6 +22,11 @@ internal sealed class ClusterOwner(IServiceProvider services)
     /// <summary>This silo's configured cluster id.</summary>
     public string ClusterId => _own.ClusterId;
 
+    /// <summary>The setting that separates the records of two clusters. The keys of a shared store don't contain the service ID.</summary>
+    private string Separator => services.GetService<SharedStore>() is null
+        ? "ServiceId (Silo:ServiceId)"
+        : "store name (Clustering:KubernetesName, or the argument of UseKubernetesMetadata)";
+
     /// <summary>Writes this cluster's service ID and cluster ID into a state.</summary>
     public ClusterState Sign(ClusterState state)
     {
@@ -35,8 +40,8 @@ internal sealed class ClusterOwner(IServiceProvider services)
     public string? WhyForeign(ClusterState state) => state.ClusterId.Length == 0 || (state.ClusterId == _own.ClusterId && state.ServiceId == _own.ServiceId)
         ? null
         : $"The shard records of service '{state.ServiceId}' in this store belong to cluster '{state.ClusterId}', but this silo " +
-            $"is in cluster '{_own.ClusterId}'. Two clusters cannot share metadata. Give this cluster its own ServiceId " +
-            $"(Silo:ServiceId), or set its ClusterId (Silo:ClusterId) to '{state.ClusterId}' if it is the same cluster. " +
+            $"is in cluster '{_own.ClusterId}'. Two clusters cannot share metadata. Give this cluster its own {Separator}, " +
+            $"or set its ClusterId (Silo:ClusterId) to '{state.ClusterId}' if it is the same cluster. " +
             "A blue/green deployment keeps its data by keeping the ClusterId; only an application with the Cache profile can change it.";
 
     /// <summary>

@@ -54,8 +54,11 @@ internal sealed partial class ClusterWatch(
     /// <summary>The unrepaired problem with the cluster state, or null if there is none.</summary>
     public string? Problem => _problem;
 
-    /// <summary>Whether the store can lose single records unnoticed, as by eviction.</summary>
-    public bool MayLoseRecords => _node is null && !_isShared;
+    /// <summary>
+    /// The supervisor checks a served shard's record in one of this many rounds. The embedded store can't lose a single record, a shared
+    /// one only by an operator's mistake, and another one by eviction.
+    /// </summary>
+    public int RoundsPerCheck => _node is not null ? 30 : _isShared ? 3 : 1;
 
     /// <inheritdoc/>
     protected override ILogger Logger => logger;
@@ -268,7 +271,7 @@ internal sealed partial class ClusterWatch(
     }
 
     [LoggerMessage(EventId = 2209, Level = LogLevel.Error,
-        Message = "The metadata store had lost the state of this cluster of {Shards} shards; this silo restored it. The store must not evict keys (maxmemory-policy noeviction) or be emptied while silos are running")]
+        Message = "The metadata store had lost the state of this cluster of {Shards} shards; this silo restored it. The store must not be emptied while silos are running, and Redis must not evict keys (maxmemory-policy noeviction)")]
     private partial void LogWrittenBack(int shards);
 
     [LoggerMessage(EventId = 2210, Level = LogLevel.Error, Message = "{Problem}")]

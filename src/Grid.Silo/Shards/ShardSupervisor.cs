@@ -32,9 +32,6 @@ internal sealed partial class ShardSupervisor(
     /// <summary>A shard with a known primary is checked only once in this many ticks.</summary>
     internal const int TicksPerRound = 20;
 
-    /// <summary>If the store cannot lose their records, such shards are checked in only one of this many rounds.</summary>
-    internal const int RoundsPerCheck = 30;
-
     /// <summary>Such shards are checked in this many groups. Checks that run together share their wake-ups and the writes to the voters.</summary>
     private const int Groups = 4;
 
@@ -120,14 +117,14 @@ internal sealed partial class ShardSupervisor(
         {
             int present = poll;
             bool isLost = time.NowMs - _records.LostAtMs <= LossMs;
-            await EnsureMineAsync(shard => isLost || !IsServed(shard) || IsDue(shard, present, _watch.MayLoseRecords), stopping);
+            await EnsureMineAsync(shard => isLost || !IsServed(shard) || IsDue(shard, present, _watch.RoundsPerCheck), stopping);
         }
     }
 
     /// <summary>Returns whether a shard with a known primary is checked on a tick. The shards are staggered.</summary>
-    internal static bool IsDue(int shard, int poll, bool mayLoseRecords) =>
+    internal static bool IsDue(int shard, int poll, int roundsPerCheck) =>
         (poll + (shard % Groups * (TicksPerRound / Groups))) % TicksPerRound == 0
-        && (mayLoseRecords || ((poll / TicksPerRound) + shard) % RoundsPerCheck == 0);
+        && ((poll / TicksPerRound) + shard) % roundsPerCheck == 0;
 
     private bool IsServed(int shard) => !_problems.ContainsKey(shard) && _map?.SiloOf(shard) is not null;
 

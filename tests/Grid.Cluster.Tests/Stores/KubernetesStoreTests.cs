@@ -41,8 +41,9 @@ public sealed class KubernetesStoreTests : IAsyncLifetime
     [Theory]
     [InlineData("shard-record", "17", "ConfigMap shop.shard-record.17")]
     [InlineData("users", "0", "Secret shop.users.0")]
-    [InlineData("keyspaces", "0@Green", "Secret shop.keyspaces.0green-395ddaeaf6d2")]
-    [InlineData("members", "日本", "ConfigMap shop.members.cf2abf0c5be3")]
+    [InlineData("keyspaces", "0@green", "Secret shop.keyspaces.0.green")]
+    [InlineData("cluster", "0@Green", "ConfigMap shop.cluster.0.green-d486dfbd5fb5")]
+    [InlineData("cluster", "0@日本", "ConfigMap shop.cluster.0.cf2abf0c5be3")]
     public void The_names_of_objects_never_change(string kind, string key, string expected) =>
         Assert.Equal(expected, Names.OfRecord(kind, key).ToString());
 
@@ -72,6 +73,24 @@ public sealed class KubernetesStoreTests : IAsyncLifetime
         Assert.Null(await WriteAsync(tag!, [3]));
         Assert.Equal("done", (string?)_server.Read("secrets/shop.users.0")["metadata"]!["annotations"]!["backup"]);
         Assert.Equal("shop", (string?)_server.Read("secrets/shop.users.0")["metadata"]!["labels"]!["grid.metadata"]);
+    }
+
+    [Fact]
+    public async Task An_empty_object_of_an_operator_gets_the_value_and_the_label()
+    {
+        await _api.CreateAsync(Users with { Store = "other" }, [], Token);
+
+        Assert.NotNull(await WriteAsync("", [1]));
+        Assert.Equal("shop", (string?)_server.Read("secrets/shop.users.0")["metadata"]!["labels"]!["grid.metadata"]);
+    }
+
+    [Fact]
+    public async Task A_corrupt_object_is_named()
+    {
+        await _api.CreateAsync(Names.OfMembers("grid"), new() { ["value"] = [1], ["heartbeat.edited"] = [1] }, Token);
+
+        InvalidDataException failure = await Assert.ThrowsAsync<InvalidDataException>(() => CreateTable().ReadAllAsync(Token));
+        Assert.StartsWith("The ConfigMap shop.members.grid is corrupt", failure.Message);
     }
 
     [Fact]

@@ -59,10 +59,10 @@ public sealed class ShardSupervisorTests
     {
         for (int shard = 0; shard < 2 * ShardSupervisor.TicksPerRound; shard++)
         {
-            Assert.Single(Enumerable.Range(3, ShardSupervisor.TicksPerRound), poll => ShardSupervisor.IsDue(shard, poll, mayLoseRecords: true));
+            Assert.Single(Enumerable.Range(3, ShardSupervisor.TicksPerRound), poll => ShardSupervisor.IsDue(shard, poll, roundsPerCheck: 1));
             Assert.Single(
-                Enumerable.Range(3, ShardSupervisor.TicksPerRound * ShardSupervisor.RoundsPerCheck),
-                poll => ShardSupervisor.IsDue(shard, poll, mayLoseRecords: false));
+                Enumerable.Range(3, ShardSupervisor.TicksPerRound * 30),
+                poll => ShardSupervisor.IsDue(shard, poll, roundsPerCheck: 30));
         }
     }
 
