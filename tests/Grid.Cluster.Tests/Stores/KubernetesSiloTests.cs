@@ -38,6 +38,9 @@ public sealed class KubernetesSiloTests
         ];
         Assert.Empty(required.Except(server.Paths));
 
+        // The silo learns the membership table with its first poll. A whole round of polls has fewer requests than this.
+        int requests = server.Requests;
+        await Until.TrueAsync("the silo has polled", () => server.Requests > requests + 10);
         server.DeleteAll();
 
         await Until.TrueAsync(() => !required.Except(server.Paths).Any(), () => $"only these exist: {string.Join(", ", server.Paths)}");
