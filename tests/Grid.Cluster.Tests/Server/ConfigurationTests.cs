@@ -58,7 +58,7 @@ public sealed class ConfigurationTests
     [Theory]
     [InlineData("Grid:ShardCount=many", "Grid:ShardCount is 'many'; a whole number is expected (from the command line).")]
     [InlineData("Grid:Compression=zip", "Grid:Compression is 'zip'; one of None, Lz4, Zstd is expected (from the command line).")]
-    [InlineData("Clustering:Provider=1", "Clustering:Provider is '1'; one of Development, Redis, PostgreSql, Embedded, Auto is expected (from the command line).")]
+    [InlineData("Clustering:Provider=1", "Clustering:Provider is '1'; one of Development, Redis, PostgreSql, Embedded, Auto, Kubernetes is expected (from the command line).")]
     [InlineData("Silo:SiloPort=70000", "Silo:SiloPort is 70000; it must be 1 to 65535.")]
     [InlineData("Silo:SiloPort=30000", "Silo:SiloPort and Silo:GatewayPort are both 30000")]
     [InlineData("Silo:HttpPort=30000", "Silo:HttpPort is 30000, the same as another port of the silo")]
