@@ -137,7 +137,7 @@ public sealed class KubernetesStoreTests : IAsyncLifetime
             return Task.CompletedTask;
         };
 
-        // The clock of the pause stands still, so both calls reach their own timeouts.
+        // The pause uses the fake clock and does not end, so both calls reach their own timeouts.
         TimeoutException first = await Assert.ThrowsAsync<TimeoutException>(() => Store.ReadAsync(Users, Token));
         _time.Advance(TimeSpan.FromSeconds(19));
         await Assert.ThrowsAsync<TimeoutException>(() => Store.ReadAsync(Users, Token));
